@@ -15,6 +15,8 @@ Terms of all these packages:
     step              a transition: an action, a handler that receives a message, or a fault
     instance          a step or predicate with concrete arguments, such as `timeout(s1)`. Each has one
                       decision tree in the engine, so an integer named `tree` identifies an instance.
+    label             a step as traces print it, such as `on_vote(s2) Vote(term=1) s1->s2`
+    batch handler     a handler that receives a tuple of messages in one step
     picks             for each call of `choose` in a step, the index of the option that it returned
     step property     an @every_step method, which reads the states before and after a step
     monitor           the automaton that checks @linearizable or @sequentially_consistent, as a part

@@ -59,12 +59,10 @@ def _list_public(folder: Path) -> list[str]:
 
 
 def names() -> list[str]:
-    """Return the names of all catalogue models, ordered by topic."""
     return [name for models in topics().values() for name in models]
 
 
 def module(name: str) -> ModuleType:
-    """Import the module of a catalogue model. Raises KeyError for an unknown name."""
     topic_of = {name: topic for topic, models in topics().items() for name in models}
     return import_module(f"{_PACKAGE}.{topic_of[name]}.{name}")
 
@@ -133,8 +131,6 @@ def model_class(reference: str) -> type[Model]:
 
 @dataclass(frozen=True, slots=True)
 class Reference:
-    """The arguments by which the command line selects a model class."""
-
     file: str
     """A path, or a name of the catalogue."""
     name: str = ""
@@ -181,7 +177,6 @@ def format_path(file: Path) -> str:
 
 
 def load_class(path: Path, name: str) -> type[Model]:
-    """Import a file and return its model class `name`, or its main model if `name` is empty."""
     return _select_model(_import_model_file(path), str(path), name)
 
 
@@ -225,7 +220,6 @@ def _main_class_name(module: ModuleType) -> str:
 
 
 def class_name(stem: str) -> str:
-    """Return the main class name for a file stem: TwoPhaseCommit for two_phase_commit."""
     return "".join(part[:1].upper() + part[1:] for part in stem.split("_"))
 
 

@@ -137,7 +137,7 @@ def follow(
     if bool(logs) == (story is not None):
         raise DscheckError("follow needs either a log or a story")
     if story is not None:
-        from dscheck.trace_validation.story import find_story  # imported lazily: logs do not need it
+        from dscheck.trace_validation.story import find_story
 
         result = find_story(model, story, depth=depth, time=time, memory=memory, progress=progress)
         return _add_former_names(result, type(model), reference, None)
@@ -185,11 +185,7 @@ def follow(
 def _add_former_names(
     result: Validation, model: type[Model], reference: str, properties: Collection[str] | None
 ) -> Validation:
-    """Add the names that a catalogue model had in earlier releases.
-
-    If the user has selected the model (`reference`) or its `properties` by former names, the result shows
-    those.
-    """
+    """If the user selected a catalogue model or its properties by former names, the result shows those."""
     result = replace(result, former_names=find_former_names(model))
     return report_as_selected(result, model, reference, properties)
 
@@ -312,13 +308,11 @@ def _select_properties(model: Model, names: Collection[str] | None) -> list[str]
 
 
 def _translate(model: Model, names: Collection[str]) -> list[str]:
-    """Return one name or several as a list, with former names replaced."""
     listed = [names] if isinstance(names, str) else names
     return [translate_name(type(model), name) for name in listed]
 
 
 def _expand_hidden(model: Model, names: Collection[str] | None) -> list[str] | None:
-    """Return the names of the hidden steps. "receive" stands for all handlers, and "none" for no step."""
     if names is None:
         return None
     available, expanded = list_step_names(model), []

@@ -136,7 +136,6 @@ class Request(FollowOptions):
     """
 
     sources: Sequence[tuple[str, Source]]
-    """The name and content of each log."""
     read_options: ReadOptions = field(default_factory=ReadOptions)
     mapping: Callable[..., Any] | None = None
     properties: Sequence[str] = ()
@@ -150,12 +149,10 @@ class Request(FollowOptions):
     """None if the user has not said which steps are hidden."""
     complete_sends: bool = False
     keep_run: bool = False
-    """Whether the result has the whole run as its trace, and not only the last steps."""
     progress: Progress | None = None
     order_by: str | None = None
     """The field by which the user wants the events sorted; "" for none, and None to look for one."""
     each: str = ""
-    """The field by which the log was split into runs."""
     time_field: str = ""
     """The field of the time stamps, given or found; or several alternatives with commas between them."""
     follows_time: bool = False

@@ -196,7 +196,6 @@ class Validation(Outcome):
             yield Fact("record", self.record)
 
     def _list_runs(self) -> Iterator[Fact]:
-        """Yield the first runs of each verdict. The worst run comes first, with its reasons."""
         worst = find_worst(self.runs)
         for verdict, label in _RUN_LABELS.items():
             role = VERDICT_ROLES[verdict]
@@ -218,7 +217,6 @@ class Validation(Outcome):
         yield Fact("cost", format_duration(self.seconds), "note")
 
     def _list_evidence(self) -> Iterator[Block]:
-        """Yield the violated property and the last steps as text, for outputs that cannot draw them."""
         if self.finding is not None:
             yield Preformatted([line for line in format_finding(self.finding) if line.text])
         if self.trace is None or not self.trace.steps:
@@ -233,7 +231,6 @@ class Validation(Outcome):
             )
 
     def _build_drawn_trace(self) -> Trace | None:
-        """Return the trace with the place of each step, and with the rejected step at its end."""
         trace = None if self.trace is None else _add_places(self.trace, self.step_lines)
         if self.rejected_step is None:
             return trace
@@ -277,8 +274,6 @@ def _format_last_steps(trace: Trace) -> Iterator[Line]:
 
 
 def _list_states(states: Sequence[Mapping[str, str]]) -> Iterator[Block]:
-    """Yield the variables on which all states agree, and then the others for each state."""
-
     def build_section(title: str, state: Mapping[str, str], names: Iterable[str]) -> Section:
         lines = [Line("change", f"    {name} = {state[name]}") for name in names]
         return Section(title, [Preformatted(lines)])

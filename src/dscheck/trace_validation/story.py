@@ -77,8 +77,6 @@ _POSITION: Final = "story_position"
 
 
 class StoryStep(NamedTuple):
-    """One step of a story, such as `propose(s1) chose 2`."""
-
     label: str
     chosen: str
     """The text after `chose`; empty if any choices will do."""
@@ -90,7 +88,6 @@ class StoryStep(NamedTuple):
 
 
 def parse_story(text: str) -> list[StoryStep]:
-    """Split a story at `;`, line ends and `...`, except inside quotes and parentheses."""
     steps, current, depth, follows_gap = [], "", 0, False
     for token in _TOKEN.findall(f"{text};"):
         if token == "(":
@@ -179,7 +176,6 @@ class _StorySystem(System):
 
 class _SearchResult(NamedTuple):
     trace: Trace | None
-    """The run, or None if none was found."""
     step_lines: tuple[str, ...]
     """For each step of the run, a text such as "step 2 of the story"; empty for a step in a gap."""
     furthest: int
@@ -195,7 +191,6 @@ def find_story(
     memory: int | None,
     progress: Progress | None,
 ) -> Validation:
-    """Search for a shortest run with the steps of a story. Raises DscheckError for invalid input."""
     # A story may use the names that a catalogue model's steps had in an earlier release.
     translate = model._behaviour.make_translator().translate_label
     story = [step._replace(label=translate(step.label)) for step in parse_story(text)]
@@ -232,7 +227,6 @@ def _decide(
     search: Callable[[Sequence[StoryStep]], _SearchResult],
     budget: Budget,
 ) -> Validation:
-    """Complete the result with a run, or with the first impossible step."""
     trace, step_lines, furthest, report = search(story)
     params = ", ".join(f"{name}={value}" for name, value in model.params.items())
     limits = [params] if params else []
@@ -319,7 +313,6 @@ def _search_system(
 
 
 def _project(trace: Trace) -> tuple[Trace, tuple[str, ...]]:
-    """Return the trace without the story's counter and choices, and the `step_lines` of `_SearchResult`."""
     steps, places = [], []
     for step in trace.steps:
         position = next((change.after for change in step.changes if change.variable == _POSITION), None)

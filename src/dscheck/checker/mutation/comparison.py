@@ -53,8 +53,6 @@ class _FirstDifferences(NamedTuple):
 
 
 class Graph:
-    """The state graph of a finished search, with states named independently of that search's encoding."""
-
     def __init__(self, result: Result, original: Graph | None = None) -> None:
         """For a mutant's search, `original` is the graph of the original; for that graph itself, None."""
         assert result.graph is not None
@@ -106,7 +104,7 @@ class Graph:
         seen = {index for index, _, _ in queue}
         trace, contrast, missing = None, "", None
         while queue and not (trace and missing):
-            source, mutant_source, depth = queue.popleft()  # the indices of one state in the two graphs
+            source, mutant_source, depth = queue.popleft()
             steps = self._expand(source)
             if steps is None or depth == self._result.request.depth:
                 continue
@@ -138,7 +136,6 @@ class Graph:
         return list(starts.values())
 
     def _iter_states(self) -> Iterator[tuple[StateKey, int]]:
-        """Yield the key and the index of every state, nearest first."""
         queue = deque(self._list_starts())
         seen = set(queue)
         # No step leads to an initial state, so it gets a placeholder with the tree -1.
@@ -175,7 +172,7 @@ class Graph:
         return successors
 
     def _is_within_bound(self, index: int) -> bool:
-        if not self._result.pruned:  # the search met no state in which a @bound is false
+        if not self._result.pruned:
             return True
         model = self._system.model
         with self._system.reading(self._search.state(index)):

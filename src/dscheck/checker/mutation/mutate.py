@@ -81,7 +81,6 @@ class MutationRequest:
 
     @property
     def search_options(self) -> dict[str, Any]:
-        """The options that are passed on to `explore` for each search."""
         return {
             name: value for name, value in vars(self).items() if name not in ("strict", "workers", "cluster")
         }
@@ -174,8 +173,6 @@ def mutate(
 
 
 class _Campaign:
-    """The checks of all selected mutants, and their results so far."""
-
     def __init__(
         self,
         trial: Trial,
@@ -253,7 +250,6 @@ class _Campaign:
         return replace(report, stale_comments=tuple(self._find_stale_comments()) if is_whole else ())
 
     def _find_stale_comments(self) -> Iterator[tuple[str, int]]:
-        """Yield the file and line of each `# survives:` comment that has accepted no mutant."""
         accepted = (mutant.mutation for mutant in self._mutants.values() if mutant.is_accepted)
         used = {(mutation.file, mutation.comment_line) for mutation in accepted}
         for name, file in self._trial.mutations.files.items():

@@ -37,10 +37,8 @@ class Patch:
 
     mutation: Mutation
     code: CodeType | None = None
-    """The original code of the function to edit."""
     edit: Edit | None = None
     variable: Variable | None = None
-    """The variable to make volatile."""
 
 
 class Mutations:
@@ -54,15 +52,12 @@ class Mutations:
         self._model = model
         self.files: dict[str, SourceFile] = {}
         self.left_out: list[Omission] = []
-        """The functions and variables that cannot be mutated, each with the reason."""
         step_code = StepCode(model)
         self._cached = step_code.cached
-        """The cached functions and properties that steps use. They are not edited."""
         for cache in self._cached:
             function = cache.func if isinstance(cache, cached_property) else cache
             self.left_out.append(Omission(function.__qualname__, 1, "it is cached"))
         self._functions: dict[CodeType, list[FunctionType]] = {}
-        """The functions that can be edited, by their original code."""
         for function in step_code.functions:  # closures share their code
             self._functions.setdefault(function.__code__, []).append(function)
         self._looping: list[CodeType] = []
@@ -84,7 +79,6 @@ class Mutations:
         return self.files[name]
 
     def _list_edits(self) -> Iterator[Patch]:
-        """Yield a patch for each edit of each function. Also add the loop counters, and fill `_looping`."""
         for code, [function, *_] in self._functions.items():
             source = self._open(code.co_filename, function.__globals__)
             definition = source.find_function(code)
@@ -154,7 +148,6 @@ class Mutations:
 
     @contextmanager
     def suspend(self, patch: Patch) -> Iterator[None]:
-        """Turn the mutant back into the original within the block. The patch must be applied."""
         with ExitStack() as undo:
             if patch.code is not None:
                 for function in self._functions[patch.code]:

@@ -49,8 +49,6 @@ _EXITS: Final = (ast.Return, ast.Continue, ast.Break)
 
 @dataclass(frozen=True)
 class Edit:
-    """The replacement of one expression or statement."""
-
     operator: str
     """guard, comparison, bound, assignment, send or call."""
     description: str
@@ -65,7 +63,6 @@ def call_switch(method: str, *arguments: ast.expr) -> ast.Call:
 
 
 def list_edits(function: ast.FunctionDef | ast.Lambda) -> list[Edit]:
-    """Return the edits of a function's body, in source order."""
     if isinstance(function, ast.Lambda):
         edits = [*_drop_result(function.body), *_visit(function.body)]
     else:
@@ -98,7 +95,6 @@ def _is_assertion(node: ast.AST) -> bool:
 
 
 def _called_name(node: ast.AST) -> str:
-    """Return the name of a called function, which may be qualified by `dscheck`; otherwise ""."""
     match node:
         case ast.Call(func=ast.Name(id=name) | ast.Attribute(value=ast.Name(id="dscheck" | "ds"), attr=name)):
             return name
@@ -151,7 +147,6 @@ def _drop_guards(node: ast.AST) -> Iterator[Edit]:
 
 
 def _drop_result(value: ast.expr) -> Iterator[Edit]:
-    """Make a helper that returns a condition return True."""
     match value:
         case ast.Compare() | ast.UnaryOp(op=ast.Not()) | ast.BoolOp(op=ast.And()):
             is_condition = True
@@ -222,7 +217,6 @@ def _replace(operator: str, node: ast.expr, replacement: ast.expr) -> Edit:
 
 
 def _drop_effects(node: ast.stmt) -> Iterator[Edit]:
-    """Yield the edits that drop a call or an assignment. `_drop_guards` handles `require`."""
     match node:
         case ast.Expr(value=ast.Call() as call) if _called_name(call) != "require":
             operator = "send" if _called_method(call) in _SENDS else "call"

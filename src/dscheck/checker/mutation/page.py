@@ -41,7 +41,6 @@ def render_index(mutants: Sequence[Mutant], files: Sequence[str]) -> str:
 
 
 def render_sources(sources: Mapping[str, str], mutants: Sequence[Mutant]) -> str:
-    """Return the text of each mutated file, with each line's mutants below it."""
     parts: list[str] = []
     for number, (file, text) in enumerate(sources.items()):
         if in_file := [mutant for mutant in mutants if mutant.mutation.file == file]:
@@ -50,7 +49,6 @@ def render_sources(sources: Mapping[str, str], mutants: Sequence[Mutant]) -> str
 
 
 def _mark_code(text: str) -> str:
-    """Escape a text, and set its parts between backticks as code."""
     parts = escape(text).split("`")
     if len(parts) % 2 == 0:  # a backtick has no partner
         return escape(text)
@@ -70,7 +68,6 @@ def _render_runs(mutant: Mutant) -> str:
 
 
 def _render_trace(title: str, trace: Trace | None, ending: str) -> str:
-    """Return a run as a folded block, with the sentence `ending` below it; "" if there is no run."""
     if trace is None:
         return ""
     lines = [*(line.text for line in format_trace(trace)), "", escape_unprintable(ending)]

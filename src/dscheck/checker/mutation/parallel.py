@@ -51,8 +51,6 @@ def check_locally(trial: Trial, tasks: Iterable[Task], jobs: int) -> Results:
 
 @dataclass(frozen=True)
 class _Shard:
-    """Some tasks, with everything that determines their results."""
-
     module: str
     name: str
     sources: Sources | None
@@ -63,7 +61,6 @@ class _Shard:
 
 
 def check_on_cluster(trial: Trial, tasks: Iterable[Task], cluster: Cluster) -> Results:
-    """Run the tasks in shards, with one core each."""
     cls, listed = type(trial.model), list(tasks)
     sources = None if cls.__module__.startswith("dscheck.") else Sources.read(cls)
     whole = _Shard(cls.__module__, cls.__name__, sources, trial.model.params, trial.options, listed)

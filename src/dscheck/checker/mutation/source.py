@@ -51,7 +51,6 @@ class SourceFile:
         self.reasons: dict[int, str] = {}
         """The text of each comment that accepts survivors, by its line."""
         self._comment_lines: set[int] = set()
-        """The lines that have only a comment."""
         for token in tokenize.generate_tokens(io.StringIO(self.text).readline):
             if token.type == tokenize.COMMENT:
                 line, _ = token.start
@@ -84,7 +83,6 @@ class SourceFile:
         return definitions[0] if len(definitions) == 1 else None
 
     def find_declaration(self, cls: type, name: str) -> ast.stmt | None:
-        """Return the statement that declares a variable in the body of a class."""
         path = [part for part in cls.__qualname__.split(".") if part != "<locals>"]
         for node in reversed(self._parents):
             is_target = isinstance(node, ast.Name) and node.id == name and isinstance(node.ctx, ast.Store)
@@ -132,7 +130,6 @@ class SourceFile:
         return bool(endless)
 
     def compile_function(self, code: CodeType, switch: object, edit: Edit | None) -> CodeType:
-        """Compile a function again, with an edit that applies while `switch.is_on()`."""
         with self._edited(edit):
             compiled = next(
                 other for other in nested_codes(self._compile()) if _is_same_function(code, other)
@@ -141,7 +138,6 @@ class SourceFile:
 
     @contextmanager
     def _edited(self, edit: Edit | None) -> Iterator[None]:
-        """Within the block, the syntax tree has the choice between the edit and the original."""
         if edit is None:
             yield
             return
@@ -160,7 +156,6 @@ class SourceFile:
 
 
 def _get_first_line(function: Function) -> int:
-    """Return the line at which the code of a function begins: that of its first decorator, if it has one."""
     if isinstance(function, ast.FunctionDef) and function.decorator_list:
         return function.decorator_list[0].lineno
     return function.lineno

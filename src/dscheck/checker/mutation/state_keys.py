@@ -33,8 +33,6 @@ Step = tuple[int, list[int], int]
 
 
 class Cell(NamedTuple):
-    """One value of one part of the state, in the terms of the model."""
-
     part: Hashable
     """Identifies the variable, set member, message, channel, monitor or view, in all searches."""
     text: str
@@ -53,7 +51,6 @@ class StateKeys:
         self.cells: list[Cell] = [] if original is None else original.cells
         self.quotient = Quotient(system) if system.model.declared(VIEW) else None
         self._translated: dict[tuple[int, int], int] = {}
-        """The number of the cell for each (slot, value) of this search."""
         self._monitors = {
             system.encoding.slots[monitored.place].number: position
             for position, monitored in enumerate(system.encoding.monitored)
@@ -63,7 +60,6 @@ class StateKeys:
         """For each (slot, value) of a monitor, the state of the original's monitor after the same events."""
 
     def compute(self, source: int, step: Step) -> StateKey:
-        """Return the key of the state that a step leads to, from the state with the index `source`."""
         _, _, target = step
         state = self._search.state(target)
         pairs: Sequence[tuple[int, int]] = list(compress(enumerate(state), state))  # without defaults (0)

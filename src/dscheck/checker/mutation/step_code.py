@@ -30,7 +30,6 @@ _OPERATORS: Final = tuple(
 
 
 def _list_names(function: FunctionType) -> list[str]:
-    """Return the global names and attributes that a function mentions."""
     return [name for code in nested_codes(function.__code__) for name in code.co_names]
 
 
@@ -53,7 +52,6 @@ class StepCode:
 
     def __init__(self, model: Model) -> None:
         self.functions: list[FunctionType] = []
-        """The result: the functions to mutate."""
         self.cached: list[Any] = []
         """The helpers with `@cache` or `@cached_property`, which are not mutated.
 
@@ -61,7 +59,6 @@ class StepCode:
         """
         cls = type(model)
         self._owners = list(dict.fromkeys([cls, *map(type, model.layout.nodes)]))
-        """The class of the model, and then those of its nodes."""
         self._modules = {
             base.__module__
             for owner in self._owners
@@ -72,7 +69,6 @@ class StepCode:
         self._classes = list(self._owners)
         """The owners, and the user's other classes that the functions found so far can see."""
         self._names: dict[str, None] = dict.fromkeys(_OPERATORS)
-        """The names that those functions mention."""
         self._seen: dict[int, object] = {}
         """The visited objects by id. Keeping them alive prevents the reuse of an id."""
         declared = declared_in(cls)
@@ -87,7 +83,6 @@ class StepCode:
                 self._visit_members(owner)
 
     def _is_own(self, module: object) -> bool:
-        """Return whether a module defines a class of the model, or is one of the user's files."""
         return module in self._modules or (bool(file := _file_of(module)) and is_user_code(file))
 
     def _visit_members(self, owner: type) -> None:
@@ -109,7 +104,6 @@ class StepCode:
                     break  # it does not call the method that it overrides
 
     def _visit(self, value: object) -> None:
-        """Visit an object that step code refers to, and the functions and classes within it."""
         if id(value) in self._seen:
             return
         self._seen[id(value)] = value
@@ -147,7 +141,6 @@ class StepCode:
             self._classes.append(cls)
 
     def _visit_function(self, function: FunctionType) -> Iterator[object]:
-        """Register a function, and yield the objects that it refers to."""
         # The closure is followed even in a library's function: a decorator keeps the user's function there.
         for cell in function.__closure__ or ():
             with suppress(ValueError):  # the variable has no value yet

@@ -51,23 +51,17 @@ class Switch:
         self.reset(None)
 
     def reset(self, max_iterations: int | None) -> None:
-        """Prepare for a search in which one step may make this many loop iterations."""
         self._max_iterations = max_iterations
         self._run: object = None
-        """The run whose loop iterations are being counted."""
         self._direct_step: object = None
         """Identifies the direct run of a step, while it lasts."""
         self._iterations = 0
         self.most_iterations = 0
-        """The largest number of loop iterations in one step."""
         self.was_reached = False
-        """Whether a step has run the mutated code."""
         self.discarded: object = None
         """The target of a dropped assignment: a mutation turns `s.x = f()` into `switch.discarded = f()`."""
 
     def wrap_direct_step(self, model: Model, step: Step) -> Step:
-        """Return a function that runs a step directly, with the mutation."""
-
         def run() -> Any:
             self._direct_step = object()
             try:

@@ -29,7 +29,6 @@ def explain(mutant: Mutant) -> str:
 
 
 def describe_runs(mutant: Mutant) -> Iterator[tuple[str, list[str]]]:
-    """Yield a mutant's new run and its loss, each as a title and the phrases of one row."""
     if mutant.trace is not None:
         yield "new run:", _list_steps(mutant.trace)
     if mutant.contrast:
@@ -60,7 +59,6 @@ def _punctuate(phrases: Sequence[str], mark: str) -> list[str]:
 
 
 def format_mutant(mutant: Mutant, verbose: bool) -> Iterator[Line]:
-    """Yield a mutant's lines. With `verbose`, its runs also show the changes of each step."""
     # Only a survivor without an accepted reason stands out, since it shows what the properties miss.
     role = "plain" if mutant.status == "survived" and not mutant.is_accepted else "note"
     place = f"{Path(mutant.mutation.file).name}:{mutant.mutation.line}"

@@ -53,17 +53,12 @@ _MAX_COMPARED_STATES: Final = 2_000_000
 
 
 class Task(NamedTuple):
-    """The check of one mutant."""
-
     key: str
-    """The name of its mutation."""
     properties: tuple[str, ...] | None = None
     """If given, find out only whether one of these properties, or "deadlock", catches it."""
 
 
 class Trial:
-    """The mutations of a model, and the search of the original that each mutant is compared with."""
-
     def __init__(self, model: Model, options: Mapping[str, Any], **original_options: Any) -> None:
         """Check the original. `options` are those of `explore`; `original_options` apply to it alone."""
         self.model, self.options = model, options
@@ -158,7 +153,6 @@ class Trial:
         return replace(mutant, status="caught", explanation=explanation, caught_by=name, steps=steps)
 
     def _classify_uncaught(self, mutant: Mutant, patch: Patch, result: Result, is_reached: bool) -> Mutant:
-        """Classify a mutant in which no property fails. `is_reached`: whether its mutated code has run."""
         # The verdict of a vacuous search is undecided. But if such a search is complete, it is certain that
         # no property catches the mutant, so go on.
         is_only_vacuous = result.is_vacuous and result.is_finished and not result.undecided
@@ -180,7 +174,6 @@ class Trial:
         return f"try --{names[0].replace('_', '-')} 1" if names else 'add `crashes: int = budget("crash", 1)`'
 
     def _explain_undecided(self, result: Result) -> str:
-        """Say which limit ended the search, and name the variables that seem to grow without bound."""
         if result.stop not in ("states", "time", "memory"):
             return result.sentence().partition("undecided: ")[2]
         growing = result.growing
@@ -244,7 +237,6 @@ class Trial:
 
 
 def _explain_survivor(difference: Difference, extra: int) -> str:
-    """Describe how the runs differ. `extra` is the number of states beyond those of the original."""
     count = plural(abs(extra), "more state" if extra > 0 else "fewer state")
     if difference.more and difference.fewer:
         return f"other runs ({count if extra else 'as many states'})"

@@ -9,7 +9,7 @@ When a model's class is defined:
 
     model.py, nodes.py, messages.py    the base classes
     variables.py, parameters.py        `var` and `param` declare attributes
-    marks.py                           marks methods, for the decorators of the next line
+    marks.py                           marks methods, and lists the marked ones
     actions.py, properties.py, views.py, formulas.py, operations.py
                                        the decorators, and the functions that marked methods call
     pinned.py                          a model's regression figures
@@ -44,7 +44,8 @@ Values, and Python's meaning of them:
     codec.py, hashable.py              turn objects with containers into immutable values
     precision.py                       says what states record beyond equality
     key_order.py, real_objects.py      the order of keys; built-in and shared containers
-    global_objects.py, find_globals.py containers that are shared with globals
+    global_objects.py, find_globals.py
+                                       containers that are shared with globals
     type_calls.py                      hides proxies from `type`
 
 members.py, member_code.py, code_names.py, source.py and bytecode.py examine classes and code. Terms:
@@ -57,8 +58,10 @@ members.py, member_code.py, code_names.py, source.py and bytecode.py examine cla
                        the container, and observes only what each of its methods needs.
     borrowed           of a built-in container that a method has assigned to a variable (held_objects.py)
     freeze, thaw       convert an object with containers to an immutable `Packed`, and back
-    site               the engine's number for where a container may come from, such as a variable; by
-                       sites, `Sharing` records which containers may be shared or changed
+    sealed             of a message with containers: the private copy that the network holds (messages.py)
+    entry              of a dict variable: what the state stores for one key (entries.py)
+    site               a position in the variables, such as `queue[*]`. By sites, the engine's `Sharing`
+                       records which containers may be shared, and which are changed.
     model revision     a numbered version of a catalogue model
 """
 

@@ -69,7 +69,6 @@ def receive(function: Any = None, *, fair: Fair = True) -> Any:
 
 
 def _mark_step(function: Any, kind: str, fair: object) -> Any:
-    """Mark a method as a step of this kind. For `@action(fair=...)`, return the decorator that does so."""
     if isinstance(function, str):
         raise ModelError(f"@{kind}({function!r}): write @{kind}(fair={function!r})")
     if fair not in (True, False, "weak", "strong"):

@@ -24,7 +24,6 @@ from typing import Any, Union, get_args, get_origin, get_type_hints
 from dscheck.common.errors import ModelError
 
 _NAMES = "__dscheck_names__"
-"""The class attribute that holds the saved names."""
 
 
 def capture_local_names(cls: type) -> None:
@@ -44,7 +43,7 @@ def capture_local_names(cls: type) -> None:
     while frame and frame.f_locals is not frame.f_globals:
         names = {**frame.f_locals, **names}
         is_function = frame.f_code.co_flags & inspect.CO_OPTIMIZED
-        frame = None if is_function else frame.f_back  # continue outwards from a class body
+        frame = None if is_function else frame.f_back
     setattr(cls, _NAMES, names)
 
 

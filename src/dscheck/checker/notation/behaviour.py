@@ -52,16 +52,12 @@ class ParameterRange(NamedTuple):
 
 
 class Behaviour:
-    """The marked methods of one model, with their annotations resolved."""
-
     def __init__(self, model: type[Model], layout: Layout) -> None:
         self._model = model
         self._layout = layout
         self._declared = declared_in(model)
         self._ranges: dict[str, list[ParameterRange]] = {}
-        """The parameters of each method other than a handler, by its name."""
         self._handlers: dict[tuple[type[Message], type[Node]], Declared] = {}
-        """The handler for each class of messages at each class of nodes."""
         for index, declared in enumerate(self._declared):
             annotations = self._resolve_annotations(declared)
             if declared.kind == "receive":
@@ -97,7 +93,6 @@ class Behaviour:
         return product(*finite)
 
     def get_ranges(self, declared: Declared) -> list[ParameterRange]:
-        """Return the parameters of a method that is no handler."""
         return self._ranges[declared.name]
 
     def list_received(self, name: str | None = None) -> list[type[Message]]:
@@ -106,11 +101,9 @@ class Behaviour:
         return with_subclasses(named)
 
     def make_translator(self) -> Translator:
-        """Return the translator for the names that catalogue methods and messages had in earlier releases."""
         return Translator(self._model, self.list_received())
 
     def list_receivers(self, name: str) -> list[Node]:
-        """Return the nodes at which a handler may receive."""
         classes = tuple(node for (_, node), handler in self._handlers.items() if handler.name == name)
         return [node for node in self._layout.nodes if isinstance(node, classes)]
 
@@ -192,7 +185,6 @@ class Behaviour:
         return f"write `{name}: {example}`, or another class of nodes, enum or domain"
 
     def _parameter_range(self, declared: Declared, name: str, annotation: Any) -> ParameterRange:
-        """Return the values of a quantified parameter. Raises ModelError if its type is not allowed."""
         context = _describe_parameter(declared, name)
         if isinstance(annotation, type) and issubclass(annotation, Message):
             if declared.kind == VIEW:
@@ -234,7 +226,6 @@ class Behaviour:
         return declared
 
     def _check_batches_allowed(self, declared: Declared) -> None:
-        """Reject a batch handler if the network is FIFO, or if the model has a budget for duplication."""
         if self._model.network == "fifo":
             raise ModelError(
                 f'{declared}: a "fifo" network cannot deliver batches; receive one message, such as `m: Vote`'
@@ -269,6 +260,5 @@ def _are_subclasses(classes: tuple[type, ...], base: type) -> bool:
 
 
 def _find_message_classes(annotations: list[Any]) -> tuple[type[Message], ...]:
-    """Return the message classes of a method whose one parameter is a message; otherwise none."""
     classes = _classes(annotations[0]) if len(annotations) == 1 else ()
     return classes if _are_subclasses(classes, Message) else ()

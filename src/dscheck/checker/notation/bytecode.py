@@ -19,7 +19,6 @@ def is_starting_loop(frame: FrameType) -> bool:
 
 
 def is_testing_membership(frame: FrameType) -> bool:
-    """Return whether the frame is evaluating `in` or `not in`."""
     return frame.f_code.co_code[frame.f_lasti] == _CONTAINS_OP
 
 

@@ -19,7 +19,6 @@ from typing import Any
 
 
 def list_captured(function: object) -> dict[str, Any]:
-    """Return the enclosing variables of a function that have a value, by name."""
     captured: dict[str, Any] = {}
     if isinstance(function, FunctionType):
         for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
@@ -80,7 +79,6 @@ def is_same_closure(first: FunctionType, second: FunctionType) -> bool:
 
 
 def needs_arguments(function: Callable[..., Any]) -> bool:
-    """Return whether a function cannot be called without arguments."""
     try:
         signature(function).bind()
     except TypeError:

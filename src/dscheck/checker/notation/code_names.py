@@ -39,7 +39,6 @@ class CallGraph:
             self._used.setdefault(alias, set()).update(names)
 
     def reach(self, names: Iterable[str]) -> set[str]:
-        """Return the names, and all names that the functions among them use, transitively."""
         reached, todo = set(names), list(names)
         while todo:
             new = self._used.get(todo.pop(), set()) - reached
@@ -124,7 +123,6 @@ def may_catch_rejection(code: CodeType) -> bool:
 
 
 def bound_names(code: CodeType, operation: str) -> set[str]:
-    """Return the names that a function binds with one opcode: STORE_GLOBAL, STORE_DEREF or IMPORT_NAME."""
     return {
         instruction.argval
         for nested in codes_with(code, operation)

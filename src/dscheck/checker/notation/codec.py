@@ -97,7 +97,6 @@ def pack_whole(value: Any) -> Any:
 
 
 def unpack(value: Any) -> Any:
-    """Return a new copy of a packed object, and any other value as it is."""
     return value.thaw() if type(value) is Packed else value
 
 
@@ -147,12 +146,10 @@ def _describe_class(cls: Any) -> _Description:
 
 
 def _has_own_caches(cls: Any) -> bool:
-    """Return whether a class has a `cached_property`, other than those of every message."""
     return bool(inspect_type(cls).caches - {"_key", "_packed"})
 
 
 def _find_kind(cls: Any) -> str:
-    """Return the kind of a class that is not built in."""
     if issubclass(cls, Proxy | NodeCopy):
         return "proxy"
     if issubclass(cls, Ranked | type) or (issubclass(cls, Enum) and not issubclass(cls, Flag)):

@@ -29,7 +29,6 @@ def to_bool(value: object, method: object) -> bool:
 
 
 def is_met(value: object) -> bool:
-    """Evaluate a guard by Python's truthiness; raise ModelError for a value that can never be false."""
     if not value:
         return False
     if value is not True and _is_never_false(value):
@@ -60,7 +59,6 @@ def _holds_conditions(value: Any) -> bool:
 
 
 def describe_value(value: object) -> str:
-    """Describe a value for an error: by its repr if it is data, otherwise by its type."""
     is_value = value is None or hasattr(type(value), "__bool__") or hasattr(type(value), "__len__")
     return repr(value) if is_value else with_article(type(value).__name__)
 

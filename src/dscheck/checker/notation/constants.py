@@ -57,7 +57,6 @@ class VariableOwner:
 
 
 def _check_assignment(owner: object, name: str, in_setup: bool) -> None:
-    """Reject an assignment to a parameter, or to an ordinary attribute after set-up."""
     cls = type(owner)
     if isinstance(getattr(cls, name, None), Param):
         raise ModelError(f"{owner}.{name} = ...: parameters are constant; declare a variable with var(...)")
@@ -74,7 +73,6 @@ def _check_assignment(owner: object, name: str, in_setup: bool) -> None:
 
 
 def freeze_class_constants(cls: type) -> None:
-    """Freeze the containers in a class body, and adapt the variables that are annotated as optional."""
     for name, value in list(vars(cls).items()):
         if isinstance(value, Variable) and is_optional(cls, name):
             setattr(cls, name, value.allow_none())
@@ -91,7 +89,6 @@ def freeze_attributes(owner: object, kept: Container[str]) -> None:
 
 
 def freeze(value: Any, context: str) -> Any:
-    """Return the value with its lists, dicts and sets replaced by read-only ones."""
     if isinstance(value, NotAValue):
         raise ModelError(f"{context}: {value!r} is {value._invalid_reason}")
     constant: _Constant

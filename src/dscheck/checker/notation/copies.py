@@ -96,7 +96,6 @@ def _write_live_copy(name: str, copied: Any, value: Any) -> None:
 
 
 def check_live_copies(run: Run) -> None:
-    """Raise CopyMismatch if a finished run might have read other values from snapshots."""
     if run.has_stale_copy or any(run.has_changed(node, name) for node, name in run.shared_containers):
         raise CopyMismatch("a copy of a node differs from the node")
 
@@ -124,7 +123,6 @@ _is_user_file: Callable[[str], bool] = cache(is_user_code)
 
 @cache
 def _copy_class(cls: type) -> type:
-    """Return the class of the snapshots of a node class. It has the same name."""
     members = {"__qualname__": cls.__qualname__, "__module__": cls.__module__, "_resolve": _resolve_copy}
     return type(cls)(cls.__name__, (NodeCopy, cls), members)
 

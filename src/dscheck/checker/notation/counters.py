@@ -44,7 +44,6 @@ def counter(start: int = 0) -> Counter:
 
 
 def _as_int(operation: Any) -> Any:
-    """Make a method that reads the counter and applies an int operation to its value."""
     return lambda self, *others: operation(self.value, *others)
 
 
@@ -99,7 +98,6 @@ class Counter(NotAValue):
         return current if isinstance(current, Counter) else cast(Counter, current[self._place.key])
 
     def replaced_by(self, value: Any) -> Counter:
-        """Return the counter that the variable holds after `value` is assigned to it."""
         if isinstance(value, Counter):
             return Counter(self._place, value._base, value._offset)
         number = value.value if isinstance(value, CounterStart) else _require_int(value, str(self._place))

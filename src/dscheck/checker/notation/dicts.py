@@ -75,7 +75,6 @@ class TrackedDict(Proxy):
         return open_buffer(self._collection)
 
     def to_builtin(self) -> dict[Any, Any]:
-        """Return the built-in dict that holds the entries from now on; this observes all of them."""
         return self._entries.read_all()
 
     def replaced_by(self, value: Any) -> TrackedDict | BorrowedDict:

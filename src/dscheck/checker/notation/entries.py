@@ -1,6 +1,6 @@
 """The entries of a dict variable during one tracked run.
 
-The state has one place for each key. It holds the key's *entry*: `ABSENT`, which is 0, or a tuple with the
+The state has one place for each key. It holds the key's entry: `ABSENT`, which is 0, or a tuple with the
 frozen value. If the dict keeps its order, the tuple also has the key's position:
 
 >>> list_entries({"b": 5, "a": 7}, has_positions=True)
@@ -37,7 +37,6 @@ Entry = Any
 """`ABSENT`, `(value,)` or `(value, position)`."""
 
 MISSING: Final = object()
-"""The result of looking up a key that the dict lacks."""
 
 
 def list_entries(content: Mapping[Any, Any], *, has_positions: bool) -> dict[Any, Entry]:
@@ -72,7 +71,6 @@ class EntryBuffer:
         assert collection.empty is not None
         self._run, self._collection, self._empty = run, collection, collection.empty
         self._stored: dict[Any, Entry] = {}
-        """The entries that it has read from the state."""
         self._keys: list[Any] | None = None
         """The keys of the state in their order, once it has read them."""
         self._used: dict[Any, Any] = {}
@@ -89,7 +87,6 @@ class EntryBuffer:
         return name in self._used or (name not in self._removed and self._had(name))
 
     def find(self, name: Hashable) -> Any:
-        """Return the value of a key, or `MISSING`."""
         if self._whole is not None:
             return self._whole.get(name, MISSING)
         if name not in self._used and name not in self._removed and (entry := self._read(name)):
@@ -139,7 +136,6 @@ class EntryBuffer:
                 yield name
 
     def _list_keys(self) -> list[Any]:
-        """Return the current keys. Those that this run has added come last."""
         if self._keys is None:
             self._keys = self._run.list_keys(self._collection)
         if not (self._removed or self._used):
@@ -196,7 +192,6 @@ class EntryBuffer:
         return write
 
     def _list_removed(self, assigned: dict[Any, Any] | None) -> list[Any]:
-        """Return the keys to remove from the state; `assigned` is a dict that replaces the variable's."""
         if assigned is not None:
             return [name for name in self._run.members(self._collection) if name not in assigned]
         if self._whole is not None:

@@ -47,8 +47,6 @@ class Binding(NamedTuple):
 
 
 class NamedObjects:
-    """What the code of one class of models refers to."""
-
     def __init__(self, model_class: type) -> None:
         self.type_substitutes = TypeSubstitutes()
         self._inspects = self._catches = False
@@ -82,7 +80,6 @@ class NamedObjects:
         return name in self._names or not _LOOKUPS.isdisjoint(self._names)
 
     def list_bindings(self) -> list[tuple[Binding, Any]]:
-        """Return the bindings that steps and properties may use, each with its object."""
         return [
             (binding, binding.namespace.get(binding.name))
             for binding in self._bindings

@@ -106,7 +106,6 @@ def _check_source(declared: Declared, model: Model) -> None:
 
 
 def is_formula(node: ast.expr) -> bool:
-    """Return whether an expression looks like a formula."""
     match node:
         case ast.Call(func=ast.Name(id=name) | ast.Attribute(value=ast.Name(id="dscheck"), attr=name)):
             return name in _OPERATORS
@@ -157,7 +156,6 @@ def _find_mistakes(nodes: list[ast.AST], model: Model) -> Iterator[tuple[ast.exp
 
 
 def _name_member(node: ast.expr) -> str:
-    """Return the name in `self.name`; empty for any other expression."""
     match node:
         case ast.Attribute(value=ast.Name(id="self"), attr=name):
             return name

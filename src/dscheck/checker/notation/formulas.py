@@ -112,8 +112,6 @@ class Atom(Formula):
 
 @dataclass(frozen=True, eq=False, repr=False)
 class Condition(Atom):
-    """A function of the state."""
-
     function: Callable[[], object]
 
 
@@ -171,11 +169,9 @@ class FormulaScope:
         """The lambdas that the method has passed and still refers to, by `identify_closure`."""
 
     def intern(self, identity: Hashable, atom: Atom) -> Atom:
-        """Return the first atom with this identity."""
         return self._atoms.setdefault(identity, atom)
 
     def to_formula(self, value: object, caller: str) -> Formula:
-        """Convert an operand of `caller`, or raise ModelError."""
         if isinstance(value, Formula):
             return value
         if type(value) is bool:
@@ -206,7 +202,6 @@ class FormulaScope:
 
 
 def _find_condition_problem(value: object) -> str:
-    """Return why a value is not a condition, with advice; empty if it is one."""
     if not callable(value) or isinstance(value, type):
         return f"{describe_value(value)}; write a formula, or a condition such as `lambda: s.term > 0`"
     name = getattr(value, "__name__", "")
@@ -221,7 +216,6 @@ def _find_condition_problem(value: object) -> str:
 
 
 def require_scope(caller: str) -> FormulaScope:
-    """Return the scope of the running @temporal method, or raise ModelError."""
     run = current_run()
     if isinstance(run, FormulaScope):
         return run
@@ -235,7 +229,6 @@ def require_scope(caller: str) -> FormulaScope:
 
 
 def combine(operator: Operator, caller: str, *operands: object) -> Formula:
-    """Apply an operator. Raise ModelError for an invalid operand, or if the formula gets too large."""
     scope = require_scope(caller)
     parts: list[Formula] = []
     for operand in operands:
@@ -323,7 +316,6 @@ def _test_step(test: Literal["enabled", "taken"], step: object, args: tuple[Any,
 
 
 def _resolve_step(model: Model, step: object, args: tuple[Any, ...], caller: str) -> StepPattern:
-    """Return the pattern of a method or the name of a fault; raise ModelError if no step can match it."""
     # `candidates` are the argument lists that the step can have, and `args` must be the start of one. Of the
     # faults, only a crash and a restart can be selected by an argument, their node.
     if isinstance(step, str) and step in _BUDGET_OF_FAULT:
@@ -351,7 +343,6 @@ def _resolve_step(model: Model, step: object, args: tuple[Any, ...], caller: str
 
 
 def _find_method(model: Model, step: object, caller: str) -> Declared:
-    """Return the declaration of the action or handler that is given as `self.vote`, or raise ModelError."""
     methods = [*model.declared("action"), *model.declared("receive")]
     if ismethod(step) and step.__self__ is model:
         matching = [method for method in methods if getattr(model, method.name) == step]
@@ -365,7 +356,6 @@ def _find_method(model: Model, step: object, caller: str) -> Declared:
 
 
 def _list_arguments(model: Model, declared: Declared) -> Iterator[tuple[Any, ...]]:
-    """Yield the arguments of an action, or the nodes at which a handler may receive."""
     if declared.kind == "action":
         return model.instances_of(declared)
     return ((node,) for node in model._behaviour.list_receivers(declared.name))

@@ -81,7 +81,6 @@ class Globals:
                 yield Global(label, value, containers, attribute)
 
     def add_attributes(self) -> None:
-        """List the ordinary attributes that the model and its nodes have now."""
         attributes = [
             Global(f"{owner}.{name}", value, containers)
             for owner in (self._layout.model, *self._layout.nodes)

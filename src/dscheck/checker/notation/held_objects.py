@@ -40,8 +40,6 @@ Write = Callable[[], None]
 
 
 class BorrowedContainer:
-    """A built-in set or dict that the method assigned to a variable, which now aliases it."""
-
     def __init__(self, container: set[Any] | dict[Any, Any]) -> None:
         self.container: Any = container
         self._before = container.copy()
@@ -142,7 +140,6 @@ class Bindings:
         self.constants: dict[int, tuple[Any, Any]] = {}
         """By id: each read-only constant that the method has stored, with its mutable copy."""
         self.at_end: list[Callable[[], object]] = []
-        """What `restore` has to call."""
         self._changed_proxies: dict[Place | Collection | Target, None] = {}
         self._borrowed: dict[int, BorrowedContainer] = {}
         """The assigned built-in containers, each with its content at its first assignment."""
@@ -165,7 +162,6 @@ class Bindings:
         return any(not target.owner.layout.precision.has_real_objects for target in self._current)
 
     def get(self, target: Target, make: Callable[[], Any]) -> Any:
-        """Return the object bound to a target; `make` creates it at the first use."""
         if target not in self._current:
             self._original[target] = self._current[target] = make()
         return self._current[target]
@@ -177,12 +173,10 @@ class Bindings:
             self.borrow(value)
 
     def borrow(self, value: Any) -> None:
-        """Save the content of an assigned built-in container, for `restore`."""
         if isinstance(builtin := getattr(value, "builtin", None), BorrowedContainer):
             self._borrowed.setdefault(id(builtin.container), builtin)
 
     def note_change(self, container: Place | Collection | Target, change: int = CHANGED) -> None:
-        """Note that the method changes the container of a variable through its proxy."""
         self._changed_proxies[container] = None
         if self.changes.get(layout := container.owner.layout) != CHANGED:
             self.changes[layout] = change
@@ -256,7 +250,6 @@ class Bindings:
         return held is not self._original.get(target)
 
     def restore(self) -> None:
-        """Undo all changes to the assigned built-in containers, and to globals."""
         for builtin in self._borrowed.values():
             builtin.restore()
         self.buffers.clear()  # these refer to the run, and a cycle would wait for the garbage collector
@@ -270,7 +263,6 @@ class Bindings:
 
 
 def prepare_value(run: Run, place: Place, held: Any) -> Write:
-    """Freeze the object that a plain variable holds, and return a function that writes it if it differs."""
     value = run.freeze(held, place)
     is_same = value == run.read(place)
     return lambda: None if is_same else run.write(place, value)

@@ -30,7 +30,6 @@ def _list_added_properties(model: type) -> set[str]:
 
 
 def list_new_properties(model: type) -> list[str]:
-    """Return the properties that a revision after the first added, unless a subclass has its own."""
     added = _list_added_properties(model)
     return [
         declared.name

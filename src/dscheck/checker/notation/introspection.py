@@ -149,8 +149,6 @@ _POINTER_BYTES = tuple.__itemsize__
 
 @dataclass(frozen=True, slots=True)
 class TypeInfo:
-    """How to read the instances of one class."""
-
     is_trusted: bool = False
     """Whether instances are known to be valid values, so that the class needs no further check."""
     has_identity: bool = False
@@ -159,9 +157,7 @@ class TypeInfo:
     content: Callable[[Any], Hashable] | None = None
     """Returns an instance's content other than attributes, as plain values."""
     slots: tuple[tuple[str, Any], ...] = ()
-    """The descriptors of slots, by name."""
     dict_descriptor: Any = None
-    """The descriptor of `__dict__`, if there is one."""
     caches: frozenset[str] = frozenset()
     """Attributes that only cache derived data."""
 
@@ -279,7 +275,6 @@ def _is_cache(cls: type, name: str) -> bool:
 
 
 def _declared_slots(cls: type) -> list[tuple[str, Any]]:
-    """Return the descriptors that the class itself declares in ``__slots__``."""
     declared = vars(cls).get("__slots__", ())
     private = f"_{cls.__name__.lstrip('_')}"  # Python's prefix for a name such as __x
     names = {

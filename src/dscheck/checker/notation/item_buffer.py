@@ -52,7 +52,6 @@ class ItemBuffer:
         return self._get_stored(kept[index]) if index < len(kept) else self._appended[index - len(kept)]
 
     def call(self, name: str, *arguments: Any) -> Any:
-        """Call a method of the built-in class."""
         if self._whole is not None or len(self._kept) <= _MAX_SHORT:
             return getattr(self.read_all(), name)(*arguments)
         indexes, is_list = range(len(self._kept) + len(self._appended)), self._class is list
@@ -81,7 +80,6 @@ class ItemBuffer:
         return getattr(self.read_all(), name)(*arguments)
 
     def prepare_write(self) -> Write:
-        """Freeze the items, and return a function that writes the changes to the state."""
         run, place, kept = self._run, self._place, self._kept
         if self._whole is not None:
             items = freeze_items(run, place, self._whole)
@@ -106,5 +104,4 @@ class ItemBuffer:
 
 
 def freeze_items(run: Run, place: Place, items: Any) -> Items:
-    """Return the value that the next state has for the items of a list variable."""
     return Items(tuple([run.freeze(item, place, index) for index, item in enumerate(list(items))]))

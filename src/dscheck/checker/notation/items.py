@@ -24,8 +24,6 @@ NEEDS_OBJECTS: Final = ComparedByIdentity()
 
 @dataclass(frozen=True)
 class Items(CachedKey):
-    """The content of a list or deque, as an immutable value."""
-
     items: tuple[Any, ...]
 
     @cached_property
@@ -110,7 +108,6 @@ class MethodCall:
         return items.with_items(container)
 
     def perform(self, container: Any) -> None:
-        """Change a built-in list or deque, ignoring exceptions."""
         with suppress(Exception):
             getattr(container, self.name)(*self.arguments)
 

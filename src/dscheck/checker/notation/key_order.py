@@ -48,7 +48,6 @@ class KeyOrders:
         self.reordered_tables: set[str] = set()
         """The tables that were assigned a dict with their keys in another order."""
         self.count = 0
-        """The number of variants."""
         self.is_complete = True
         """Whether `variants` has all of them."""
 
@@ -119,7 +118,6 @@ current_variation: ContextVar[Variation | None] = ContextVar("the variation of r
 
 @contextmanager
 def varying(variation: Variation) -> Iterator[Variation]:
-    """Apply a variation to the runs in this block."""
     token = current_variation.set(variation)
     try:
         yield variation

@@ -70,7 +70,6 @@ class Layout:
         self.nodes = nodes
         """In order of creation."""
         self.domains = domains
-        """The values of each declared domain."""
         self.precision = requested.get()
         self.sharing = Sharing()
         """What all runs so far have shown about shared containers."""
@@ -85,7 +84,6 @@ class Layout:
         self.has_sealed_members = False
         """Whether a set or dict has had a message with containers as a member."""
         self.budgets: dict[str, Place] = {}
-        """The place of the remaining budget, for each kind of fault."""
         self.up: dict[Node, Place] = {}
         """The place of each node's up flag; empty without a restart budget."""
         self.partition: Place | None = None
@@ -96,7 +94,6 @@ class Layout:
         They are kept for the check of models that compare values with `is`, which could distinguish them.
         """
         self.starts: list[InitialState] = []
-        """The initial states, filled in by set-up."""
         self.lock = RLock()
         """Held while a method of the model runs.
 
@@ -117,11 +114,9 @@ class Layout:
         self.collections = tuple(self._collections.values())
 
     def all(self, node_class: type[N]) -> list[N]:
-        """Return the nodes of a class and its subclasses."""
         return [node for node in self.nodes if isinstance(node, node_class)]
 
     def check_present(self, node: Node) -> None:
-        """Reject a node that does not belong to this model."""
         if node not in self._present:
             reason = "was removed in setup" if node.layout.model is self.model else "belongs to another model"
             raise ModelError(
@@ -145,7 +140,6 @@ class Layout:
         return self._places.get((owner, name, values.key(key))) or self._equal.get((owner, name, key))
 
     def collection(self, owner: Any, name: str, key: Hashable = None) -> Collection:
-        """Return the collection of a set or dict, which may be a table entry."""
         return self._collections[self.place(owner, name, key)]
 
     def keys(self, owner: Any, name: str) -> tuple[Any, ...]:
@@ -235,7 +229,6 @@ class Layout:
         return equal
 
     def can_hold(self, collection: Collection, element: Hashable) -> bool:
-        """Return whether the set's annotation allows the element; an open set allows any."""
         return (
             collection.universe is None
             or (collection, values.key(element)) in self._places
@@ -256,7 +249,6 @@ class Layout:
         return _variable_of(place).initial_at(place)
 
     def is_durable(self, target: Place | Collection) -> bool:
-        """Return whether the place or set survives a crash of its node."""
         return target in self._builtin_defaults or _variable_of(target).durable
 
     # -- construction
@@ -298,7 +290,6 @@ class Layout:
         ]
 
     def _add_variable(self, owner: Model | Node, name: str, variable: Variable) -> Sequence[Place]:
-        """Add the places that a variable has from the start, and return them."""
         arguments = self._type_arguments(owner, name)
         if not isinstance(variable, TableVariable):
             return self._add_places(self._add(owner, name), variable, arguments)
@@ -345,7 +336,6 @@ class Layout:
         return self._register(place, collection)
 
     def _register(self, place: Place, *prefix: Hashable) -> Place:
-        """Enter a place in the indexes. `prefix` is its owner and name, or its collection."""
         self._places[*prefix, values.key(place.key)] = place
         self._equal.setdefault((*prefix, place.key), place)
         return place
@@ -421,7 +411,6 @@ class DraftLayout(Layout):
 
 
 def _check_initial(context: str, initial: Iterable[Any], elements: Sequence[Any]) -> None:
-    """Reject initial members that the annotation does not allow."""
     for member in values.in_order(initial):
         if values.key(member) not in map(values.key, elements):
             allowed = ", ".join(map(repr, elements))

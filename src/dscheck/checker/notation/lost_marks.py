@@ -126,7 +126,6 @@ def _wraps(member: Any, function: FunctionType, depth: int = 5) -> bool:
 
 
 def _outline(function: FunctionType) -> tuple[Mark | None, object, CodeType]:
-    """Return what two copies of one definition have in common."""
     return mark_of(function), function.__annotations__, _strip_lines(unwrap(function).__code__)
 
 
@@ -146,7 +145,6 @@ def _find_indentation(code: CodeType) -> int:
 
 
 def _find_outside(classes: list[type], root: type) -> Iterator[LostMark]:
-    """Yield the marked functions near these classes that no class has, and that no code refers to."""
     namespaces = {
         cls.__module__: vars(sys.modules[cls.__module__]) for cls in classes if cls.__module__ in sys.modules
     }
@@ -247,7 +245,6 @@ def _find_kind(decorator: ast.expr, namespace: dict[str, Any]) -> str:
 
 
 def _find_previous_class(node: ast.FunctionDef, scope: ast.Module | ast.FunctionDef) -> ast.ClassDef | None:
-    """Return the class that a function follows, with at most other functions in between."""
     before = scope.body[: scope.body.index(node)] if node in scope.body else []
     previous = next(
         (statement for statement in reversed(before) if not isinstance(statement, ast.FunctionDef)), None

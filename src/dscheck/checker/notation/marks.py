@@ -65,7 +65,7 @@ class Mark:
 
 @dataclass(frozen=True, eq=False)
 class Declared:
-    """One action, handler or property of a model class."""
+    """A marked method of a model class."""
 
     kind: str
     """The name of its decorator, such as "action", "receive" (a message handler), "bound" or "always"."""
@@ -91,7 +91,6 @@ class Declared:
         check_returns_none(self, self.call(model, *map(unpack, args)))
 
     def call(self, model: object, *args: object) -> object:
-        """Call the method in the current run, and return its result."""
         if (run := current_run()) is not None and run.layout is not None and run.layout.precision.globals:
             load_links(run, run.layout)  # the method may read a global without reading a variable
         try:
@@ -117,7 +116,6 @@ def check_returns_none(method: object, result: object) -> None:
 
 
 def mark(function: F, kind: str, **options: Any) -> F:
-    """Mark a method and return it, unwrapped."""
     if not inspect.isfunction(function):
         raise ModelError(
             f"@{kind}: {function!r} is not a method; write `@{kind}` right above `def name(self, ...)`"
@@ -143,7 +141,6 @@ def mark(function: F, kind: str, **options: Any) -> F:
 
 
 def _find_class_body(function: Callable[..., Any]) -> dict[str, Any] | None:
-    """Return the namespace of the class body that defines a function, if that body is running."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     # The code that defines a function has the function's code among its constants.
     frame: FrameType | None = sys._getframe(1)

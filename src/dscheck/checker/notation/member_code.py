@@ -17,7 +17,6 @@ def find_code(member: object) -> CodeType | None:
 
 
 def iter_names(member: object) -> Iterator[str]:
-    """Yield the attribute names and global names that a method uses."""
     code = member if isinstance(member, CodeType) else find_code(member)
     if code is not None:
         yield from code.co_names

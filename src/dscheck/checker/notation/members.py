@@ -15,8 +15,6 @@ T = TypeVar("T")
 
 
 class _Absent:
-    """A descriptor that hides an inherited member."""
-
     def __get__(self, instance: object, owner: type) -> NoReturn:
         raise AttributeError(f"this revision of {owner.__name__} has no such attribute")
 

@@ -5,7 +5,7 @@
 
 After `s1.send(s2, Vote(term=2))`, the message in flight is shown as `Vote(term=2) s1->s2`.
 
-A message with containers in its fields is *sealed* when it is sent: the network gets a copy that no method
+A message with containers in its fields is sealed when it is sent: the network gets a copy that no method
 ever sees, and each method that receives or lists it gets a copy of that.
 """
 
@@ -97,7 +97,6 @@ def unwrap_hash(method: Any) -> Any:
 
 
 def from_packed(packed: Packed) -> Any:
-    """Return the sealed message for a packed one."""
     message = packed.thaw()
     if packed != pack(message, type(message).__name__):  # it has one container in two places
         vars(message)["_key"] = Packed, packed
@@ -122,7 +121,6 @@ def unseal(value: Any) -> Any:
 
 
 def suggest_keywords(error: TypeError) -> None:
-    """Add advice to Python's error for a message whose fields were passed by position."""
     for cls in with_subclasses([Message]):
         if str(error).startswith(f"{cls.__qualname__}.__init__() takes 1 positional argument"):
             error.args = (f"{error}; a message takes keywords, as in {cls.__name__}(field=value)",)
@@ -130,5 +128,4 @@ def suggest_keywords(error: TypeError) -> None:
 
 
 def format_route(src: object, dst: object) -> str:
-    """Format source and destination as `s1->s2`, or `->s2` for an anonymous message."""
     return f"{'' if src is None else src}->{dst}"

@@ -257,7 +257,6 @@ class Model(VariableOwner):
 
 
 def _initialize(model: Model, cls: type[Model], params: Mapping[str, Any]) -> None:
-    """Make `model` an instance of `cls`, which is its class in some revision, and run its set-up."""
     vars(model).clear()
     object.__setattr__(model, "__class__", cls)
     values = resolve_parameters(cls, params)
@@ -310,7 +309,6 @@ def with_revision(model: Model, revision: int) -> Model:
 
 
 def _check_budgets(cls: type[Model]) -> None:
-    """Reject budgets that contradict each other or the network."""
     names: dict[str, str] = {}  # of the budgets, by fault
     for name, param in cls.parameters().items():
         if param.fault and names.setdefault(param.fault, name) != name:

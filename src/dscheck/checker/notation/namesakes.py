@@ -40,12 +40,10 @@ class _Namesake(Enum):
 
 
 def is_unrelated(cls: type, name: str) -> bool:
-    """Return whether a subclass uses a renamed method's new name for something that is no override."""
     return _classify_namesake(cls, name) is _Namesake.UNRELATED
 
 
 def describe_namesakes(cls: type) -> Iterator[str]:
-    """Yield a warning for each method of a subclass that may or may not be meant as an override."""
     for former, current in list_renamed_methods(cls).items():
         namesake = _classify_namesake(cls, current)
         if namesake is _Namesake.UNCLEAR:
@@ -97,7 +95,6 @@ def _classify_namesake(cls: type, name: str) -> _Namesake | None:
 
 
 def _can_replace(own: Any, original: Any) -> bool:
-    """Return whether a member can be used wherever the catalogue uses its method or Python property."""
     # A Python property is read as an attribute, so anything but a function can replace it. A method needs a
     # callable that accepts the same number of arguments.
     if not isfunction(original):
@@ -116,7 +113,6 @@ def _can_replace(own: Any, original: Any) -> bool:
 
 
 def _iter_user_names(cls: type) -> Iterator[str]:
-    """Yield the attribute names and global names that the user's methods of a class use."""
     for base in filter(is_user_class, cls.__mro__):
         for member in vars(base).values():
             yield from iter_names(member)

@@ -25,14 +25,11 @@ from dscheck.common.errors import ModelError
 
 
 class NetworkKind(NamedTuple):
-    """The rules of one value of `Model.network`."""
-
     counts_copies: bool
     """Whether sending a message that is in flight adds a copy, instead of changing nothing."""
     is_ordered: bool
     """Whether only the oldest message of each channel can be delivered, lost or duplicated."""
     removes_delivered: bool
-    """Whether delivery or loss removes a message."""
 
 
 NETWORK_KINDS: Final = {

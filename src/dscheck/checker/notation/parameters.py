@@ -36,7 +36,6 @@ class Param:
         self.name = name
 
     def check(self, value: Any) -> None:
-        """Reject a value of the wrong type or out of range."""
         kind = type(self.default)
         if type(value) is not kind:
             raise ModelError(
@@ -50,7 +49,6 @@ class Param:
 
     @property
     def range(self) -> str:
-        """The allowed values, for a message."""
         if self.least is not None and self.most is not None:
             return f"a value from {self.least!r} to {self.most!r}"
         if self.least is not None:
@@ -125,7 +123,6 @@ def parameters_of(cls: type) -> dict[str, Param]:
 
 
 def resolve_parameters(cls: type, overrides: Mapping[str, Any]) -> dict[str, Any]:
-    """Validate the overrides, and return the value of every parameter."""
     declared = parameters_of(cls)
     for name, value in overrides.items():
         if name not in declared:

@@ -58,7 +58,6 @@ LIVENESS = ("recoverable", "eventually", "leads_to", "always_eventually", "event
 NEED_FAIRNESS = tuple(kind for kind in LIVENESS if kind != "recoverable")
 """The kinds of properties that quantify over fair runs."""
 PROPERTIES = ("always", "every_step", "sometimes", "refines", *MONITORED, *LIVENESS)
-"""All kinds of properties: safety, reachability and liveness."""
 SAFETY = ("always", "every_step", "refines", *MONITORED)
 """The kinds that a finite trace can violate."""
 LEMMAS = ("lemma",)
@@ -66,7 +65,6 @@ LEMMAS = ("lemma",)
 COUNTED = "counted"
 """The kind of state predicates that are counted instead of checked."""
 SELECTABLE = (*PROPERTIES, COUNTED, *LEMMAS)
-"""The kinds that can be selected by name."""
 _CHANGE_ADVICE = "change it in a method marked @action or @receive, or compute with a local variable"
 
 
@@ -272,7 +270,6 @@ def sequentially_consistent(spec: Spec) -> Callable[[Operations], Operations]:
 
 
 def specification_of(declared: Declared, model: Model) -> Specification:
-    """Return the specification of a @linearizable or @sequentially_consistent property."""
     spec: Any = declared.options["spec"]
     from dscheck.specifications.specification import Specification
 

@@ -105,7 +105,6 @@ def _class_universe(cls: type, layout: Layout) -> tuple[Any, ...] | None:
 
 
 def _generic_universe(annotation: Any, layout: Layout) -> tuple[Any, ...] | None:
-    """Return the universe of a Literal, an Annotated, a union or a fixed-length tuple."""
     origin, arguments = get_origin(annotation), get_args(annotation)
     if origin is Literal:
         return arguments
@@ -160,7 +159,6 @@ def list_field_types(cls: type) -> dict[str, Any]:
 
 
 def suggest_finite_type(annotation: Any) -> str:
-    """Return advice for an annotation whose values cannot be listed."""
     if isinstance(annotation, tuple | list | set | frozenset):
         listed = ", ".join(map(values.format_value, values.in_order(annotation)))
         return f"{values.format_value(annotation)} is not a type; write Literal[{listed}]"

@@ -75,7 +75,6 @@ def _list_children(value: Any) -> Iterator[tuple[str, Any]]:
 
 
 def load(run: Run, target: Target, proxy: Any) -> Any:
-    """Return a new built-in container with the content of a variable's proxy."""
     container = proxy.to_builtin().copy()
     layout = target.owner.layout
     if isinstance(container, set):
@@ -122,7 +121,6 @@ def load_links(run: Run, layout: Layout) -> None:
 
 
 def _prepare_links(run: Run, layout: Layout, place: Place) -> Write:
-    """Find the variables that share containers, and return a function that writes them as the links."""
     held: dict[tuple[Any, str], Any] = {}
     # An entry of a table is in `values` too, and the whole table in `real` replaces it.
     for variable, value in (run.bindings.values | run.bindings.real).items():

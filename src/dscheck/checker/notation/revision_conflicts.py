@@ -28,8 +28,6 @@ from dscheck.checker.notation.revisions import (
 
 
 class _Addition(NamedTuple):
-    """The member `name` that a revision added to the catalogue's class `base`, from which `cls` inherits."""
-
     cls: type
     base: type
     name: str

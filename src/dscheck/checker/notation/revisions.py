@@ -32,9 +32,7 @@ from dscheck.common.errors import ModelError
 _Class = TypeVar("_Class", bound=type)
 _TABLE: Final = "dscheck.models._revisions"
 _REVISION: Final = "__dscheck_revision__"
-"""The class attribute with the revision number of a generated class."""
 _FALLBACK: Final = "__dscheck_fallback__"
-"""The class attribute with the `_Fallback` of a fallback."""
 
 
 class Change(NamedTuple):
@@ -57,8 +55,6 @@ class Change(NamedTuple):
 
 
 class _Fallback(NamedTuple):
-    """The class that a former revision stands in for, and the reason."""
-
     original: type
     conflict: str
 
@@ -75,7 +71,6 @@ class ModelChange(NamedTuple):
         return self.module.rpartition(".")[2]
 
     def list_mixins(self, cls: type) -> list[type]:
-        """Return the subclass of `cls` that undoes this change, if there is one."""
         mixins = import_module(f"{_TABLE}.{self.change.undone_by}").MIXINS if self.change.undone_by else ()
         return [mixin for mixin in mixins if mixin.__bases__[0] is cls]
 
@@ -97,12 +92,10 @@ def is_user_class(cls: type) -> bool:
 
 
 def may_fall_back(model: type) -> bool:
-    """Return whether a class is a user's, and has not chosen a revision with `at_revision`."""
     return not is_in_catalogue(model) and not hasattr(model, _REVISION)
 
 
 def _list_changes(model: type) -> list[ModelChange]:
-    """Return all changes of the catalogue models that a class is or inherits from."""
     modules = dict.fromkeys(base.__module__ for base in model.__mro__ if is_in_catalogue(base))
     entries = []
     for module in modules:
@@ -227,7 +220,6 @@ def find_needed_revision(model: type, saved: int | None) -> int | None:
 
 
 def list_missing_properties(model: type) -> list[str]:
-    """Return the properties that only later revisions have."""
     return list(dict.fromkeys(name for entry in _list_undone(model) for name in entry.change.new_properties))
 
 

@@ -112,7 +112,6 @@ class Place:
 
 
 def _format_name(target: Place | Collection, key: Hashable) -> str:
-    """Format a variable or table entry. Only a node, which is `Ranked`, is shown as the owner."""
     name = f"{target.owner}.{target.name}" if isinstance(target.owner, Ranked) else target.name
     return name if key is None else f"{name}[{format_value(key)}]"
 
@@ -189,15 +188,13 @@ class Run(ABC):
     """The container variables that the method has read through a live copy, each as its node and name."""
 
     def has_changed(self, owner: Node, name: str) -> bool:
-        """Return whether the run has changed a variable, or a part of it. Only a tracked run knows."""
+        """Only a tracked run knows this."""
         return False
 
     def note_copy(self) -> None:
-        """Prepare for copies of nodes, which must not get into the state."""
         self.has_copies = True
 
     def is_read_only(self, layout: Layout) -> bool:
-        """Return whether the run must not change the variables of this model."""
         return False
 
     def needs_proxies(self, layout: Layout) -> bool:
@@ -371,7 +368,6 @@ class Run(ABC):
         """Return one option, or raise `Disabled` if there is none. The checker makes a run for each."""
 
     def evaluate_before(self, function: Callable[[], Any]) -> Any:
-        """Evaluate `function` in the state before the step."""
         raise ModelError(
             "before(...) reads the state before a step; use it only in a method marked @every_step"
         )
@@ -405,11 +401,9 @@ _current: ContextVar[Run | None] = ContextVar("dscheck run", default=None)
 
 
 current_run: Callable[[], Run | None] = _current.get
-"""Returns the current run, or None outside of one."""
 
 
 def require_run(subject: object) -> Run:
-    """Return the current run for an access to `subject`; raise ModelError outside of a run."""
     if (run := _current.get()) is None:
         raise ModelError(
             f"{subject} is only available while an action or property runs, because it depends on the state; "

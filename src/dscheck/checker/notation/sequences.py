@@ -71,8 +71,6 @@ def _comparison_method(name: str) -> Any:
 
 
 class TrackedSequence(Proxy, MutableSequence[Any]):
-    """A list or deque whose content is stored in the state."""
-
     builtin_class: ClassVar[type[Any]]
     """The built-in class that it imitates."""
     builtin = None
@@ -88,14 +86,12 @@ class TrackedSequence(Proxy, MutableSequence[Any]):
         return self.open().read_all().copy()
 
     def open(self) -> ItemBuffer:
-        """Return the current run's buffer for this variable."""
         run = require_run(self._place)
         if (buffer := run.bindings.buffers.get(self._place)) is None:
             buffer = run.bindings.buffers[self._place] = ItemBuffer(run, self._place, self.builtin_class)
         return cast(ItemBuffer, buffer)
 
     def replaced_by(self, value: Any) -> TrackedSequence | BorrowedSequence:
-        """Return the object that the variable holds after `value` is assigned to it."""
         if not self._is_same_class(value):
             name = self.builtin_class.__name__
             raise ModelError(
@@ -112,7 +108,6 @@ class TrackedSequence(Proxy, MutableSequence[Any]):
         return BorrowedSequence(value if type(value) is self.builtin_class else self.builtin_class(value))
 
     def _is_same_class(self, other: Any) -> bool:
-        """Return whether `other` is also a list, or also a deque."""
         other_class = other.builtin_class if isinstance(other, TrackedSequence) else type(other)
         return issubclass(other_class, self.builtin_class)
 
@@ -151,7 +146,6 @@ class TrackedSequence(Proxy, MutableSequence[Any]):
                 yield self[index]
 
     def extend(self, items: Iterable[Any]) -> None:
-        """Append all items, without observing this list."""
         self._mutate("extend", _Contents(items))
 
     def copy(self) -> Any:
@@ -196,11 +190,9 @@ class TrackedSequence(Proxy, MutableSequence[Any]):
         self.extend(items)
 
     def _observe(self, name: str, *arguments: Any) -> Any:
-        """Call a reading method, observing only its result or exception."""
         return self._call(name, arguments, is_mutating=False)
 
     def _mutate(self, name: str, *arguments: Any) -> Any:
-        """Call a mutating method as a blind update, observing only its result or exception."""
         return self._call(name, arguments, is_mutating=True)
 
     def _call(self, name: str, arguments: tuple[Any, ...], *, is_mutating: bool) -> Any:
@@ -256,7 +248,6 @@ class TrackedList(TrackedSequence):
     builtin_class = _imitated_class = list
 
     def sort(self, **options: Any) -> None:
-        """Sort the items; this observes all of them."""
         self._replace_content(sorted(self.to_builtin(), **options))
 
 
@@ -270,7 +261,6 @@ class TrackedDeque(TrackedSequence):
         self._change_count = 0
 
     def extendleft(self, items: Iterable[Any]) -> None:
-        """Prepend the items one by one, without observing this deque."""
         self._mutate("extendleft", _Contents(items))
 
     def __iter__(self) -> Iterator[Any]:
@@ -282,7 +272,6 @@ class TrackedDeque(TrackedSequence):
         return islice(self._guard_iteration(self._iterate_backwards(length), self._change_count), length)
 
     def _guard_iteration(self, items: Iterator[Any], change_count: int) -> Iterator[Any]:
-        """Yield the items, and raise if the deque has changed since the iterator was created."""
         while self._change_count == change_count:
             try:
                 yield next(items)
@@ -306,7 +295,6 @@ def _cached_call(builtin_class: type[Any], name: str, *positions: int) -> Method
 
 
 def _to_value(argument: Any) -> Any:
-    """Convert a slice or a counter to a value; return other arguments unchanged."""
     if isinstance(argument, slice):
         return Slice(*map(_to_value, (argument.start, argument.stop, argument.step)))
     return argument.value if isinstance(argument, Counter) else argument

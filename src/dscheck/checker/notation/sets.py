@@ -202,7 +202,6 @@ class TrackedSet(ObservedSet, Proxy, MutableSet[Any]):
         return self._collection.owner.layout.can_hold(self._collection, element)
 
     def _validate(self, elements: Iterable[Any]) -> list[Any]:
-        """Return the elements as a list, and check that the set can hold each."""
         checked = list(map(seal, restore_nodes(tuple(in_order(elements)), self._collection)))
         for element in checked:
             values.check_value(element, f"element of {self._name}")
@@ -215,7 +214,6 @@ class TrackedSet(ObservedSet, Proxy, MutableSet[Any]):
         return checked
 
     def replaced_by(self, value: Any) -> TrackedSet:
-        """Return the set that the variable holds after `value` is assigned to it."""
         if isinstance(value, TrackedSet):
             return value
         if not isinstance(value, Set):
@@ -232,11 +230,9 @@ class TrackedSet(ObservedSet, Proxy, MutableSet[Any]):
         self.update(members)
 
     def add(self, element: Any) -> None:
-        """Add an element, without observing the set."""
         self.update((element,))
 
     def discard(self, element: Any) -> None:
-        """Remove an element, without observing the set."""
         element = _to_element(element)
         if self._can_hold(element):
             self._put(element, False)
@@ -249,13 +245,11 @@ class TrackedSet(ObservedSet, Proxy, MutableSet[Any]):
             self.discard(element)
 
     def update(self, *others: Iterable[Any]) -> None:
-        """Add all elements of `others`, without observing this set."""
         elements = [element for other in others for element in self._validate(other)]
         for element in elements:
             self._put(element, True)
 
     def difference_update(self, *others: Iterable[Any]) -> None:
-        """Remove all elements of `others`, without observing this set."""
         elements = [element for other in others for element in in_order(other)]  # `other` may be this set
         for element in elements:
             self.discard(element)

@@ -38,7 +38,6 @@ N = TypeVar("N", bound=Node)
 
 
 def set_up(model: Model) -> None:
-    """Run the model's `setup`, at the precision that it needs, and set its layout and initial states."""
     original_attributes = dict(vars(model))
 
     def attempt(precision: Precision) -> None:
@@ -69,7 +68,6 @@ def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:
         previous_attributes = attributes
         changed, numbers = numbering.select_changes(run.written)
         start = InitialState(changed, tuple(run.sent), run.list_orders())
-        # This is equal for equal states.
         identity = (numbers, values.key(start.sent), frozenset(start.orders))
         if identity in starts:
             layout.repeated_starts.append(start)
@@ -200,7 +198,6 @@ class SetupRun(Run):
         return None
 
     def attributes(self, original_attributes: dict[str, Any]) -> dict[str, Any]:
-        """Return the ordinary attributes that this run set on the model and its nodes."""
         # The five names are dscheck's own attributes of a model or a node.
         ignored = {*original_attributes, "layout", "_setup_run", "_model", "name", "_rank"}
         return {
@@ -211,7 +208,6 @@ class SetupRun(Run):
         }
 
     def check_same(self, subject: str, this: object, other: object) -> None:
-        """Reject a difference between two runs in something that is not part of the state."""
         if this != other:
             raise ModelError(
                 f"{self._model}.setup: {subject} differs between two choices, {this!r} and {other!r}; "
@@ -221,7 +217,6 @@ class SetupRun(Run):
     # -- nodes and domains
 
     def make(self, kind: type[N], count: int, prefix: str) -> list[N]:
-        """Create nodes; later runs reuse the objects of the first."""
         nodes = [self._make(kind, f"{prefix}{number}") for number in range(1, count + 1)]
         self.nodes += nodes
         return nodes

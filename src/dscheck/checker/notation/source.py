@@ -66,7 +66,6 @@ class SourceFile:
 
 
 def _iter_definitions(node: ast.AST, scope: Scope) -> Iterator[tuple[ast.ClassDef | ast.FunctionDef, Scope]]:
-    """Yield each class and `def` below a node, with its scope. Expressions hold none, so they are skipped."""
     for child in ast.iter_child_nodes(node):
         if isinstance(child, ast.ClassDef | ast.FunctionDef):
             yield child, scope
@@ -76,7 +75,6 @@ def _iter_definitions(node: ast.AST, scope: Scope) -> Iterator[tuple[ast.ClassDe
 
 
 def iter_used_names(scope: ast.AST, *, attributes: bool) -> Iterator[str]:
-    """Yield the names and strings within a node, and if `attributes` is set, the attributes."""
     for node in ast.walk(scope):
         match node:
             case ast.Name(id=name) | ast.Constant(value=str(name)):
@@ -120,7 +118,6 @@ def list_functions(cls: type) -> list[FunctionType]:
 
 
 def list_files(cls: type) -> list[str]:
-    """Return the file of a class, and those of its functions."""
     own = getattr(sys.modules.get(cls.__module__), "__file__", None)
     names = [own, *(function.__code__.co_filename for function in list_functions(cls))]
     return list(dict.fromkeys(filter(None, names)))

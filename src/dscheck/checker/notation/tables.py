@@ -140,8 +140,6 @@ class _Items(ItemsView[Any, Any]):
 
 
 class TrackedTable(Proxy, MutableMapping[Any, Any]):
-    """The dict in a table variable. Each entry is read and written separately."""
-
     _invalid_reason = (
         "a table, whose entries differ from state to state; write tuple(table.items()), or read one entry"
     )
@@ -221,7 +219,6 @@ class TrackedTable(Proxy, MutableMapping[Any, Any]):
         )
 
     def replaced_by(self, value: Any) -> TrackedTable:
-        """Return the table that the variable holds after `value` is assigned to it."""
         if isinstance(value, TrackedTable):
             return value
         builtin = BorrowedContainer(self.to_dict(value))
@@ -230,7 +227,6 @@ class TrackedTable(Proxy, MutableMapping[Any, Any]):
         return assigned
 
     def to_dict(self, value: Any) -> dict[Any, Any]:
-        """Return the built-in dict for an object that is assigned to the table."""
         if isinstance(value, Each):
             value = {key: deepcopy(value.value) for key in self._declared_keys}
         if not isinstance(value, Mapping):

@@ -107,7 +107,6 @@ class TypeSubstitutes:
             self._add(function, "__defaults__", value, original)
 
     def add_member(self, holder: Any, name: str, value: Any) -> None:
-        """Substitute an item of a dict, or an attribute, if its value is `type`."""
         if _is_type(value):
             self._add(holder, name, _Type, type)
 

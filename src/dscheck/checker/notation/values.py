@@ -88,7 +88,6 @@ def key(value: object) -> Hashable:
 
 
 def _key_of_parts(value: object) -> Hashable:
-    """Return the key of any other object, from its class, its content and all its attributes."""
     cls: Any = type(value)
     info = inspect_type(cls)
     if info.has_identity:  # one object for each value, as with classes and functions
@@ -214,7 +213,6 @@ def _format_record(value: object, parts: Iterable[tuple[str, Any]]) -> str:
 
 
 def _safe_repr(value: object) -> str:
-    """Return the `repr` of an object, or a substitute if that raises."""
     try:
         return repr(value)
     except (KeyboardInterrupt, ControlFlow):
@@ -235,12 +233,10 @@ def check_value(value: object, context: object) -> None:
 
 
 def is_value(value: object) -> bool:
-    """Return whether `check_value` accepts an object."""
     return type(value) in SCALARS or not find_problem(value)
 
 
 def is_valid_class(cls: type) -> bool:
-    """Return whether instances of a class can be valid values."""
     return _find_class_problem(cls) is None
 
 
@@ -306,7 +302,6 @@ def _suggest_replacement(cls: type) -> str:
 
 
 def _find_instance_problem(value: object) -> str | None:
-    """Return why this object is invalid although its class is valid, or None."""
     if isinstance(value, FunctionType) and "<locals>" in value.__qualname__:
         return (
             "a local function, which is created again on every call, so no two states would be equal; "
@@ -322,7 +317,6 @@ def _find_instance_problem(value: object) -> str | None:
 
 
 def _find_assignable(value: object) -> str | None:
-    """Return the name of an attribute that can be assigned, or None."""
     cls: Any = type(value)
     if getattr(vars(cls).get("__dataclass_params__"), "frozen", False):
         return None  # the common case needs no probing

@@ -158,7 +158,6 @@ class Variable(VariableBase):
         self.name = name
 
     def get(self, owner: Any, key: Hashable = None) -> Any:
-        """Read the variable, or its table entry `key`."""
         layout = owner.layout
         place = layout.place(owner, self.name, key)
         run = require_run(place)
@@ -172,7 +171,6 @@ class Variable(VariableBase):
         return value
 
     def set(self, owner: Any, value: Any, key: Hashable = None) -> None:
-        """Assign the variable, or its table entry `key`."""
         layout = owner.layout
         place = layout.place(owner, self.name, key)
         run = require_run(place)
@@ -189,11 +187,9 @@ class Variable(VariableBase):
             run.bindings.changes[layout] = CHANGED
 
     def reset(self, owner: Any) -> None:
-        """Assign a copy of the declared initial value."""
         self.set(owner, deepcopy(self.declared_as))
 
     def coerce(self, owner: Any, value: Any, key: Hashable = None) -> Any:
-        """Validate `value`, and return the object that the variable holds after it is assigned."""
         pack(value, owner.layout.place(owner, self.name, key))
         return value
 
@@ -202,7 +198,6 @@ class Variable(VariableBase):
         return value
 
     def initial_at(self, place: Place) -> Any:
-        """Return the declared initial value of one of its places."""
         return self.initial
 
     def allow_none(self) -> Variable:
@@ -350,7 +345,6 @@ class TableVariable(ObjectVariable):
         return self.entry(table_key).initial_at(place)
 
     def entry(self, key: Hashable) -> Variable:
-        """Return the declaration of the entry `key`."""
         return self.declared.get(key, self.entries)
 
     def make_tracked(self, owner: Any, key: Hashable = None) -> TrackedTable:

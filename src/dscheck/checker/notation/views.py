@@ -51,12 +51,10 @@ def view(function: View) -> View:
 
 
 def name_views(model: Model) -> str:
-    """Return the name of a model's view for error messages and reports: `@view lag`."""
     return f"@view {', '.join(declared.name for declared in model.declared(VIEW))}"
 
 
 def evaluate_view(declared: Declared, model: Model, args: Sequence[Any]) -> Hashable:
-    """Evaluate a view in the current run, and return the key of its value."""
     try:
         with user_code(declared):
             value = _freeze(declared.call(model, *args))

@@ -96,9 +96,7 @@ class CompiledModel(ABC):
         self.counted = [method.name for method in model.declared(COUNTED) if method.name in selected]
         """The names of the selected @counted predicates, whose states are counted rather than checked."""
         self.spec: CompiledModel | None = None
-        """The abstract model of @refines."""
         self.has_symmetry = False
-        """Whether searches use symmetry reduction."""
         self.has_copies = False
         """Whether a run has taken a snapshot of a node with `copy` or `deepcopy`."""
         self.stored_copies: set[str] = set()
@@ -141,7 +139,6 @@ class CompiledModel(ABC):
         return [tree for tree, instance in enumerate(self.instances) if instance.kind in kinds]
 
     def runs(self, tree: int, state: State, picks: Sequence[int] = ()) -> Iterator[Footprint]:
-        """Run an instance on a state, once for each combination of choices after the prefix `picks`."""
         return self._branches(tree, observe_state(state), picks)
 
     def _branches(self, tree: int, observe: Observe, picks: Sequence[int]) -> Iterator[Footprint]:
@@ -165,7 +162,6 @@ class CompiledModel(ABC):
         return surroundings.watch(instance, self._perform, tree, run, picks)
 
     def _perform(self, tree: int, run: TrackedRun | RefinementRun, picks: Sequence[int]) -> Footprint:
-        """Call the instance's method within `run`, and turn the way in which it ends into a leaf."""
         instance = self.instances[tree]
         # `recorder` collects the path. It is the run itself, unless the run has two states, as for a step
         # property or a mapping. It is then the part of the run that reads this tree's state.
@@ -176,11 +172,11 @@ class CompiledModel(ABC):
             with self.model.layout.lock, running(run):
                 result = instance.perform(recorder)
                 has_returned = True
-        except Disabled:  # a `require` failed
+        except Disabled:
             pass
         except OtherStateNeeded:
             leaf = FIRST_TREE + self._continuation_tree(instance, recorder.path)
-        except Diverged as diverged:  # it did not repeat the observations or choices of an earlier run
+        except Diverged as diverged:
             raise hidden_state_error(instance, str(diverged), self.surroundings) from None
         except (ModelError, KeyboardInterrupt) as misuse:
             if has_returned and isinstance(misuse, ModelError):  # no line of the model is in its traceback
@@ -265,7 +261,6 @@ class CompiledModel(ABC):
                 raise ModelError(f"{both} assign {place} of the abstract model; assign it in one of them")
 
     def register_messages(self, sent: Iterable[Message]) -> None:
-        """Add the delivery steps of messages that are sent for the first time."""
         for message in sorted(sent, key=order):
             delivery = self.encoding.network.delivery(message)
             if delivery.identity not in self._deliverable:
@@ -294,7 +289,6 @@ class CompiledModel(ABC):
         return FIRST_ERROR - (len(self.errors) - 1)
 
     def first_message(self, instance: Instance) -> Message:
-        """Return the message for which a delivery instance was created."""
         assert instance.delivery is not None, "only deliveries need a message"
         return self._deliverable[instance.delivery.identity]
 
@@ -340,14 +334,12 @@ class CompiledModel(ABC):
 
     @contextmanager
     def reading(self, state: State) -> Iterator[Run]:
-        """Return a context in which the model's methods read `state`."""
         run = ReadOnlyRun(self.encoding, observe_state(state), "an explanation")
         with self.model.layout.lock, running(run):
             yield run
 
     @contextmanager
     def reading_step(self, before: State, after: State) -> Iterator[StepRun]:
-        """Return a context in which the model's methods read the transition from `before` to `after`."""
         run = StepRun(self.encoding, observe_state(before), observe_state(after), "a step property")
         with self.model.layout.lock, running(run):
             yield run
@@ -371,10 +363,7 @@ class CompiledModel(ABC):
         return abstract
 
     def is_same_leaf(self, first: int, second: int) -> bool:
-        """Return whether two runs had the same outcome.
-
-        Exception texts are ignored: they may hold addresses.
-        """
+        """Exception texts are ignored: they may hold addresses."""
         if first <= FIRST_ERROR and second <= FIRST_ERROR:
             first_error, second_error = self.errors[FIRST_ERROR - first], self.errors[FIRST_ERROR - second]
             return type(first_error) is type(second_error)

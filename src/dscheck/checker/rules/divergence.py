@@ -13,10 +13,7 @@ from dscheck.common.errors import HiddenState
 
 
 def describe_divergence(slots: Slots, expected: int | None, actual: int | None) -> str:
-    """Describe where two runs diverge, from the code of what each did next.
-
-    A code is the number of an observation, or -n for a choice between n options, or None if the run ended.
-    """
+    """What a run did next is an observation's number, -n for a choice of n options, or None if it ended."""
     if expected is None and actual is None:
         return "it had a different outcome"
     return f"this time it {_describe_code(slots, actual)} where it {_describe_code(slots, expected)} before"

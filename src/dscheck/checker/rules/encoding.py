@@ -87,7 +87,6 @@ class Encoding:
         return StateView(self, state)
 
     def places(self) -> Iterator[Place]:
-        """Yield the places of all variables: the fixed ones, later members of collections, and monitors."""
         yield from self._fixed
         fixed = set(self._fixed)
         for collection in self.layout.collections:

@@ -30,7 +30,6 @@ MAX_PARTITIONED_NODES: Final = 24
 
 
 def can_happen(layout: Layout, kind: str) -> bool:
-    """Return whether the model's budget for this fault is positive in some initial state."""
     if kind not in layout.budgets:
         return False
     budget = layout.budgets[kind]
@@ -58,7 +57,6 @@ def require_up(run: Run, layout: Layout, node: Node) -> None:
 
 
 def crash(run: Run, layout: Layout, node: Node) -> None:
-    """Reset the node's volatile variables. With a restart budget, the node is down until it restarts."""
     spend(run, layout, "crash")
     if node in layout.up:
         require_up(run, layout, node)
@@ -139,11 +137,9 @@ class SubMultisets(Sequence[tuple[T, ...]]):
     def __getitem__(self, index: int) -> tuple[T, ...]:  # type: ignore[override]
         if not 0 <= index < len(self):
             raise IndexError(index)
-        # Find the size, by skipping all results of each smaller size.
         size, taken = 1, list[T]()
         while index >= (count := self._ways[-1][size]):
             index, size = index - count, size + 1
-        # Find the number of copies from each group likewise; the results with more copies come first.
         for copies, ways in zip(self._copies, reversed(self._ways[:-1]), strict=True):
             count_taken = min(size, len(copies))
             while index >= (count := ways[size - count_taken]):
@@ -177,11 +173,7 @@ def heal(run: Run, cut: Place) -> None:
 
 
 def is_cut_off(run: Run, layout: Layout, message: Message) -> bool:
-    """Return whether the partition separates the message's sender from its receiver.
-
-    `run.view` records only this answer as read, and not the whole partition. So the engine can reuse the run
-    under every partition that gives the same answer.
-    """
+    """Only the answer is observed, so the footprint applies under every partition that gives it."""
     src, dst = message.src, message.dst
     if layout.partition is None or src is None:
         return False

@@ -85,8 +85,6 @@ UNFAIR, WEAK, STRONG = range(3)
 
 @dataclass(frozen=True)
 class Instance:
-    """A method of the model, or a built-in step, with its arguments."""
-
     kind: str
     """action, receive, fault, refines, VIEW, SYMMETRY_CHECK, CONTINUATION, or one of PREDICATES."""
     name: str
@@ -100,7 +98,6 @@ class Instance:
     step_observations: StepObservations | None = None
     """For a step property (@every_step): what it has read so far of the states before and after the step."""
     repeats_steps: bool = False
-    """Whether its steps are all steps of another instance too, and it exists only to make them fair."""
     formula: Formula | None = field(default=None, compare=False)
     """For a @temporal property, its formula; for a CONDITION, that part of it."""
 
@@ -120,11 +117,9 @@ class Occurrence(NamedTuple):
 
     instance: Instance
     enabled: bool
-    """False if a guard failed; the step then has no effect."""
     chosen: tuple[Any, ...]
     sent: tuple[Message, ...]
     recorded: tuple[Event, ...]
-    """The invocations and completions of client operations."""
     removed: tuple[Message, ...]
     """The messages that left the network, by delivery or loss."""
     delivered: Message | None
@@ -143,7 +138,6 @@ class Occurrence(NamedTuple):
 
 
 def fixed_steps(model: Model) -> Iterator[Instance]:
-    """Yield the steps that exist from the start: actions, batch handlers, and node and partition faults."""
     layout = model.layout
     for declared in model.declared("action"):
         for args in model.instances_of(declared):
@@ -174,7 +168,6 @@ def batch_steps(model: Model) -> Iterator[Instance]:
 
 
 def delivery_steps(model: Model, delivery: Delivery) -> Iterator[Instance]:
-    """Yield the steps that a message enables: its receipt, loss and duplication."""
     layout, handler, subject = model.layout, delivery.handler, delivery.subject
     receive = partial(_receive, model=model, delivery=delivery)
     args, fairness = (delivery.dst, subject), declared_fairness(handler)
@@ -205,7 +198,6 @@ def fair_batches(model: Model, delivery: Delivery) -> Iterator[Instance]:
 
 
 def declared_fairness(declared: Declared) -> int:
-    """Return the engine's code for the `fair` option; the default is weak fairness."""
     return {False: UNFAIR, "strong": STRONG}.get(declared.options.get("fair", True), WEAK)
 
 
@@ -217,7 +209,6 @@ def _make_fault(function: Callable[..., None], args: tuple[Any, ...], **bound: A
 
 
 def _act(run: TrackedRun, model: Model, declared: Declared, args: tuple[Any, ...]) -> None:
-    """Perform an action. It is disabled while a node among its arguments is down."""
     for arg in args:
         if isinstance(arg, Node):
             faults.require_up(run, model.layout, arg)
@@ -239,7 +230,6 @@ def _receive_batch_with(run: TrackedRun, model: Model, delivery: Delivery) -> No
 def _receive_batch(
     run: TrackedRun, model: Model, declared: Declared, node: Node, required: Message | None = None
 ) -> None:
-    """Deliver a batch of the node's messages for this handler, which includes `required` if given."""
     faults.require_up(run, model.layout, node)
     distinct = {
         key(message): message
@@ -275,7 +265,6 @@ def _lose(run: TrackedRun, model: Model, delivery: Delivery) -> None:
 
 
 def _peek_deliverable(run: TrackedRun, model: Model, delivery: Delivery) -> Message:
-    """Return the message to deliver; disable the step if its destination is down or cut off."""
     message = _peek(run, delivery)
     faults.require_up(run, model.layout, message.dst)
     faults.require(not faults.is_cut_off(run, model.layout, message))
@@ -283,7 +272,6 @@ def _peek_deliverable(run: TrackedRun, model: Model, delivery: Delivery) -> Mess
 
 
 def _peek(run: TrackedRun, delivery: Delivery) -> Message:
-    """Return the message of a delivery, without removing it; disable the step if there is none."""
     run.delivered = delivery.peek(run)
     if run.delivered is None:
         raise Disabled
@@ -294,10 +282,6 @@ def _peek(run: TrackedRun, delivery: Delivery) -> Message:
 
 
 def predicate_instances(model: Model, selected: Collection[str]) -> Iterator[Instance]:
-    """Yield the instances of the properties, @bound and @ends methods whose names are in `selected`.
-
-    MONITORED properties are left to `monitor_instances`.
-    """
     for kind in PREDICATES:
         for declared in model.declared(kind):
             if kind in MONITORED or declared.name not in selected:
@@ -314,11 +298,8 @@ def predicate_instances(model: Model, selected: Collection[str]) -> Iterator[Ins
 
 
 def _formula_instances(model: Model, declared: Declared, args: tuple[Any, ...]) -> Iterator[Instance]:
-    """Yield the instance of a @temporal property, and then one for each distinct condition in its formula.
-
-    `always(implies(p, eventually(q)))` gives three instances: the formula, p and q. A formula has no value in
-    a single state, so the first only carries it, and returns True as a placeholder.
-    """
+    """`always(implies(p, eventually(q)))` gives three instances: the formula, p and q. A formula has no value
+    in a single state, so the first only carries it, and returns True as a placeholder."""
     formula = build_formula(declared, model, args)
     yield Instance(TEMPORAL, declared.name, args, declared.function, lambda _: True, formula=formula)
     for atom in dict.fromkeys(formula.atoms()):

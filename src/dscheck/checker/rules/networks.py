@@ -114,7 +114,6 @@ class Network(ABC):
     def contains(self, run: SlotRun, message: Message) -> bool: ...
 
     def copies(self, run: SlotRun, message: Message) -> int:
-        """Return the number of copies of a message that is in flight."""
         return 1
 
     @abstractmethod
@@ -126,7 +125,6 @@ class Network(ABC):
         """Return the distinct matching messages, in canonical order."""
 
     def find_collection(self, message_filter: MessageFilter) -> Collection | None:
-        """Return the collection with one place for each matching message; None if there is none."""
         return None
 
     @abstractmethod
@@ -165,7 +163,6 @@ class Network(ABC):
         return self._collections[group]
 
     def _collection_for(self, message_filter: MessageFilter) -> Collection:
-        """Return the collection of the matching messages; places created later join it too."""
         if not message_filter.fields:
             return self._collection(message_filter.message_class)
         if message_filter not in self._selections:
@@ -176,7 +173,6 @@ class Network(ABC):
         return self._selections[message_filter]
 
     def is_selection(self, collection: Collection) -> bool:
-        """Return whether the collection selects messages by their fields."""
         return any(selection is collection for selection in self._selections.values())
 
     def _sorted_places(self) -> list[Place]:
@@ -186,8 +182,6 @@ class Network(ABC):
 
 
 class UnorderedNetwork(Network):
-    """A network with one place for each message."""
-
     zero: Hashable = False
     """The value of the place of a message that is not in flight."""
 
@@ -231,8 +225,6 @@ class UnorderedNetwork(Network):
 
 
 class SetNetwork(UnorderedNetwork):
-    """A network that merges equal messages."""
-
     def put(self, run: SlotRun, message: Message) -> None:
         run.write(self.place(message), True)
 
@@ -247,8 +239,6 @@ class SetNetwork(UnorderedNetwork):
 
 
 class BagNetwork(UnorderedNetwork):
-    """A network that counts the copies of each message."""
-
     zero = 0
 
     def put(self, run: SlotRun, message: Message) -> None:
@@ -299,7 +289,6 @@ class Queue(ComparedByIdentity):
         return reversed(backwards)
 
     def _prefixes(self) -> Iterator[Queue]:
-        """Yield this queue and its non-empty prefixes, longest first."""
         queue = self
         while queue:
             yield queue
@@ -314,7 +303,7 @@ class Queue(ComparedByIdentity):
 
     def map(self, function: Callable[[Message], Message]) -> Queue:
         result = self
-        while result:  # find the empty queue
+        while result:
             result = result._prefix
         for message in self:
             result = result.push(function(message))
@@ -335,8 +324,6 @@ class Queue(ComparedByIdentity):
 
 
 class FifoNetwork(Network):
-    """Each channel delivers its messages in the order of sending."""
-
     def __init__(self, model: Model, slots: Slots) -> None:
         super().__init__(model, slots)
         self._empty = Queue()
@@ -354,7 +341,6 @@ class FifoNetwork(Network):
         run.operate(self.place(message), "pop", Queue.pop)
 
     def contains(self, run: SlotRun, message: Message) -> bool:
-        """Observe only whether the queue contains the message."""
         identity = key(message)
         is_present = run.view(
             self.place(message), ("holds", identity), lambda queue: identity in map(key, queue)
@@ -408,7 +394,6 @@ class FifoNetwork(Network):
         return lambda state: scan(*map(state.__getitem__, positions))
 
     def delivery(self, message: Message) -> Delivery:
-        """Return the delivery of the channel's head. Each channel has one for each handler."""
         handler, channel = self._model.handler(message), self.place(message)
         name = ("head for", handler.name)
 
@@ -425,7 +410,6 @@ class FifoNetwork(Network):
         return Delivery((channel, handler.name), handler, message.dst, channel_label, peek, presence)
 
     def messages(self, state: State) -> Iterator[Message]:
-        """Yield the messages channel by channel, oldest first."""
         for place in self._sorted_places():
             yield from self._slots.value(place, state)
 

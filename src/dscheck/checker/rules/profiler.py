@@ -32,7 +32,6 @@ _SAMPLE_SPACING: Final = 16
 """If a method's run number n is sampled, the next n / 16 are not. So the sample grows logarithmically."""
 
 _Line = tuple[str, int]
-"""A file and a line number."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,12 +59,9 @@ class Tally:
     _started: float = 0.0
     _next_sample: int = 0
     _reads: Counter[tuple[_Line, int]] = field(default_factory=Counter)
-    """How often each line has made each observation, in the sample. An observation is given by its number."""
     _results: defaultdict[int, set[int]] = field(default_factory=lambda: defaultdict(set))
-    """The different results of each observation, in the sample."""
 
     def __enter__(self) -> Tally:
-        """Add the time of the block, also if a limit ends it."""
         self._started = perf_counter()
         return self
 
@@ -89,7 +85,6 @@ class Tally:
         return observe_and_record
 
     def find_costliest_line(self) -> _Line:
-        """Return the line with the highest positive score; if there is none, the method's first line."""
         scores: defaultdict[_Line, float] = defaultdict(float)
         for (line, observation), count in self._reads.items():
             scores[line] += count * log2(len(self._results[observation]))

@@ -113,8 +113,6 @@ class Update(ABC):
 
 
 class Values(Protocol):
-    """An interning table for the values of one place."""
-
     values: list[Any]
 
     def number(self, value: Any) -> int:
@@ -122,8 +120,6 @@ class Values(Protocol):
 
 
 class Numbering:
-    """Interns values in order of appearance, distinguishing them by type and value."""
-
     def __init__(self, *values: Hashable) -> None:
         self.values: list[Any] = []
         self._numbers: dict[Hashable, int] = {}
@@ -191,7 +187,6 @@ class Slot:
         self.number = number = rules.add_slot(boolean=boolean)
         self._numbering = values
         self._size = 1
-        """The number of values that the engine knows of."""
         self._views: dict[Hashable, View] = {}
         self.view_limit: int | None = None
         """The number of the first value to which views are not applied; None while they apply to all."""
@@ -201,7 +196,6 @@ class Slot:
 
     @property
     def values(self) -> list[Any]:
-        """Every value that the place has had so far, by number."""
         return self._numbering.values
 
     def number_of(self, value: Hashable) -> int:
@@ -210,13 +204,11 @@ class Slot:
         return number
 
     def find(self, value: Hashable) -> int | None:
-        """Return the number of a value; None if the slot has never had it."""
         # A monitor's slot has another kind of table.
         assert isinstance(self._numbering, Numbering), "the values of a monitor are not looked up"
         return self._numbering.find(value)
 
     def numbers_of(self, values: Sequence[Hashable]) -> list[int]:
-        """Return the numbers of several values, and report the new ones at once."""
         numbers = list(map(self._numbering.number, values))
         self.grow()
         return numbers
@@ -233,7 +225,6 @@ class Slot:
         return self._numbering.number(value, value_key)
 
     def grow(self) -> None:
-        """Report new values to the engine and the views."""
         if len(self.values) > self._size:
             self._size = len(self.values)
             self._rules.grow_slot(self.number, self._size)
@@ -244,7 +235,6 @@ class Slot:
         return name in self._views
 
     def view(self, name: Hashable, function: Function) -> View:
-        """Return the view `name`, creating it from `function` at the first use."""
         if name not in self._views:
             self._views[name] = View(self._rules, self, function)
         return self._views[name]
@@ -261,7 +251,6 @@ class Group:
         self.number = rules.add_group()
         self.places: list[Place] = []
         self.slots: list[int] = []
-        """The slot of each place."""
         self._next: dict[int, Observation] = {}
         self.size = Observation(
             rules.observe_size(self.number),

@@ -27,8 +27,6 @@ if TYPE_CHECKING:
 
 
 class _KeyOrders(dict[Place, tuple[Any, ...]]):
-    """A cache of the sort key of each place within its collection."""
-
     def __missing__(self, place: Place) -> tuple[Any, ...]:
         self[place] = result = order(place.key)
         return result
@@ -36,7 +34,6 @@ class _KeyOrders(dict[Place, tuple[Any, ...]]):
 
 class _Declaration(NamedTuple):
     zero: Hashable
-    """The value with number 0."""
     collections: list[Collection]
     """The place is a member of these while it has another value."""
 
@@ -60,9 +57,7 @@ class Slots:
         self._slots: dict[Place, Slot] = {}
         self._groups: dict[Collection, Group] = {}
         self._operators: dict[tuple[Place, Hashable], int] = {}
-        """The number of each operator, by its place and name."""
         self._updates: dict[int, tuple[Slot, Function]] = {}
-        """The slot and the function of each operator, by its number."""
         self._observed: dict[int, Slot | Group] = {}
         """A cache: the slot or group that each observation reads, by its number."""
         self._key_orders = _KeyOrders()
@@ -77,7 +72,6 @@ class Slots:
             self._declared[place] = _Declaration(zero, [] if within is None else [within])
 
     def join(self, place: Place, within: Collection) -> None:
-        """Make a declared place a member of one more collection."""
         self._declared[place].collections.append(within)
         if place in self._slots:
             self._join_groups(self._slots[place], within)
@@ -113,7 +107,6 @@ class Slots:
         return slot
 
     def _join_groups(self, slot: Slot, collection: Collection) -> None:
-        """Add a slot to the group of a collection, and to those of its selections whose filters keep it."""
         self.group(collection).join(slot)
         for selection in self._selections.get(collection, {}).values():
             _, element_filter = self.selected[selection]
@@ -140,14 +133,12 @@ class Slots:
         return selection
 
     def sort(self, places: Iterable[Place]) -> list[Place]:
-        """Return the places of one collection in the canonical order of their keys."""
         return sorted(places, key=self._key_orders.__getitem__)
 
     def all(self) -> list[Slot]:
         return list(self._slots.values())
 
     def groups(self) -> list[tuple[Collection, Group]]:
-        """Return every collection that has a group, in order of creation."""
         return list(self._groups.items())
 
     def group(self, collection: Collection) -> Group:
@@ -180,7 +171,6 @@ class Slots:
         self._rules.define_operator(operator, list(zip(before, after, strict=True)))
 
     def describe(self, observation: int) -> str:
-        """Describe an observation in the model's terms."""
         for place, slot in self._slots.items():
             if observation in slot.observations():
                 return str(place)
@@ -197,7 +187,6 @@ class Slots:
         return self._observed[observation]
 
     def observed_slots(self, observation: int) -> Iterable[int]:
-        """Return the slots that an observation depends on."""
         subject = self.find_subject(observation)
         return subject.slots if isinstance(subject, Group) else (subject.number,)
 
@@ -227,6 +216,5 @@ class Slots:
         return self._slots[place].values[number] if place in self._slots else self._declared[place].zero
 
     def encode(self, values: dict[Place, Any]) -> list[int]:
-        """Return the state that holds `values`, and number 0 elsewhere."""
         numbers = {self[place].number: self[place].number_of(value) for place, value in values.items()}
         return [numbers.get(slot, 0) for slot in range(len(self._slots))]

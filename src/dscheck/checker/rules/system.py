@@ -54,8 +54,6 @@ if TYPE_CHECKING:
 
 
 class System(CompiledModel):
-    """The decision trees of one model, learned on demand."""
-
     spec: System | None
     """The system of the abstract model that this one refines; None if no @refines is checked."""
 
@@ -104,7 +102,6 @@ class System(CompiledModel):
                 self._add_symmetry_check(tree)
 
     def _add_refinement(self, declared: Declared) -> None:
-        """Add the abstract model, and the trees of the @refines method, which maps a state to its own."""
         if self.spec is not None:
             raise ModelError(
                 f"{declared}: only one abstract model can be checked at a time; select one by its name"
@@ -235,7 +232,6 @@ class System(CompiledModel):
 
 
 def _create_abstract_model(declared: Declared, model: Model) -> Model:
-    """Call the argument of @refines; raise ModelError unless it is a function that returns a model."""
     create = declared.options["spec"]
     if _is_model_class(create) or not callable(create):
         raise ModelError(f"{declared}: @refines takes a function; {_suggest_refines(create)}")
@@ -258,13 +254,11 @@ def _is_model_class(value: object) -> bool:
 
 
 def _suggest_refines(given: object) -> str:
-    """Return the decorator to write, with the name of the model if `given` is one, or its class."""
     cls = given if isinstance(given, type) else type(given)
     return f"write @refines(lambda self: {cls.__name__ if _is_model_class(cls) else 'TheSpec'}(...))"
 
 
 def list_default_properties(model: Model) -> list[str]:
-    """Return the names of the properties that a search checks or counts unless some are selected."""
     return [declared.name for kind in (*PROPERTIES, COUNTED) for declared in model.declared(kind)]
 
 

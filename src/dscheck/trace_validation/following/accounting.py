@@ -55,7 +55,6 @@ _MAX_RELEVANT_FIELDS: Final = 5
 
 
 def measure_coverage(attempt: Attempt) -> Coverage:
-    """Return which steps the log has taken, which values it has shown, and which properties were checked."""
     interpreter, model = attempt.interpreter, attempt.model
     steps = [method.name for kind in ("action", "receive") for method in model.declared(kind)]
     properties = [member.name for member in declared_in(type(model)) if member.kind in (*SAFETY, *LIVENESS)]
@@ -77,7 +76,6 @@ def list_uncovered(coverage: Coverage) -> list[Omission]:
 
 
 def build_account(attempt: Attempt) -> Account:
-    """Return the account of the run that got furthest."""
     request, skipped_count = attempt.request, attempt.reader.skipped_count
     omissions = [
         count_omission(skipped_count, "record", "passed over by the mapping", ignored=True),
@@ -112,7 +110,6 @@ def describe_hidden(attempt: Attempt) -> str:
 
 
 def _list_doubts(attempt: Attempt, goal: Snapshot | None) -> Iterator[Doubt]:
-    """Yield the reasons why a log that fits may prove nothing."""
     if not attempt.interpreter.taken:
         remedy = "check that the mapping returns readings with an action or a received message"
         yield Doubt("the log shows no step of the model", remedy, is_vacuity=True)
@@ -230,7 +227,6 @@ def _list_unused_fields(attempt: Attempt) -> Iterator[Omission]:
 
 
 def _build_field_omission(names: Sequence[str], reason: str, remedy: str = "") -> Omission:
-    """Return the omission of a log's fields, which may be long and many."""
     listed = [abridge(name) for name in names[:_MAX_FIELDS]]
     if len(names) > _MAX_FIELDS:
         listed.append(f"and {len(names) - _MAX_FIELDS:,} more")

@@ -113,7 +113,6 @@ class Attempt:
         return self
 
     def _poll(self) -> None:
-        """Count a step, enforce the limits, and report progress."""
         self._steps += 1
         if self._steps % _POLL_INTERVAL or self.search is None:
             return
@@ -130,12 +129,10 @@ class Attempt:
 
     @property
     def fits(self) -> bool:
-        """Whether it found a run through all events."""
         return self.search is not None and bool(self.search.goals)
 
     @property
     def furthest(self) -> int:
-        """The largest number of events that some run explains."""
         return self.search.furthest if self.search else 0
 
     @property
@@ -150,7 +147,6 @@ class Attempt:
 
 
 def search_fully(model: Model, request: Request, budget: Budget) -> Attempt:
-    """Return the pass that decides whether the logs fit."""
     attempt = _search_with_copies(model, request, budget)
     reader, goals = attempt.reader, attempt.search.goals if attempt.search else []
     # With `complete_sends`, the log must show every message that is sent: in the record of its step
@@ -199,7 +195,6 @@ def _has_merged(attempt: Attempt) -> bool:
 
 
 def _sees_network(attempt: Attempt) -> bool:
-    """Return whether the log or the model has looked at the messages in flight."""
     interpreter = attempt.interpreter
     is_logged = (type(attempt.model), "in_flight") in interpreter.variables.compared
     return is_logged or interpreter.context.network.was_inspected

@@ -79,7 +79,6 @@ class Conclusion:
         return [f"to decide it, log {'; or '.join(wanted)}"] if wanted else []
 
     def describe_obstacle(self) -> str:
-        """Return a clause that says where and why an attempt found no run."""
         search = self._attempt.search
         if not (search and search.dead_end and search.dead_end.event and self._attempt.is_exhausted):
             return "no run was found"
@@ -149,7 +148,6 @@ class Conclusion:
         return self._locate(result, event.where, event.record) if event else result
 
     def _describe_other_violation(self) -> list[str]:
-        """Mention a violated property in a run that was tried, but is not the reported one."""
         if self._attempt.interpreter.first_violation is None:
             return []
         name, where = self._attempt.interpreter.first_violation
@@ -184,7 +182,6 @@ class Conclusion:
         )
 
     def _locate(self, result: Validation, where: Location, record: Any) -> Validation:
-        """Add the file, line and content of the event at which the search ended."""
         return replace(
             result, file=where.file or result.logs[0], line=where.line, record=describe_record(record)
         )

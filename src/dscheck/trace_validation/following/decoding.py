@@ -76,7 +76,6 @@ def build_trace(model: Model, snapshot: Snapshot, length: int | None) -> tuple[T
 
 
 def _build_step(move: Move, after: Cells, renderer: Renderer) -> Step:
-    """Return a move as a step of a trace. `after` has the variables after it."""
     changes = [
         Change(
             str(cell),
@@ -139,7 +138,6 @@ def _summarize_entries(move: Move, cell: Cell, after: Any) -> str:
 
 
 def _find_unsent(steps: list[Step]) -> Counter[TraceMessage]:
-    """Return the messages that the steps remove without having sent them."""
     available, unsent = Counter[TraceMessage](), Counter[TraceMessage]()
     for step in steps:
         unsent += Counter(step.removed) - available

@@ -97,7 +97,6 @@ def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
 
 
 def _use_revision(model: Model, request: Request, revision: int) -> tuple[Model, Request]:
-    """Return the model in a former revision, and the request without the properties that it lacks."""
     former = with_revision(model, revision)
     missing = list_missing_properties(type(former))
     return former, replace(request, properties=[name for name in request.properties if name not in missing])
@@ -112,7 +111,6 @@ def _scan(attempt: Attempt) -> None:
 
 
 def _follow_without_failed_advisory(model: Model, request: Request, budget: Budget) -> Validation:
-    """Follow the logs. If they do not fit, and an advisory property has failed, try again without it."""
     while True:
         request = replace(request, failures={})
         try:
@@ -168,7 +166,6 @@ def _account_for_identity(attempt: Attempt) -> Account:
 
 
 def _conclude(attempt: Attempt, extra_account: Account, budget: Budget) -> Validation:
-    """Return the result of an attempt. `extra_account` has the doubts and warnings from other attempts."""
     extra_account += _account_for_identity(attempt)
     conclusion, search = Conclusion(attempt, extra_account), attempt.search
     if search and search.goals:
@@ -265,7 +262,6 @@ def _group_into_runs(request: Request) -> dict[str, list[tuple[str, Source]]]:
 
 
 def _find_common_actor(attempt: Attempt, runs: dict[str, list[tuple[str, Source]]], budget: Budget) -> str:
-    """Return a node that takes steps in each of the supposed runs, or "" if there is none."""
     # A search that fails has not read the logs to their end, and so has not seen all actors.
     if not attempt.fits:
         with suppress(Restart):

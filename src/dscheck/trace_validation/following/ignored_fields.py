@@ -52,9 +52,7 @@ if TYPE_CHECKING:
 _RECORDS_PER_KIND: Final = 40
 """Only the first records of each kind are examined. A kind is an action and a number of ignored fields."""
 _MAX_FIELDS: Final = 40
-"""The number of distinct ignored fields that are examined."""
 _MAX_STATES: Final = 64
-"""The number of possible states that are examined after one event."""
 _MIN_AGREEMENT: Final = 0.8
 """The share of records that counts as "most" in this module."""
 _MIN_RECORDS: Final = 4
@@ -80,9 +78,7 @@ class _Part(NamedTuple):
     name: str
     value: Any
     owner: str = ""
-    """For a variable, the node or model that has it."""
     has_changed: bool = False
-    """For a variable, whether the step changed it."""
 
 
 @dataclass(slots=True)
@@ -91,7 +87,6 @@ class _Occurrence:
 
     value: Any
     step: str
-    """The record's action."""
     is_redundant: bool
     """Whether the record has the same value as its node or as an argument."""
     arguments: set[str]
@@ -108,14 +103,11 @@ class IgnoredFields:
         self._interpreter = interpreter
         self._sampled: Counter[tuple[Any, int]] = Counter()
         self._occurrences: defaultdict[str, dict[Location, _Occurrence]] = defaultdict(dict)
-        """By the name of an ignored field, its occurrence in each examined line."""
         self._domains: dict[tuple[str, str], list[Any]] = {}
-        """By action and parameter, the values that the argument can have."""
         self._parts_by_line: dict[Location, set[str]] = {}
         """For each examined line, the names of the parts that it does not show."""
 
     def observe(self, event: Event, successors: Sequence[State]) -> None:
-        """Compare the ignored fields of an event with the states that it leads to."""
         reading = event.readings[0]
         kind = reading.action, len(event.ignored)
         if not successors or self._sampled[kind] >= _RECORDS_PER_KIND:
@@ -141,7 +133,6 @@ class IgnoredFields:
                 occurrence.examples.setdefault(part.name, part)
 
     def find_relevant(self) -> dict[str, str]:
-        """Return the ignored fields whose values match a part of the model, each with the reason."""
         relevant = {}
         for name, by_line in self._occurrences.items():
             occurrences = [by_line[where] for where in sorted(by_line)]
@@ -178,7 +169,6 @@ class IgnoredFields:
         return ""
 
     def _iter_open_arguments(self, reading: Reading) -> Iterator[tuple[str, list[Any]]]:
-        """Yield each argument of an action that a reading leaves to be guessed, with its possible values."""
         steps, name = self._interpreter.steps, reading.action
         if name is None or name not in steps.fixed or reading.receives is not None:
             return
@@ -191,7 +181,6 @@ class IgnoredFields:
             yield f"{parameter} of {name}", self._domains[name, parameter]
 
     def _iter_parts(self, event: Event, state: State) -> Iterator[_Part]:
-        """Yield each part of a step and its state that the record does not show."""
         reading, variables = event.readings[0], self._interpreter.variables
         # `move` is the step that led to this state, provided that this event caused it.
         move = state.path.move if state.path and state.path.move.where == event.where else None
@@ -261,7 +250,6 @@ def _is_in_domain(logged: Any, domain: Sequence[Any]) -> bool:
 
 
 def _is_counter(name: str, occurrences: Sequence[_Occurrence]) -> bool:
-    """Return whether a field counts the lines, or is their time stamp."""
     values = [occurrence.value for occurrence in occurrences]
     if len(values) < 2 or not all(type(value) in (int, float) for value in values):
         return False
@@ -272,7 +260,6 @@ def _is_counter(name: str, occurrences: Sequence[_Occurrence]) -> bool:
 
 
 def _repeats_a_field(occurrences: Sequence[_Occurrence]) -> bool:
-    """Return whether a field varies, and always equals the record's node or one of its arguments."""
     return all(occurrence.is_redundant for occurrence in occurrences) and _count_changes(occurrences) > 0
 
 

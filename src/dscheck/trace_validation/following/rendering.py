@@ -80,10 +80,9 @@ class Renderer:
         return encode_value(value)
 
     def _sort(self, cell: Cell, value: Any) -> list[Any]:
-        """Return the members of a set in the order in which traces print them."""
         if id(value) not in self._sorted:
             members = [place.key for place in value] if isinstance(cell, Collection) else list(value)
-            if {*map(type, members)} in ({int}, {str}):  # all are integers, or all are strings
+            if {*map(type, members)} in ({int}, {str}):
                 members.sort()
             else:
                 # The first sort only restores the previous order, with new members last. The second decides
@@ -96,7 +95,6 @@ class Renderer:
         return self._sorted[id(value)]
 
     def _map_entries(self, function: Callable[[Any], Any], cell: Cell, entries: Entries) -> list[Any]:
-        """Apply a function to each item of a dict, in order."""
         if id(entries) not in self._sorted:
             stored = entries.items()
             if cell.has_positions:

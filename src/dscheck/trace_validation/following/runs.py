@@ -211,7 +211,6 @@ def _merge_omissions(runs: Sequence[Validation]) -> Iterator[Omission]:
 
 
 def _merge_assumptions(runs: Sequence[Validation], guesses_summary: str) -> tuple[str, ...]:
-    """Return the distinct assumptions of the runs, with one summary of guesses in place of theirs."""
     texts = (text for run in runs for text in run.account.assumptions if text != run.guesses_summary)
     others = _limit(list(dict.fromkeys(texts)))
     return (*others, guesses_summary) if guesses_summary else others

@@ -75,8 +75,6 @@ class Snapshot:
 
 @dataclass(frozen=True, slots=True)
 class DeadEnd:
-    """An event that no reading could explain."""
-
     progress: int
     """The number of events that were explained before it."""
     event: Event | None
@@ -123,7 +121,6 @@ class Search:
         self.frontier_event: Event | None = None
         """An event that follows such a run."""
         self.where = Location("", 0)
-        """The event that is being applied."""
         self.dead_end: DeadEnd | None = None
         self.order_matters = len(streams) > 1 and bool(hidden)
         """Whether another order of the streams' events could give other states.
@@ -133,13 +130,11 @@ class Search:
         self.uncertain: Counter[Any] = Counter()
         """How often each variable differed between alternative states."""
         self.hidden_tried: Counter[str] = Counter()
-        """How often each hidden step was inserted."""
         self.needs_more_hidden = False
         """Whether the limit on hidden steps kept the search from some state."""
         self.ignored_fields = IgnoredFields(interpreter)
 
     def run(self) -> None:
-        """Search until a goal is found, or all goals of a partial search, or nothing is left."""
         beams = self._start()
         while True:
             while (beam := next(beams, None)) is None:
@@ -344,7 +339,6 @@ class Search:
         return is_own and not dependencies.has_open_receipt
 
     def _apply(self, states: Iterable[State], event: Event) -> list[State]:
-        """Return the distinct successors of the states by any reading of an event."""
         self.where = where = event.where
         apply = self._interpreter.apply
         successors = [
@@ -371,7 +365,6 @@ class Search:
         return successors
 
     def _take_hidden_steps(self, states: list[State], seen: set[int], where: Location) -> list[State]:
-        """Return the new states after one more hidden step."""
         self.where, layer = where, []
         seen.update(self._base.fingerprint(state.delta) for state in states)
         for state in states:
@@ -384,7 +377,6 @@ class Search:
         return layer
 
     def _has_new_successor(self, states: list[State], seen: set[int], where: Location) -> bool:
-        """Return whether one more hidden step would lead to a state that was not seen."""
         known = seen | {self._base.fingerprint(state.delta) for state in states}
         apply_hidden = self._interpreter.apply_hidden
         successors = (after for state in states for after in apply_hidden(state, self._hidden, where))
@@ -408,7 +400,6 @@ class Search:
                 yield _Beam(position, beam, is_final)
 
     def _note_differences(self, states: Sequence[State]) -> None:
-        """Count the variables in which alternative states differ, for advice on what to log."""
         first, base = states[0], self._base
         for other in states[1:_BEAM_WIDTH]:
             cells = filter(is_variable, first.delta.keys() | other.delta.keys())

@@ -75,14 +75,11 @@ def _remove_path(fields: dict[str, Any], path: str) -> None:
 
 
 def _list_properties(cls: type) -> list[str]:
-    """Return the Python properties that a model's author has written."""
     names = set(dir(cls)).difference(dir(Model), dir(Node))
     return [name for name in names if isinstance(getattr(cls, name, None), property)]
 
 
 class DefaultMapping:
-    """Reads the records of one log."""
-
     def __init__(self, interpreter: Interpreter, used_fields: Collection[str]) -> None:
         """`used_fields` hold the time stamp or the id of the run. They are never listed as unused."""
         self._used_fields = used_fields
@@ -92,7 +89,6 @@ class DefaultMapping:
         self._variables = {name: variable for cls in owners for name, variable in variables_of(cls).items()}
         of_nodes = {name for node in self._nodes.values() for name in variables_of(type(node))}
         self._shared_names = of_nodes.intersection(variables_of(type(self._model)))
-        """The variables that both the model and its nodes have."""
         self._properties = {name for cls in owners for name in _list_properties(cls)}
         layout = self._model.layout
         self._names = {*self._variables, "in_flight"}
@@ -208,7 +204,6 @@ class DefaultMapping:
         return f"it looks like {known[similar[0]]}" if similar else ""
 
     def _pop_action(self, rest: dict[str, Any]) -> str | None:
-        """Remove and return the step that a record names. Raises LogError if the model has no such step."""
         keys = [key for key in _ACTION_KEYS if isinstance(rest.get(key), str)]
         for key in keys:
             action = self._steps.translator.translate_label(str(rest[key]))
@@ -257,14 +252,12 @@ class DefaultMapping:
                     )
 
     def _has_variables(self, value: Any) -> bool:
-        """Return whether a value is an object with facts, such as `{"term": 2}` or `{"s1": {"term": 2}}`."""
         return isinstance(value, dict) and any(
             self._is_variable(name) or (name in self._nodes and self._has_variables(part))
             for name, part in value.items()
         )
 
     def _is_variable(self, path: str) -> bool:
-        """Return whether a path such as `term`, `s1.match[s2]` or `len(log)` names a variable."""
         match = _VARIABLE.match(str(path))
         return (
             match is not None
@@ -273,7 +266,6 @@ class DefaultMapping:
         )
 
     def _pop_message_fields(self, handler: str, rest: dict[str, Any], message: Any) -> dict[str, Any]:
-        """Remove and return the fields of a record that belong to the message which a handler receives."""
         classes = self._model._behaviour.list_received(handler)
         names = {field.name for cls in classes for field in fields(cls)}
         # If the message has the field already, the same name beside the message means the variable.

@@ -52,7 +52,6 @@ Clock = Mapping[Any, int]
 _MAX_ERROR_WIDTH: Final = 1_000
 _NODE_FAULTS: Final = ("crash", "restart", "partition", "heal")
 _LABEL_ARGUMENT: Final = re.compile(r"\w++\(([^,)]*+)")
-"""Matches the first argument in a step such as `vote(s1, s2)`."""
 
 
 class Event(NamedTuple):
@@ -60,7 +59,6 @@ class Event(NamedTuple):
     readings: Sequence[Reading]
     record: Any
     time: Time | None = None
-    """Its time stamp, if those of the logs are read."""
     ignored: Mapping[str, Any] = MappingProxyType({})
     """The fields that the default mapping did not understand."""
 
@@ -112,7 +110,6 @@ def bind_mapping(mapping: Callable[..., Any], model: Model) -> Callable[[Any], A
 
 
 def locate_error(error: BaseException, log: str, where: Location) -> LogError:
-    """Return an error of the mapping or the model with its place in the log, and in the user's code."""
     raise_if_out_of_memory(error)
     text = (
         str(error) if isinstance(error, DscheckError) else traceback.format_exception_only(error)[-1].strip()
@@ -145,7 +142,6 @@ class EventReader:
         self.files_by_actor: dict[str, dict[str, None]] = {}
         """With several logs or vector clocks: for each node, the logs with its steps, as an ordered set."""
         self._first_times: dict[str, Time] = {}
-        """By log, its first time stamp."""
         self.zones = TimeZones(request.time_zone)
         self.unit_conflict = ""
         """Describes two logs whose time stamps cannot be compared, if there are any."""
@@ -215,7 +211,6 @@ class EventReader:
         return time
 
     def _check_unit(self, time: Time, file: str) -> None:
-        """Compare the first time stamp of a log with those of the others."""
         for other, first in self._first_times.items():
             if have_different_units(time, first):
                 self.unit_conflict = f"the time stamps of {other} and {file} have different units"
@@ -252,7 +247,6 @@ class EventReader:
         )
 
     def _read_record(self, record: Any, where: Location) -> Sequence[Reading]:
-        """Return the readings of a record; none if it is to be skipped."""
         result: Any
         # A saved trace may be of an earlier revision of a catalogue model. An ITF trace that dscheck wrote
         # has the model's own names, so the user's mapping is not applied.
@@ -286,7 +280,6 @@ class EventReader:
         return readings
 
     def _check_and_count(self, reading: Any) -> None:
-        """Check the types in a reading, normalize the name of its step, and count what it shows."""
         if not isinstance(reading, Reading):
             raise LogError(f"the mapping returned {describe(reading)}, which is not a Reading")
         for facts in (reading.before, reading.after, reading.assign):

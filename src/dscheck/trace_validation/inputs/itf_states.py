@@ -44,7 +44,6 @@ _FIX: Final = "write the trace again, or choose another format with {format=}"
 
 
 def is_itf(head: bytes) -> bool:
-    """Return whether the start of a file is that of an ITF trace."""
     return bool(_FIRST_FIELD.match(head) and _STATES.search(head) and _DECLARATION.search(head))
 
 
@@ -53,11 +52,8 @@ def is_own_itf(head: bytes) -> bool:
 
 
 class ItfState(dict[str, Any]):
-    """The decoded variables of one state."""
-
     index = 0
     is_own = False
-    """Whether dscheck wrote it, so that it has the model's names."""
     label: str | None = None
     """The step as traces print it."""
     params: Mapping[str, Any] | None = None
@@ -91,7 +87,6 @@ def _fold(name: str) -> str:
 
 
 def list_itf_states(document: Any) -> Iterator[tuple[int, ItfState]]:
-    """Yield the states of a trace, each with its index. Raises HistoryError for a damaged one."""
     states = document.get("states") if isinstance(document, dict) else None
     if not isinstance(states, list) or not states:
         raise HistoryError('the file is no ITF trace, since it has no list of "states"', fix=_FIX)
@@ -204,7 +199,6 @@ class ItfMapping:
         if layout.up:
             self._of_nodes.append("up")
         self._first_paths: set[str] = set()
-        """The variables that the first state has, such as `s1.term`."""
 
     def __call__(self, state: ItfState) -> Reading | Start | list[Reading]:
         """Return what a state says about the run of the model.
@@ -297,7 +291,6 @@ class ItfMapping:
         return step | {f"pick {pick}": value for pick, value in picks.items()}
 
     def _find_message_parameter(self, step: str) -> str | None:
-        """Return the name of the pick that holds the message of a handler, or of a fault such as a loss."""
         if handler := self._steps.handlers.get(step):
             return list(signature(handler.function).parameters)[-1]
         return "message" if step in MESSAGE_FAULTS else None

@@ -48,8 +48,6 @@ class Prefix(str):
 
 
 class _ObservedRecord(dict[str, Any]):
-    """A record that notes whether one of its fields is read."""
-
     was_read = False
 
     def __getitem__(self, name: str) -> Any:

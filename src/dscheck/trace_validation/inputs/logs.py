@@ -55,7 +55,6 @@ class Log(RecordReader):
     _warnings: tuple[str, ...] = ()
 
     def is_saved_trace(self) -> bool:
-        """Return whether dscheck wrote it, as a result of `explore` or in ITF."""
         if not isinstance(self._source, Path):
             return any(type(record) is TraceRecord for record in self._source[:1])
         with self._open(self._source) as (head, _):
@@ -119,7 +118,7 @@ class Log(RecordReader):
         return super()._parse_other_lines(chain(banner, lines), guess)
 
     def _find_object(self, line: str, number: int, previous: Any) -> int | None:
-        """Return where a line's JSON object begins. Also accept an empty one, as in `INFO tick {}`."""
+        """Also accept an empty object, as in `INFO tick {}`."""
         if line.rstrip().endswith(" {}") and line.count("{") == 1 and '":' not in line:
             return line.index("{")
         return super()._find_object(line, number, previous)
@@ -171,7 +170,6 @@ class Log(RecordReader):
         return self._keeps_plain_lines
 
     def _is_read(self, name: str, value: Any) -> bool:
-        """Return whether the user's mapping accesses the field `name` of a record in which it has `value`."""
         return self._options.reads_field is not None and self._options.reads_field(name, value)
 
 
@@ -180,7 +178,6 @@ class Excerpt(NamedTuple):
 
     records: Sequence[Record]
     line_count: int
-    """The number of lines of the whole log."""
 
 
 class _ExcerptLog(Log):

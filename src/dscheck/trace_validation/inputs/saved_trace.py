@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from dscheck.trace_validation.semantics.facts import Variables
 
 SAVED_RESULT: Final = re.compile(rb'\A\s*+\{\s*+"schema":\s*+"dscheck\.result/')
-"""Matches the beginning of a file that `explore --json` wrote."""
 
 
 class TraceRecord(NamedTuple):
@@ -41,7 +40,6 @@ class TraceRecord(NamedTuple):
 
 
 def list_saved_records(saved: Mapping[str, Any], source: str) -> Iterator[tuple[int, TraceRecord]]:
-    """Yield the records of a saved result. Each has the number of its step."""
     trace, _ = read_saved_trace(saved, source)
     params, revision = saved.get("model", {}).get("params"), read_saved_revision(saved)
     records = list_trace_records(trace, params if isinstance(params, dict) else {})

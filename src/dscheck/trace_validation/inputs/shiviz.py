@@ -42,8 +42,6 @@ _HEADER_FIX: Final = (
 
 
 class ShiVizRecord(LineRecord):
-    """An event with its `node` and `clock`."""
-
     __slots__ = ()
 
     def add_clock(self, readings: Sequence[Reading], *, is_split: bool) -> list[Reading]:
@@ -59,7 +57,6 @@ class ShiVizRecord(LineRecord):
 
 
 def is_shiviz(start: Sequence[str]) -> bool:
-    """Return whether a file's first lines have the header, or mostly a clock on every second line."""
     if start and _is_header(start[0]):
         return True
     has_clock = [_is_clock_line(line) for line in start if line.strip()]
@@ -89,7 +86,6 @@ def _parse_clock(text: str) -> dict[str, int] | None:
 
 
 def list_shiviz_records(text: str, report: Report) -> Iterator[Record]:
-    """Yield the events, each at its first line. Raises HistoryError for a damaged one."""
     lines = [line.rstrip() for line in text.split("\n")]
     with let_watchdog_run():  # the file's own expression may backtrack for very long
         pattern, delimiter, header_length = _read_header(lines)
@@ -164,7 +160,6 @@ def _match_events(
 
 
 def _build_record(groups: dict[str, Any], number: int) -> ShiVizRecord:
-    """Return the record of the event at line `number`. If its text is a JSON object, that has its fields."""
     host, text, clock = groups.pop("host"), groups.pop("event").strip(), _parse_clock(groups["clock"])
     if clock is None or host not in clock:
         problem = f"{abridge(groups['clock'])} is not a vector clock with a count for {abridge(host)}"

@@ -62,7 +62,6 @@ def open_streams(reader: EventReader, logs: Sequence[Log], request: Request) -> 
     """
     until = request.until
     sources = [reader.read(log, name_file=len(logs) > 1) for log in logs]
-    # The first events show whether there are vector clocks. They are read ahead, and then put back.
     firsts = [next(source, None) for source in sources]
     files: list[Iterable[Event]] = [
         chain([first], source) if first else () for first, source in zip(firsts, sources, strict=True)
@@ -91,7 +90,6 @@ def open_streams(reader: EventReader, logs: Sequence[Log], request: Request) -> 
 
 
 def _check_clocks(events: Iterable[Event], log: Log, has_clocks: bool) -> Iterator[Event]:
-    """Pass the events on. Raise LogError unless all or none have a valid vector clock."""
     for event in events:
         clock = event.clock
         if (clock is not None) != has_clocks:

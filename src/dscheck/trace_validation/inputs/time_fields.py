@@ -25,7 +25,6 @@ from dscheck.trace_validation.inputs.time_stamps import (
 )
 
 SAMPLE_SIZE: Final = 200
-"""The number of records of each log from which the field is found."""
 _TIME_WORDS: Final = TIME_WORDS | {"when", "tick"}
 _OTHER_TIMES: Final = re.compile("|".join(OTHER_TIME_STEMS), re.IGNORECASE)
 """Matches the names of durations and of times other than that of the event, such as `expires_at`."""
@@ -74,7 +73,6 @@ def find_time_field(samples: Sequence[Sequence[Any]], excluded: Collection[str])
 
 
 def _find_own_field(record: Any, excluded: Collection[str]) -> str:
-    """Return a field of a record that holds a date or a Unix time."""
     for path in sorted(iter_paths(record), key=lambda path: not _has_time_name(path)):
         value = get_path(record, path)
         if path not in excluded and is_time_stamp(path, value) and (read_time(value) or 0) >= MIN_UNIX_TIME:
@@ -88,7 +86,6 @@ def _mostly_rise(times_by_log: Sequence[Sequence[Time]]) -> bool:
 
 
 def is_time_stamp(path: str, value: Any) -> bool:
-    """Return whether a field looks like a time stamp, by its name or because it is a date or a Unix time."""
     time = None if _OTHER_TIMES.search(path) else read_time(value)
     if time is not None and isinstance(value, str) and LEADING_SECONDS.match(value):
         return True
@@ -113,8 +110,6 @@ def _get_last_name(path: str) -> str:
 
 @dataclass(slots=True)
 class Descents:
-    """Counts the lines of a log whose time stamp is earlier than that of the line before."""
-
     field: str
     last: Any
     """The time stamp of the latest line, as it was written."""
@@ -145,7 +140,6 @@ class Descents:
 
 
 def get_path(record: Any, path: str) -> Any:
-    """Return a field of a record, or a nested one such as `meta.ts`; None if there is none."""
     if type(record) is not dict and not isinstance(record, Mapping):
         return None
     if path in record:

@@ -90,7 +90,6 @@ def read_time(value: Any) -> Time | None:
 
 
 def is_protobuf_time(value: Any) -> bool:
-    """Return whether a value is like `{"seconds": 1700000000, "nanos": 5}`."""
     if not isinstance(value, Mapping) or value.keys() - {"nanos"} != {"seconds"}:
         return False
     return all(str(part).isdecimal() for part in value.values())
@@ -106,7 +105,6 @@ def _find_word_after_time(value: Any) -> re.Match[str] | None:
 
 
 def _find_date(text: str) -> dict[str, Any]:
-    """Return the parts of the first time of day in a text, and those of the date before it."""
     text = _to_plain(text)
     if not (time := _TIME_OF_DAY.search(text, 0, _DATE_PREFIX)):
         return {}
@@ -143,7 +141,6 @@ def find_period(value: Any) -> int | None:
 
 
 def find_ambiguous_day(value: Any) -> str:
-    """Return a date such as 01/02/25 before a time of day, if there is one."""
     match = _AMBIGUOUS_DAY.search(str(value), 0, _DATE_PREFIX)
     return match[1] if match else ""
 

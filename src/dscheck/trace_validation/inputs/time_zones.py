@@ -50,14 +50,11 @@ class _Span:
 
 
 class TimeZones:
-    """Converts time stamps without a zone to UTC, and finds out whether their order rests on a guess."""
-
     def __init__(self, zone: str | None) -> None:
         self._offset = None if zone is None else parse_zone(zone)
         self._spans: dict[bool, _Span] = {}
         """By whether the times have a zone."""
         self._has_local_offset = False
-        """Whether some time stamp has an offset other than zero."""
 
     def to_utc(self, value: Any, time: Time) -> Time:
         """Return the time in UTC of the logged time stamp `value`.

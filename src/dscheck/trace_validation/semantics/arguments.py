@@ -46,7 +46,6 @@ class Parameter:
         listed = () if members is None or isinstance(members, range) else members
         self.has_only_nodes = bool(listed) and all(isinstance(member, Node) for member in listed)
         self._cache: dict[tuple[type, Any], Sequence[Any]] = {}
-        """The results of `find`, by the type and value of the logged argument."""
         if {*map(type, listed)} in ({int}, {str}):  # each member matches itself, without a search
             self._cache = {(type(member), member): [member] for member in listed}
 
@@ -77,14 +76,12 @@ class Parameter:
         return values
 
     def describe_domain(self) -> str:
-        """Return the members of a finite type, such as `0, 1, 2, ..., 999`."""
         members = self._members or ()
         if members[_MAX_SHOWN_MEMBERS:]:
             return ", ".join([*map(describe, members[:3]), "...", describe(members[-1])])
         return ", ".join(map(describe, members)) or "empty"
 
     def _convert(self, step: str, logged: Any) -> Sequence[Any]:
-        """Convert a logged argument to a type whose values cannot be listed, or raise LogError."""
         if values := _read_value(self._annotation, logged, self._layout):
             return [pack(value, f"the argument {self.name} of {step}") for value in values]
         kind = unwrap(self._annotation)
@@ -131,7 +128,6 @@ def _read_value(annotation: Any, logged: Any, layout: Layout) -> list[Any]:
 
 
 def _read_object(cls: Any, logged: Any, layout: Layout) -> list[Any]:
-    """Return the records of a class that a mapping describes, or the object that a text does."""
     if is_dataclass(cls) or hasattr(cls, "_fields"):
         types = list_field_types(cls)
         if not isinstance(logged, Mapping) or not logged.keys() <= types.keys():
@@ -209,7 +205,6 @@ def parse_label(label: str) -> list[str | None]:
 
 
 def _is_plain(node: ast.expr) -> bool:
-    """Return whether an expression is a constant, a name, or a tuple or set of such expressions."""
     if isinstance(node, ast.Tuple | ast.Set):
         return all(map(_is_plain, node.elts))
     if isinstance(node, ast.Dict):  # traces print the empty set as {}, which Python parses as a dict

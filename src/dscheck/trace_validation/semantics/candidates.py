@@ -50,8 +50,6 @@ class SavedStep(Reading):
 
 
 class StepFinder:
-    """Finds the candidate steps of readings, and reports to the observer why there are none."""
-
     def __init__(self, context: Context, variables: Variables, steps: Steps, observer: Observer) -> None:
         self._context, self._variables, self._steps, self._observer = context, variables, steps, observer
         self.defers_repeats = False
@@ -83,7 +81,6 @@ class StepFinder:
     def _find_deliveries(
         self, state: State, reading: Reading, name: str | None, node: Node | None
     ) -> Sequence[Instance]:
-        """Return the steps that receive, lose or duplicate a message which matches the reading."""
         steps, pattern = self._steps, cast("Facts", reading.receives or {})
         if name is not None:
             steps.check_name(name)

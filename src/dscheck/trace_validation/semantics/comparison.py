@@ -43,8 +43,6 @@ if TYPE_CHECKING:
 
 
 class LogComparison:
-    """Compares states with the log, and reports each difference to the observer."""
-
     def __init__(self, context: Context, variables: Variables, steps: Steps, observer: Observer) -> None:
         self._context, self._variables, self._steps, self._observer = context, variables, steps, observer
         self._declared_values = dict(context.base.cells)
@@ -133,7 +131,6 @@ class LogComparison:
         return True
 
     def has_shown_sends(self, state: State, senders: Sequence[Node | None]) -> bool:
-        """Return whether the log has shown all messages of the last steps of these nodes."""
         for sender in senders:
             if unshown := list_unshown(self._context, state.delta, [sender]):
                 text = f"{sender} sent {describe(unshown[0])} in the model"

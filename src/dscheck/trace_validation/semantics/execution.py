@@ -63,8 +63,6 @@ if TYPE_CHECKING:
 
 
 class Context(NamedTuple):
-    """What all runs along one log share."""
-
     model: Model
     base: Base
     network: Network
@@ -89,10 +87,10 @@ class Context(NamedTuple):
         for place in layout.places:
             if place.within is None:
                 cells[place] = layout.default(place)
-            elif place.within.empty is not None:  # an entry of a dict
+            elif place.within.empty is not None:
                 entries = cells.get(place.within, Entries(record))
                 cells[place.within] = entries.replace(place.key, layout.default(place))
-            else:  # a possible member of a set
+            else:
                 cells.setdefault(place.within, frozenset())
                 if layout.default(place):
                     cells[place.within] |= {place}
@@ -135,7 +133,6 @@ class Execution(Run):
     It is None if the message had been delivered before. The code that performs the step sets it.
     """
     method = ""
-    """The name of the step or property that runs."""
     entries_read: set[Place | Collection] | None = None
     """If not None, collects the entries of dicts that are read, and the dicts that are counted or listed."""
 
@@ -169,7 +166,6 @@ class Execution(Run):
         """The entries of dicts that it has changed, as an ordered set."""
         self.picks: list[int] = []
         self.chosen: list[Any] = []
-        """The option of each pick."""
         self.choice_names: list[str] = []
         self.untried: list[tuple[tuple[int, ...], Sequence[int]]] = []
         """For each new choice: the picks before it, and its other allowed options."""
@@ -205,14 +201,14 @@ class Execution(Run):
     def write(self, place: Place, value: Hashable) -> None:
         if place.within is None:
             self.set(place, value)
-        elif place.within.empty is not None:  # an entry of a dict
+        elif place.within.empty is not None:
             entries = self.get(place.within)
             if (old := entries.get(place.key)) != value or key(old) != key(value):  # 1 is not True
                 entries, self.changed_entries[place] = entries.replace(place.key, value), None
             # The dict counts as written even without a change, because the order of this write and another
             # step's write of the same entry still matters.
             self.set(place.within, entries)
-        else:  # whether a set has a member
+        else:
             members = self.get(place.within)
             if (place in members) != value:
                 self.set(place.within, toggle_member(members, place))
@@ -223,7 +219,6 @@ class Execution(Run):
         return value.evaluate(_get_call(function)) if type(value) is LongItems else function(value)
 
     def operate(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> None:
-        """Replace a list's content by `function` of it, as for `append`. A long list is stored in chunks."""
         value = self.read(place)
         value = value.apply(_get_call(function)) if type(value) is LongItems else function(value)
         if type(value) is Items and len(value.items) > CHUNK_SIZE:
@@ -317,7 +312,6 @@ class Execution(Run):
         return iter(sorted(self._select(message_filter), key=order))
 
     def _select(self, message_filter: MessageFilter) -> list[Message]:
-        """Return the distinct messages in flight that match a filter."""
         if self.reads is not None:
             self.reads.add(message_filter.message_class)
         network = self._context.network
@@ -347,7 +341,6 @@ class Inspection(ReadOnly, Execution):
         self._earlier = earlier
 
     def evaluate_before(self, function: Callable[[], Any]) -> Any:
-        """Evaluate a part of a step property in the state before the step."""
         if self._earlier is None:
             return super().evaluate_before(function)
         with running(Inspection(self._context, self._earlier, self.property)):
@@ -385,7 +378,6 @@ def _are_new_parts_values(value: Any, old: Any) -> bool:
 
 
 def _find_choice_name() -> str:
-    """Return the name of the variable to which the caller of `choose` assigns the result."""
     # Frame 1 is `Execution.choose`. Frame 2 is the model's code, or else the public `choose` that it called.
     frame = sys._getframe(2)
     if frame.f_code is actions.choose.__code__ and frame.f_back:

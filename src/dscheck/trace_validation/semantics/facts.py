@@ -68,9 +68,7 @@ class Accessor(NamedTuple):
     text: str
     """The path for messages, with its node."""
     owner: Any
-    """The node or the model that has the variable."""
     name: str
-    """The variable or Python property."""
     cells: tuple[Cell, ...]
     """The cells of the variable; empty for a Python property."""
     read: Callable[[Cells], Any]
@@ -81,7 +79,6 @@ class Accessor(NamedTuple):
 
 
 def _read_item(whole: Accessor, logged: str, delta: Cells) -> Any:
-    """Return the item of a list or dict with a logged key, or MISSING."""
     stored = whole.read_stored and whole.read_stored(delta)
     if type(stored) is Entries:  # decode only the entries that the path may mean
         names = [name for text in {logged, logged.partition("][")[0]} for name in list_keys(stored, text)]
@@ -103,7 +100,6 @@ class Variables:
         """The class and name of each variable that was accessed, to report those that the log never shows."""
 
     def get_node(self, logged: Any) -> Node:
-        """Return the node that a log names. Raises LogError if there is none."""
         node = self.nodes.get(getattr(logged, "name", None) or str(logged))
         if node is None:
             model = self._context.model
@@ -115,7 +111,6 @@ class Variables:
         return node
 
     def find(self, node: Node | None, path: str) -> Accessor:
-        """Return the accessor of a path. A name without a node belongs to `node`, or else to the model."""
         accessor = self._accessors.get((node, path))
         if accessor is None:
             if len(self._accessors) > _MAX_CACHED:
@@ -165,7 +160,6 @@ class Variables:
         raise LogError(f"{owners[0]} has no variable {quote(name)}. {suggest(name, known)}")
 
     def _access(self, owner: Any, name: str) -> Accessor | None:
-        """Return the accessor of a whole variable of a node or the model, or None if there is none."""
         text = name if owner is self._context.model else f"{owner}.{name}"
         variable = getattr(type(owner), name, None)
         is_model = owner is self._context.model
@@ -196,7 +190,6 @@ class Variables:
         return None
 
     def _access_item(self, whole: Accessor, logged: str) -> Accessor:
-        """Return the accessor of one entry or item of `whole`. `logged` is its key as the path writes it."""
         text, owner, name = f"{whole.text}[{abridge(logged)}]", whole.owner, whole.name
         if not isinstance(getattr(type(owner), name, None), TableVariable):
             read = partial(_read_item, whole, logged)
@@ -207,7 +200,6 @@ class Variables:
         return whole._replace(text=text, read=lambda _: MISSING)
 
     def _get_cell(self, owner: Any, variable: Variable, table_key: Any) -> Cell:
-        """Return the cell of a variable, or of the entry `table_key` of a table."""
         # A table's `entries` is the declaration of its values.
         has_members = isinstance(getattr(variable, "entries", variable), SetVariable | DictVariable)
         find = self._layout.collection if has_members else self._layout.place
@@ -229,8 +221,6 @@ class Variables:
         return frozenset(self._context.network.list_in_flight(Execution(self._context, delta)))
 
     def _evaluate(self, owner: Any, name: str, delta: Cells) -> Any:
-        """Return the value of a Python property."""
-
         with running(Inspection(self._context, delta, name)):
             value = getattr(owner, name)
             # A counter or a proxy refers to the state, so take a copy that is valid after the run.

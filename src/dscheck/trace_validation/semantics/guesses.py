@@ -23,7 +23,6 @@ class GuessKind(Enum):
     """A kind of guess. Its value has the noun and the verb for reports, and its name appears in JSON."""
 
     GUESSED_ARGUMENTS = "argument", "guessed"
-    """The record omits an argument of its step."""
     GUESSED_CHOICES = "step", "with guessed choices"
     """The log allows several results for a `choose` in the step."""
     GUESSED_MESSAGES = "received message", "guessed"
@@ -56,7 +55,6 @@ def add_guess(guesses: GuessCounts, kind: GuessKind, subject: str = "", count: i
 
 
 def count_by_kind(guesses: GuessCounts) -> dict[str, int]:
-    """Return the total of every kind, by its name in lower case."""
     totals = dict.fromkeys(GuessKind, 0)
     for (kind, _), count in guesses.items():
         totals[kind] += count

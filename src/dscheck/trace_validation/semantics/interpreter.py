@@ -60,8 +60,6 @@ _ANY_STEP: Final = Reading()
 
 
 class Interpreter:
-    """Applies readings to the states of one model."""
-
     def __init__(
         self,
         context: Context,
@@ -96,7 +94,6 @@ class Interpreter:
         """The variables that got values from the log, and where they last did."""
 
     def list_names(self) -> set[str]:
-        """Return the names of the model's variables, parameters of steps, and fields of messages."""
         model, steps = self.context.model, self.steps
         return {
             *(name for owner in (model, *model.layout.nodes) for name in variables_of(type(owner))),
@@ -132,7 +129,6 @@ class Interpreter:
         return [after for start in starts for after in self._apply_one(start, reading, where)]
 
     def apply_hidden(self, state: State, names: Collection[str], where: Location) -> Iterator[State]:
-        """Yield the successors by any hidden step with one of these names."""
         view, classes = Execution(self.context, state.delta), self.steps.message_classes
         for name in names:
             if name in self.steps.fixed:
@@ -179,7 +175,6 @@ class Interpreter:
         return successors
 
     def _count_guessed_step(self, guesses: GuessCounts, candidates: Collection[Instance]) -> GuessCounts:
-        """Count the guess between the steps that one reading may mean."""
         first = next(iter(candidates))
         if first.name not in self.steps.fixed:
             return add_guess(guesses, GuessKind.GUESSED_MESSAGES, type(first.args[-1]).__name__)
@@ -188,7 +183,6 @@ class Interpreter:
         return guesses
 
     def _assign(self, state: State, node: Node | None, values: Facts, where: Location) -> State:
-        """Return the state in which some variables have been set to values from the log."""
         with running(run := Execution(self.context, dict(state.delta))):
             for path, value in values.items():
                 owner, name = self.variables.find_variable(node, path)
@@ -292,7 +286,6 @@ class Interpreter:
                 yield after
 
     def _count_guesses_of_move(self, state: State, move: Move, run: Execution) -> GuessCounts:
-        """Return the guesses of `state`, with those that this move adds."""
         guesses, step, network = state.guesses, cast("Instance", move.step), self.context.network
         if move.is_hidden:
             guesses = add_guess(guesses, GuessKind.HIDDEN_STEPS, step.name)

@@ -54,7 +54,6 @@ class Invariants:
         """The names of the properties that failed in any attempted run; True for those that raised."""
 
     def check_start(self, delta: Cells) -> Instance | None:
-        """Return an invariant that an initial state violates."""
         return self._check_state(range(len(self._of_states)), delta)
 
     def check_change(self, before: Cells | None, after: Cells, changed: Iterable[Cell]) -> Instance | None:
@@ -79,7 +78,6 @@ class Invariants:
         return None
 
     def _check_state(self, indexes: Iterable[int], delta: Cells) -> Instance | None:
-        """Evaluate these invariants, note what they read, and return the first that fails."""
         for index in indexes:
             instance = self._of_states[index]
             # Each has its own run, since a run reads a container from the state only once.
@@ -105,7 +103,6 @@ class Invariants:
         return holds
 
     def explain(self, instance: Instance, before: Cells | None, after: Cells) -> Finding:
-        """Describe the violation of a property."""
         if instance.kind in MONITORED:
             return Finding(instance.kind, instance.name, format_arguments(instance))
         earlier = before if instance.kind == "every_step" else None
@@ -175,7 +172,6 @@ class _MemoizedProperty(property):
 
 @contextmanager
 def memoize_derived_sets(model: Model) -> Iterator[None]:
-    """Memoize the properties of the model's and its nodes' classes within the block."""
     classes = {cls for owner in (model, *model.layout.nodes) for cls in type(owner).__mro__}
     replacements = [
         _MemoizedProperty(cls, name)

@@ -93,7 +93,6 @@ class LongItems(Items):
         return any(chunk.has_packed for chunk in self.chunks)
 
     def evaluate(self, call: MethodCall) -> Any:
-        """Return the result of a list method, such as `len`. Common ones avoid joining the chunks."""
         result = self._evaluate(call)
         return (
             NEEDS_OBJECTS
@@ -117,7 +116,6 @@ class LongItems(Items):
         return call.evaluate(self) if end is None else self[end]
 
     def apply(self, call: MethodCall) -> Items:
-        """Return the content after a list method, such as `append`. Common ones copy only one chunk."""
         match call.name, *call.arguments:
             case "append", item:
                 return self._extend((item,))
@@ -166,8 +164,6 @@ def _has_int_bounds(part: slice) -> bool:
 
 
 class LargeMembers:
-    """The places of a large set's members, in a table of buckets by their hashes."""
-
     __slots__ = ("_length", "_rows")
 
     def __init__(self, rows: tuple[tuple[frozenset[Place], ...], ...], length: int) -> None:
@@ -297,7 +293,6 @@ class Entries:
         return copy
 
     def reorder(self, names: Sequence[Any]) -> Entries:
-        """Return the same entries, with their keys in this order."""
         current, moved = list(self.to_dict()), self
         first = next(
             (position for position, name in enumerate(names) if name != current[position]), len(names)

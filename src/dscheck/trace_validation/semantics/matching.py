@@ -61,7 +61,6 @@ class TableEntries(dict[Any, Any]):
 
 
 def matches(actual: Any, logged: Any) -> bool:
-    """Return whether a log's value describes a value of the model."""
     if actual is logged:
         return True
     logged_type = type(logged)
@@ -71,7 +70,6 @@ def matches(actual: Any, logged: Any) -> bool:
     if actual is MISSING:
         return False
     actual = unpack(actual)
-    # A shortcut for the most common kind of `Mapping`.
     if logged_type is dict:
         return _matches_mapping(actual, logged)
     if logged is ...:
@@ -137,7 +135,6 @@ def _matches_set_text(members: Set[Any], text: str) -> bool:
 
 
 def _matches_mapping(actual: Any, logged: Mapping[Any, Any]) -> bool:
-    """Compare all entries of a dict, the listed entries of a table, or the listed fields of a record."""
     if isinstance(actual, TableEntries):
         return all(matches(get_item(actual, name), value) for name, value in logged.items())
     if isinstance(actual, dict):
@@ -291,24 +288,20 @@ def parse_key(text: str) -> Any:
 
 
 def describe_record(record: Any) -> str:
-    """Format a record of a log on one line."""
-    if hasattr(record, "step"):  # of a saved trace
+    if hasattr(record, "step"):
         return "the initial state" if record.step is None else str(record.step.label)
     return shorten(json.dumps(record, ensure_ascii=False, default=repr, skipkeys=True), 3 * _MAX_WIDTH)
 
 
 def abridge(text: object) -> str:
-    """Return a name or other text from a log or a story, shortened for a message."""
     return shorten(str(text), _MAX_WIDTH)
 
 
 def quote(value: object) -> str:
-    """Return the `repr` of a value from a log or a story, shortened for a message."""
     return abridge(repr(value))
 
 
 def describe(value: Any) -> str:
-    """Format a value of a model or a log for a message."""
     if callable(value) and not isinstance(value, type | str):
         return "a value that passes the mapping's test"
     if isinstance(value, Mapping) and "type" in value:

@@ -77,16 +77,12 @@ class Stage(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class Mismatch:
-    """The reason why one reading failed in one state."""
-
     stage: Stage
     text: str
     details: tuple[str, ...] = ()
-    """Further lines of the explanation, after `text`."""
     cells: Sequence[Cell] = ()
     """The variables and entries of dicts in question. The key of an entry may be as the log writes it."""
     finding: Finding | None = None
-    """The violated property, at the stage `PROPERTY`."""
     state: State | None = None
     """The state to show; for a violated property, the one after the step."""
     reading: Reading | None = None
@@ -128,7 +124,6 @@ def explain_fact(accessor: Accessor, actual: Any, logged: Any, when: str) -> tup
 
 
 def describe_reads(step: Instance, run: Execution, only: Iterable[Cell] = ()) -> tuple[str, ...]:
-    """Describe the values that a step read, or `only` some, in the state before it."""
     variables = [cell for cell in only or run.reads or () if is_variable(cell)]
     cells = sorted(_narrow_to_entries(run, variables), key=str)
     values = [f"{abridge(cell)} = {describe(_read_earlier(run, cell))}" for cell in cells]
@@ -136,7 +131,7 @@ def describe_reads(step: Instance, run: Execution, only: Iterable[Cell] = ()) ->
 
 
 def _is_dict(cell: Cell) -> bool:
-    return isinstance(cell, Collection) and cell.empty is not None  # a set has no `empty`
+    return isinstance(cell, Collection) and cell.empty is not None
 
 
 def _narrow_to_entries(run: Execution, cells: Iterable[Cell]) -> list[Cell]:
@@ -149,7 +144,6 @@ def _narrow_to_entries(run: Execution, cells: Iterable[Cell]) -> list[Cell]:
 
 
 def _read_earlier(run: Execution, cell: Cell) -> Any:
-    """Return the value of a variable, or of a dict's entry, before a run."""
     if isinstance(cell, Place) and cell.within is not None:
         entry = run.old.get(cell.within, run.get(cell.within)).get(cell.key)
         return entry[0] if entry else MISSING  # a stored entry is a tuple that begins with the value
@@ -165,7 +159,6 @@ def abridge_values(reasons: Iterable[Reason]) -> tuple[Reason, ...]:
 
 
 def _find_user_frame(error: BaseException) -> tuple[FrameType, int] | None:
-    """Return the innermost frame of the model's code, and its line."""
     traceback = walk_tb(error.__traceback__)
     frames = [(frame, line) for frame, line in traceback if not is_dscheck(frame.f_code.co_filename)]
     return frames[-1] if frames else None
@@ -176,7 +169,6 @@ def _format_place(frame: FrameType, line: int) -> str:
 
 
 def explain_missing_entry(step: Instance, run: Execution, entry: Place, error: KeyError) -> Mismatch:
-    """Describe a step that has raised an error, because a dict variable lacks a key."""
     text = f"{step.label()} needs {abridge(entry)}, which does not exist"
     if place := _find_user_frame(error):
         text += f" ({_format_place(*place)})"
@@ -205,7 +197,6 @@ def _explain_choice(step: Instance, run: Execution, refusal: NoSuchOption) -> Mi
 
 
 def _explain_false_guard(step: Instance, run: Execution, frame: FrameType, line: int) -> Mismatch:
-    """Describe the `require` that failed in a line, with the values that it depends on."""
     # `explain_guard` evaluates the condition again, so `run.reads` then has what the condition reads.
     step_reads, run.reads = run.reads or set(), set()
     entries_read, run.entries_read = run.entries_read, None  # the explanation lists whole dicts

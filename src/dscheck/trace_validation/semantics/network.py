@@ -62,13 +62,10 @@ class Envelope:
 
 
 def count_copies(held: int) -> int:
-    """Return the number of copies in flight, from the value of an envelope's cell."""
     return held // _COPY
 
 
 class Store(Protocol):
-    """Access to the cells of one state."""
-
     def get(self, cell: Cell) -> Any: ...
 
     def set(self, cell: Cell, value: Any) -> None: ...
@@ -147,8 +144,6 @@ def _tokenize(value: Any) -> Hashable:
 
 
 class Network:
-    """The semantics of a model's network, on the cells of any state."""
-
     def __init__(self, model: Model) -> None:
         self.kind = NETWORK_KINDS[model.network]
         self.may_lose = "lose" in model.layout.budgets
@@ -164,7 +159,6 @@ class Network:
         self.kind = self.kind._replace(counts_copies=True)
 
     def intern(self, message: Message) -> Envelope:
-        """Return the one envelope of all messages that equal this one."""
         if (table := self.tables.get(type(message))) is None:
             table = self.tables[type(message)] = _MessageTable()
         return table.intern(seal(message))
@@ -203,7 +197,6 @@ class Network:
         return count_copies(store.get(envelope))
 
     def list_in_flight(self, store: Store) -> list[Message]:
-        """Return the distinct messages in flight."""
         envelopes = (envelope for table in self.tables.values() for envelope in table.envelopes.values())
         return [envelope.message for envelope in envelopes if self.count(store, envelope)]
 

@@ -65,7 +65,6 @@ class Observer:
 
     @contextmanager
     def suspend(self) -> Iterator[None]:
-        """Collect nothing during the block."""
         collected = self.mismatches, self.dependencies
         self.mismatches = self.dependencies = None
         try:
@@ -74,7 +73,6 @@ class Observer:
             self.mismatches, self.dependencies = collected
 
     def reject(self, state: State, mismatch: Mismatch) -> None:
-        """Record why the current reading fails."""
         if self.mismatches is not None:
             self.mismatches.append(replace(mismatch, state=state, reading=self.reading, step=self.step))
 

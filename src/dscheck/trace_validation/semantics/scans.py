@@ -36,7 +36,6 @@ class Scans:
         return f"{method} reads all of {collection} ({self._sizes[collection]:,} entries) each time"
 
     def advise(self) -> list[str]:
-        """Return lines for the result that name the slowest method and the remedy; none if all are fast."""
         advice = (
             "to make the time linear, `require` the condition in each step, for the entry that it changes; "
             "keep a total or a reverse index in a variable of its own"

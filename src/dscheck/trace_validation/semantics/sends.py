@@ -56,7 +56,6 @@ def list_unshown(context: Context, delta: Cells, senders: Iterable[Node | None])
 
 
 def forget_sends(context: Context, state: State) -> State:
-    """Return the state without any message that the log has yet to show."""
     cells = [(_UNSHOWN, sender) for sender in (None, *context.model.layout.nodes)]
     shown = {cell: () for cell in cells if context.base.get(state, cell)}
     return replace(state, delta={**state.delta, **shown})

@@ -41,8 +41,6 @@ Cells = dict[Cell, Any]
 
 
 class Location(NamedTuple):
-    """A line of a log."""
-
     file: str
     """Empty if there is only one."""
     line: int
@@ -53,7 +51,7 @@ class Location(NamedTuple):
 
 @dataclass(slots=True)
 class Move:
-    """A step of a run, or an assignment from the log."""
+    """A step of a behaviour, or an assignment from the log."""
 
     step: Instance | None
     """None for an assignment."""
@@ -86,7 +84,6 @@ class Write:
     where: Location
     is_hidden: bool
     number: int
-    """The number of moves before it."""
 
 
 @dataclass(slots=True)
@@ -107,7 +104,6 @@ class Path:
             link = link.parent
 
     def find_last_write(self, is_wanted: Callable[[Cell], bool]) -> Write | None:
-        """Return the last change of one of the wanted variables and entries."""
         writes = (write for cell, write in _collect_writes(list(self)).items() if is_wanted(cell))
         return min(writes, key=lambda write: (-write.number, str(write.cell)), default=None)
 
@@ -141,8 +137,6 @@ def _collect_writes(links: Sequence[Path]) -> Entries:
 
 @dataclass(slots=True)
 class State:
-    """The cells in which a state may differ from the base, and the path to it."""
-
     delta: Cells
     path: Path | None = None
     guesses: GuessCounts = field(default_factory=dict)
@@ -157,7 +151,6 @@ def is_variable(cell: Cell) -> bool:
 
 
 def decode(cell: Cell, value: Any) -> Any:
-    """Return the value of a variable's cell as a plain value, a frozenset, a list or a dict."""
     if isinstance(cell, Collection) and cell.empty is not None:
         return join_entries(cell, value.items())
     if isinstance(cell, Collection):
@@ -220,18 +213,15 @@ class Base:
         return common
 
     def mark(self) -> int:
-        """Return the point to which `undo` returns."""
         self.is_undoable = True
         return len(self._trail)
 
     def undo(self, mark: int) -> None:
-        """Restore the base as it was at a `mark`."""
         while len(self._trail) > mark:
             cells, self._fingerprint = self._trail.pop()
             self.cells.update(cells)
 
     def forget(self) -> None:
-        """Free what `undo` and `fingerprint` have stored."""
         self.is_undoable = False
         self._trail.clear()
         self._tokens.clear()

@@ -41,7 +41,6 @@ class StepRunner:
         self._context, self._observer, self._poll = context, observer, poll
 
     def execute(self, state: State, step: Instance, choices: Sequence[Any] | Facts) -> Iterator[Execution]:
-        """Yield a run of the step for each allowed combination of choices in which it is enabled."""
         untried: list[Iterator[tuple[int, ...]]] = [iter([()])]
         while untried:
             if (picks := next(untried[-1], None)) is None:
@@ -82,7 +81,6 @@ class StepRunner:
     def _has_chosen(
         self, state: State, step: Instance, run: Execution, choices: Sequence[Any] | Facts
     ) -> bool:
-        """Return whether a run has made all the choices that the log shows."""
         if isinstance(choices, Mapping):
             unmade = [name for name in choices if name not in run.choice_names]
         else:

@@ -66,7 +66,6 @@ def get_step_name(action: str) -> str:
 
 
 def list_step_names(model: Model) -> list[str]:
-    """Return the names of a model's actions, handlers and declared faults."""
     declared = [method.name for kind in ("action", "receive") for method in model.declared(kind)]
     return [*declared, *(fault for fault, budget in _BUDGETS.items() if budget in model.layout.budgets)]
 
@@ -112,11 +111,10 @@ def _find_first_node(args: Sequence[Any]) -> Node | None:
 
 
 class _Family(NamedTuple):
-    """The steps of one name that need no particular message."""
+    """The fixed steps of one name."""
 
     parameters: Sequence[Parameter]
     make: Callable[[tuple[Any, ...]], Instance]
-    """Returns the step with these arguments."""
 
 
 class _LazySteps(Collection[Instance]):
@@ -171,7 +169,6 @@ class Steps:
         """
 
     def _list_families(self) -> Iterator[tuple[str, _Family]]:
-        """Yield the name and family of each batch handler, fault of nodes, and action."""
         model = self._model
         built: dict[str, dict[tuple[Any, ...], Instance]] = {}
         for step in (*batch_steps(model), *self._list_faults()):
@@ -212,7 +209,6 @@ class Steps:
             raise LogError(describe_unknown_step(self._model, name))
 
     def list_parameters(self, name: str) -> list[str]:
-        """Return the names of a step's parameters, without a handler's message."""
         return self._parameter_names.get(name, [])
 
     def select(
@@ -243,7 +239,6 @@ class Steps:
         return selected
 
     def select_hidden(self, name: str) -> Collection[Instance]:
-        """Return the steps of this name with all arguments, since a hidden step has no record to give any."""
         try:
             return self.select(name, (), None)
         except LogError as error:
@@ -254,7 +249,6 @@ class Steps:
             ) from error
 
     def explain_arguments(self, action: str, args: Sequence[Any] | Mapping[str, Any]) -> str | None:
-        """Say which argument for `select` is outside the domain of its parameter; None if there is none."""
         name = get_step_name(action)
         wanted, printed = self.order_arguments(name, args), parse_label(action)
         for index, parameter in enumerate(self.fixed[name].parameters):

@@ -17,4 +17,7 @@ random number. That is *hidden state*.
 An object of the surroundings is *owned* if attributes and items alone lead to it from the model, a node or
 one of their classes. Otherwise it is *shared*, as a global is. A change to an owned object is usually an
 error, whereas one to a shared object may be a harmless log or cache.
+
+A state slot is *loose* for a method if a run with another order of keys depends on it, although the search's
+own run does not. variations.py has an example.
 """

@@ -43,7 +43,6 @@ _STATES_PER_RUN: Final = 2_000
 """A larger search gets `_MIN_RUNS`, and one more for this many of its states."""
 
 _MAX_KEPT: Final = 4_096
-"""The size of a `_Sample`."""
 
 _MAX_STATES: Final = 20_000
 """The most stored states in which a method with loose slots is audited."""
@@ -74,8 +73,6 @@ class _Subject(NamedTuple):
 
 
 class StoredStates(NamedTuple):
-    """The states of an explicit search."""
-
     size: int
     load: Callable[[int], State]
 
@@ -105,7 +102,6 @@ class DictOrderAudit:
         """Whether Ctrl-C or a limit has ended the audit."""
 
     def sample(self, tree: int, state: State, has_met_order: bool) -> None:
-        """Note a tracked run."""
         self._has_met_order |= has_met_order
         self._samples[self._system.instances[tree].name, has_met_order].offer(1, lambda _: ((tree,), state))
 
@@ -168,14 +164,12 @@ class DictOrderAudit:
         self._is_complete = is_complete and self._orders.is_complete and has_all_runs
 
     def check_path(self, path: Sequence[EngineStep]) -> None:
-        """Audit the steps of a counterexample, and raise like `run`."""
         if self._may_matter():
             self._runs_left = _RUNS_IF_SMALL
             for subject in self._list_along(path):  # in order, since a step may reveal an order for the next
                 self._audit([subject], None)
 
     def check(self, runs: Iterable[tuple[int, State]]) -> None:
-        """Audit these (tree, state) pairs in order, and raise like `run`."""
         if self._may_matter():
             self._runs_left = _RUNS_IF_SMALL
             self._audited.clear()
@@ -314,7 +308,6 @@ class DictOrderAudit:
                 self._loose.append((tree, state, comparison.loose_slots))
 
     def _audit_loose(self, scope: Scope, budget: Budget) -> bool:
-        """Audit the methods with loose slots in other states. Return whether it has covered all."""
         if not self._loose:
             return True
         trees, is_complete = sorted({tree for tree, _, _ in self._loose}), True

@@ -83,7 +83,7 @@ def _audit_changes(
     The footprints are repeated in several passes:
 
     1. With the present contents of these objects.
-    2. Once for each version, which is restored before every run. That finds a method whose result was
+    2. Once for each `Version`, which is restored before every run. That finds a method whose result was
        different earlier, even if the object has stopped changing.
     3. `_ROUNDS` more times without restoring. That finds a method that behaves differently only after further
        changes, as when a counter reaches a threshold.
@@ -91,7 +91,7 @@ def _audit_changes(
     Afterwards, `preserve` restores the present contents.
     """
     with surroundings.preserve():
-        accumulating = [None] * _ROUNDS  # None restores nothing
+        accumulating = [None] * _ROUNDS
         for version in (None, *surroundings.versions(), *accumulating):
             for footprint in footprints:
                 if budget.is_expired:
@@ -138,7 +138,6 @@ def _interleave_trees(system: CompiledModel, random: Random) -> list[int]:
 
 
 def _check_footprint(system: CompiledModel, tree: int, path: Path, leaf: int) -> None:
-    """Re-run an instance on the stored observation results; raise HiddenState if it diverges."""
     results, slots = dict(path), system.encoding.slots
 
     def observe(observation: Observation) -> int:

@@ -34,8 +34,6 @@ _MAX_SAMPLED_CHOICES: Final = 8
 
 
 class IdentityAudit:
-    """Keeps a sample of the states on which a system's methods have run."""
-
     def __init__(self, system: CompiledModel, direct: DirectRunner) -> None:
         self._system, self._direct = system, direct
         self._counts: Counter[str] = Counter()
@@ -49,7 +47,6 @@ class IdentityAudit:
             self._samples.append((tree, state))
 
     def find_dependent_method(self, counterexample: Sequence[EngineStep], budget: Budget) -> str:
-        """Return a method that depends on whether equal values are one object; empty if none is found."""
         system = self._system
         # `surroundings` is None if the checks for hidden state are off.
         if (
@@ -89,7 +86,6 @@ class IdentityAudit:
         return False
 
     def _list_picks(self, tree: int, state: State) -> list[Sequence[int]]:
-        """Return some combinations of the choices of a step, or the one empty combination of a predicate."""
         kind = self._system.instances[tree].kind
         if kind in STEPS:
             footprints = islice(self._system.runs(tree, state), _MAX_SAMPLED_CHOICES)

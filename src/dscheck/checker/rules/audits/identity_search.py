@@ -37,13 +37,10 @@ IDENTITY_ADVICE: Final = "compare values with ==, and positions by their index o
 
 
 class _Visit(NamedTuple):
-    """A state with the objects that Python has in it after some steps."""
-
     state: list[int]
     objects: dict[Place, Any]
     """The objects that `setup` and the steps have written. Other places have their stored objects."""
     labels: tuple[str, ...]
-    """The names of those steps."""
 
 
 class IdentitySearch:
@@ -123,7 +120,6 @@ class IdentitySearch:
             yield from (_Visit(state, start, ()) for start in same or [{}] if len(start) == longest)
 
     def _expand(self, visit: _Visit) -> Iterator[_Visit]:
-        """Compare the runs of all predicates and steps in a state, and yield its successors."""
         system, state = self._system, visit.state
         is_expanded = True
         for tree in system.trees(*(kind for kind in PREDICATES if kind != "every_step")):
@@ -136,7 +132,7 @@ class IdentitySearch:
             for tracked in system.runs(tree, state):
                 run, after = self._start_run(visit, tracked.run.picks), self._outcome_of(tree, state, tracked)
                 self._compare(tree, visit, run, after)
-                if isinstance(after, list):  # it is enabled, and this is its successor
+                if isinstance(after, list):
                     self._note_constants(tree, visit, run)
                     label = system.instances[tree].label(tracked.run.delivered)
                     successor = _Visit(after, visit.objects | run.objects, (*visit.labels, label))

@@ -38,11 +38,9 @@ class ObjectRun(TrackedRun):
         self.earlier: ObjectRun = self
         """In an @every_step property, the run on the state before the step, which `before(...)` reads."""
         self.is_step = False
-        """Whether it performs a step, and not a predicate."""
 
     @property
     def objects(self) -> dict[Place, Any]:
-        """The objects that it has written."""
         return self._written
 
     def read(self, place: Place) -> Any:
@@ -59,7 +57,6 @@ class ObjectRun(TrackedRun):
         return None
 
     def evaluate_before(self, function: Callable[[], Any]) -> Any:
-        # `detach` copies the result, as in the search.
         if self.earlier is self:
             return detach(function())
         with running(self.earlier):

@@ -32,7 +32,6 @@ _CLOCKS = frozenset((*_TIME_FUNCTIONS, *(f"{name}_ns" for name in _TIME_FUNCTION
 _MAY_READ_CLOCKS = ("logging", "loguru", "structlog", "dscheck", "threading")
 """The packages whose use of a clock does not affect the model."""
 _SHARED_GENERATOR: Any = random.random.__self__  # type: ignore[attr-defined]
-"""The generator behind the functions of `random`."""
 
 CHOOSE_ADVICE = "write choose(...) over the outcomes, such as choose((True, False)), so that all are tried"
 _CLOCK_ADVICE = (
@@ -62,7 +61,6 @@ def is_source(value: Any) -> bool:
 
 
 def may_use_source(value: Any, names: Collection[str]) -> bool:
-    """Return whether a function that uses these names may call a source in this module or class."""
     if isinstance(value, ModuleType):
         return names_source_in_module(value.__name__, names)
     return (
@@ -73,7 +71,6 @@ def may_use_source(value: Any, names: Collection[str]) -> bool:
 
 
 def names_source_in_module(module: str, names: Collection[str]) -> bool:
-    """Return whether one of the names may be a clock or source of randomness in the module."""
     if module in ("time", "datetime", "os"):
         return not (_ENTROPY if module == "os" else _CLOCKS).isdisjoint(names)
     return module in (*_RANDOM_MODULES, "numpy.random") or (module == "numpy" and "random" in names)

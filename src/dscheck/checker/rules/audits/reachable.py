@@ -75,8 +75,6 @@ _STATE_ACCESSORS = ("up", "in_flight", "getattr", "attrgetter", "choose", "send"
 
 
 class Reachable:
-    """The mutable objects, caches and sources of randomness that a model can reach after setup."""
-
     def __init__(self, model: Model) -> None:
         self.mutables: list[Mutable] = []
         self.caches: list[tuple[Any, FunctionType]] = []
@@ -105,9 +103,7 @@ class Reachable:
         self._seen: dict[int, Any] = {}
         """The visited objects by id. Holding them keeps the ids valid."""
         self._watched_globals: set[tuple[int, str]] = set()
-        """The id of the namespace, and the name, of each global in `mutables`."""
         self._shared: deque[_Named] = deque(model.params.items())
-        """The shared objects that are still to be visited."""
         owned: deque[_Named] = deque((str(owner), owner) for owner in owners)
         owned += [(cls.__name__, cls) for cls in classes]
         self._walk_owned(owned, model.params.values())
@@ -165,7 +161,6 @@ class Reachable:
                 queue += self._visit_data(name, value, is_owned)
 
     def _visit_callable(self, name: str, value: Any) -> list[_Named] | None:
-        """Return the objects that a function or function wrapper refers to; None for other objects."""
         cls = type(value)
         if cls is FunctionType:
             return list(self._visit_function(name, value))
@@ -217,7 +212,6 @@ class Reachable:
                 yield used, value
 
     def _watch_closure(self, function: FunctionType) -> dict[str, Any]:
-        """Watch the free variables that a function assigns, and return the values of all, by name."""
         code = function.__code__
         rebound = bound_names(code, "STORE_DEREF") if code.co_freevars else ()
         values = {}
@@ -230,7 +224,6 @@ class Reachable:
         return values
 
     def _note_abilities(self, code: CodeType, names: set[str], imported: set[str]) -> None:
-        """Set the `may_...` flags for code that uses these names, and imports these modules."""
         has_is = any(codes_with(code, "IS_OP"))  # `if x is None` compiles to another opcode
         self.may_compare_identity |= has_is or not names.isdisjoint(("id", "is_", "is_not"))
         self.may_inspect_frames |= not names.isdisjoint(_FRAME_ACCESSORS)
@@ -261,7 +254,6 @@ class Reachable:
         self.mutables += snapshots.watch_globals(namespace, new)
 
     def _visit_data(self, name: str, value: Any, is_owned: bool) -> Iterator[_Named]:
-        """Watch an object if it is mutable, and yield its parts."""
         cls = type(value)
         if issubclass(cls, type):
             yield from self._visit_class(value, is_owned)
@@ -281,7 +273,6 @@ class Reachable:
         elif issubclass(cls, list | deque | set | tuple | frozenset):
             yield from ((f"{name}[...]", part) for part in value if type(part) not in _IMMUTABLE_LEAVES)
         elif mutable := snapshots.watch_opaque(name, value, is_owned):
-            # It is a random generator, an iterator or an array.
             self.mutables.append(mutable)
             self._changeable.append(name)
             # A built-in iterator may be over a mutable container, or call a function.

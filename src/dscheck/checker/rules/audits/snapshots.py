@@ -30,8 +30,6 @@ from dscheck.checker.notation.introspection import inspect_type
 
 
 class Mutable(NamedTuple):
-    """An object that a method of the model might change."""
-
     name: str
     """The path to it, such as ``Bank.account``."""
     read: Callable[[], Any]
@@ -49,7 +47,6 @@ class Mutable(NamedTuple):
     Examples are a new attribute of a frozen object, and a draw from a NumPy generator.
     """
     is_random: bool = False
-    """Whether it is a random generator, whose state changes when a number is drawn."""
 
 
 def is_same(first: Any, second: Any) -> bool:
@@ -136,14 +133,12 @@ def watch_globals(namespace: dict[str, Any], names: Collection[str]) -> Iterator
 
 
 def watch_cell(name: str, variable: CellType) -> Mutable:
-    """Return the Mutable for a closure variable, which must be bound."""
     return Mutable(
         name, lambda: [variable.cell_contents], lambda old: setattr(variable, "cell_contents", *old)
     )
 
 
 def watch_opaque(name: str, value: Any, is_owned: bool) -> Mutable | None:
-    """Return the Mutable for a random generator, an iterator or an array; None for other objects."""
     cls = type(value)
     if isinstance(value, Random):
         return Mutable(name, partial(Random.getstate, value), is_random=True)
@@ -165,7 +160,6 @@ def watch_opaque(name: str, value: Any, is_owned: bool) -> Mutable | None:
 
 
 def _position(generator: GeneratorType[Any, Any, Any]) -> Any:
-    """Return a generator's current instruction and its local variables; None if it has ended."""
     frame = generator.gi_frame
     return frame and (frame.f_lasti, dict(frame.f_locals))
 

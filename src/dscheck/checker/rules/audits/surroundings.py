@@ -65,10 +65,8 @@ class _Gate:
 
     def __init__(self) -> None:
         self.inside: set[int] = set()
-        """The ids of the threads that are running a method of a model."""
         self._lock = Lock()
         self._owner: int | None = None
-        """The thread that has, or waits for, exclusive access."""
 
     def enter(self) -> int:
         """Wait until a run may begin; return the thread id to discard from `inside` afterwards."""
@@ -163,7 +161,6 @@ class Surroundings:
             _gate.inside.discard(thread)
 
     def _after_run(self, instance: Instance) -> None:
-        """Look for changes, if the credit is sufficient."""
         self._credit += _CREDIT_PER_RUN
         if self._frequently_checked and self._credit >= self._cost:
             # With this much credit left, the previous run was followed by a comparison too. A change is then
@@ -224,7 +221,6 @@ class Surroundings:
         return [{}, *self._versions]
 
     def restore(self, version: Version) -> None:
-        """Restore earlier contents of the objects that have changed."""
         for index in self._changed:
             if (write := self._mutables[index].write) is not None:
                 self._last[index] = version.get(index, self._first[index])
@@ -232,7 +228,6 @@ class Surroundings:
 
     @contextmanager
     def preserve(self) -> Iterator[None]:
-        """Restore the objects' present contents after the block."""
         with _gate.exclusive():
             current = {index: self._mutables[index].read() for index in self._changed}
             try:

@@ -5,8 +5,7 @@ to those others only if each varied run reads no more, and has the same effects.
 
     next(iter(self.queue)) == "a" or self.busy     reads `busy` only if "b" comes first
 
-Its *loose* slots, here that of `busy`, are those whose values the comparison depends on without the search
-having told them apart.
+So the slot of `busy` is loose: the comparison depends on its value, which the search has not observed.
 """
 
 from __future__ import annotations
@@ -59,7 +58,6 @@ def evaluate_tree(system: CompiledModel, tree: int, state: State) -> Evaluation:
 
 
 def _to_outcome(system: CompiledModel, tree: int, state: State, footprint: Footprint) -> object:
-    """Return a run's exception class, result or successor state, in a form that can be compared."""
     if footprint.error is not None:
         return type(footprint.error)
     if footprint.leaf < 0:

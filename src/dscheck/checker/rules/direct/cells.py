@@ -159,7 +159,6 @@ class Cells:
         return self._by_holder.get(place)
 
     def add_new_slots(self) -> None:
-        """Connect the slots that were allocated since the last call."""
         if self.encoding.rules.slot_count() == len(self.numbers):
             return
         for slot in self.encoding.slots.all()[len(self.numbers) :]:
@@ -195,7 +194,6 @@ class Cells:
         return slot.number_directly(value, (type(value), item_keys))
 
     def report_new_values(self) -> None:
-        """Report the values that were interned since the last call to the engine."""
         for slot in sorted(self._grown, key=attrgetter("number")):
             slot.grow()
         self._grown.clear()

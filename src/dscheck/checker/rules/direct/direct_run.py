@@ -93,7 +93,6 @@ class DirectRun(Run):
                     attributes[name] = CachedHelper(self._state, getattr(owner, name))
 
     def _list_attributes(self, owner: Any, writers: dict[str, Any]) -> dict[str, Any]:
-        """Return the instance dict that the model or a node has during direct runs."""
         attributes = {**vars(owner), "_plain_writers": writers}
         # Unless the user has overridden these two methods, they are replaced by caching versions. `in_flight`
         # returns a view of the network, so it fits every state.
@@ -109,6 +108,7 @@ class DirectRun(Run):
         originals = [vars(owner) for owner in owners]
         # `map` is lazy, and each `list` runs it in one call of built-in code, which Ctrl-C cannot interrupt.
         restore = map(object.__setattr__, owners, repeat("__dict__"), originals)
+        # `running` would leave the restoring to `bindings`, which this run drops after each method.
         restore_type = self._encoding.layout.type_substitutes.bind()
         try:
             list(map(object.__setattr__, owners, repeat("__dict__"), self._attributes.values()))
@@ -120,7 +120,6 @@ class DirectRun(Run):
             self.clear()
 
     def clear(self) -> None:
-        """Forget what the method has done besides using cells."""
         self.has_effects, self._bindings = False, None
         for effects in (self.written, self.sent, self.taken, self.recorded):
             effects.clear()
@@ -138,7 +137,6 @@ class DirectRun(Run):
         return writes
 
     def note_copy(self) -> None:
-        """Leave a method that copies a node to a tracked run."""
         raise Unsupported
 
     # -- counters, and the state of faults and of the network
@@ -274,7 +272,6 @@ class DirectRun(Run):
         return iter(self._select(message_filter))
 
     def _select(self, message_filter: MessageFilter) -> list[Message]:
-        """Return the matching messages in flight, in canonical order."""
         self._state.note_other_read()
         # The loaded slots do not show what this run itself has sent or taken.
         if self.sent or self.taken:

@@ -61,7 +61,6 @@ class _Fork:
             os._exit(0)
 
     def receive(self) -> dict[int, bytes]:
-        """Return the results that have arrived since the last call, by the index of their batch."""
         with suppress(BlockingIOError):
             while data := self._socket.recv(_BUFFER_BYTES):
                 self._received += data
@@ -100,7 +99,6 @@ class Forks:
         self._cores, self._next = cores, 0
 
     def take_exported(self, executor: Executor) -> bytes | None:
-        """Return what a fork has found for the next batch."""
         index, self._next = self._next, self._next + 1
         remaining = len(self._batches) - self._next
         if not self._forks and remaining > 0 and self.batch_seconds * remaining >= MIN_SECONDS:

@@ -1,4 +1,4 @@
-"""Selects the *helpers* whose results direct runs may reuse: the unmarked methods of a model or node.
+"""Selects the helpers whose results direct runs may reuse: the unmarked methods of a model or node.
 
 The engine checks at each call that a helper only reads variables (engine/src/python/direct/helpers.rs). It
 cannot see the use of a mutable object outside the state, such as a global set of visited nodes, so a helper
@@ -28,7 +28,6 @@ _EFFECTS: Final = frozenset(("choose", "require", "send", "reply", "broadcast", 
 
 
 def list_helpers(cls: type, surroundings: Surroundings) -> Iterator[str]:
-    """Yield the names of the helpers to cache, in a class of models or nodes."""
     # Some of the code may be unknown, and a mutant's result depends on whether a step or a property calls it.
     if surroundings.may_inspect_frames or has_wrapper():
         return

@@ -23,7 +23,6 @@ _wrapper: ContextVar[StepWrapper | None] = ContextVar("the wrapper of direct ste
 
 @contextmanager
 def wrapping_steps(wrapper: StepWrapper) -> Iterator[None]:
-    """Make the searches of this block wrap each step that they run directly."""
     token = _wrapper.set(wrapper)
     try:
         yield

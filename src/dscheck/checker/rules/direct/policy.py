@@ -74,11 +74,8 @@ footprints would then be slow.
 
 @dataclass(eq=False)
 class Method:
-    """The counts of all instances of one method."""
-
     name: str
     is_eligible: bool
-    """Whether it may run directly."""
     needs_observation: bool
     """Whether it is no step, and its tracked runs have read nothing so far.
 
@@ -91,7 +88,6 @@ class Method:
     tracked_cost: int = 0
     direct_runs: int = 0
     results: defaultdict[int, set[int]] = field(default_factory=lambda: defaultdict(set))
-    """For each observation: the results that its tracked runs have had."""
     last_paths: deque[Path] = field(default_factory=lambda: deque(maxlen=_SAMPLED_PATHS))
     _estimate: tuple[int, float] = (0, inf)
 
@@ -197,7 +193,6 @@ class Policy:
         return is_tracked, trees
 
     def list_costly(self, states: int) -> list[str]:
-        """Return the methods that have needed a direct run in many of these states."""
         return [
             method.name for method in self.methods.values() if method.direct_runs * _COSTLY_SHARE > states
         ]

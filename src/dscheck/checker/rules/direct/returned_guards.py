@@ -40,7 +40,6 @@ class FailedGuard(int):
 
 
 def return_from_guards(action: Callable[..., Any]) -> Callable[..., Any]:
-    """Return an equivalent of an action that returns a `FailedGuard` where it can, or else the action."""
     if not isinstance(action, FunctionType) or action.__globals__.get("require") is not require:
         return action
     code = action.__code__
@@ -57,7 +56,6 @@ def return_from_guards(action: Callable[..., Any]) -> Callable[..., Any]:
 
 @lru_cache(maxsize=256)
 def _rewrite(source: SourceFile, code: CodeType) -> CodeType | None:
-    """Return the new code of a function of a file; None if the file no longer has that function."""
     node = source.find_function(code)
     if node is None or _compile(source, node, node.body) != code:
         return None
@@ -88,7 +86,7 @@ def _compile(source: SourceFile, node: ast.FunctionDef, body: list[ast.stmt]) ->
     current: Any = copy(node)
     current.body = body
     original: Any = node
-    while not isinstance(original, ast.Module):  # wrap it in a copy of each enclosing scope
+    while not isinstance(original, ast.Module):
         scope = source.definitions[original]
         if original not in scope.body:  # it is defined in a branch or a loop
             return None

@@ -30,7 +30,6 @@ if TYPE_CHECKING:
     from dscheck.common.limits import Budget
 
 _MAX_SAMPLES: Final = 64
-"""The number of states that are kept for the audit."""
 _LISTED_SAMPLES: Final = 8
 """The most of these states that `list_sampled_runs` gives to the audit of comparisons with `is`."""
 
@@ -62,11 +61,9 @@ class DirectRunner:
         return self.policy.plan(states, missed, self._is_possible)
 
     def announce(self, batches: list[DirectBatch], cores: int) -> None:
-        """Note the batches of the next calls of `run`, which may use these cores. An empty list ends that."""
         self._forks.announce(batches, cores)
 
     def run(self, batch: DirectBatch) -> None:
-        """Set the results of a batch."""
         system, started = self._system, monotonic()
         if not self._is_possible or (executor := self._take_executor()) is None:
             return
@@ -122,7 +119,6 @@ class DirectRunner:
             self._samples, self._stride = self._samples[::2], 2 * self._stride
 
     def list_sampled_runs(self) -> Iterator[tuple[int, list[int]]]:
-        """Yield the tree and the state of the direct runs in some of the sampled states."""
         stride = len(self._samples) // _LISTED_SAMPLES + 1
         for sample in self._samples[::-stride]:
             trees, state = sample.describe(0)

@@ -41,8 +41,6 @@ class _Undecided(Exception):  # noqa: N818 - it is no error
 
 
 class Condition:
-    """The test that an element must pass to have any effect in one loop."""
-
     def __init__(self, target: ast.expr, test: ast.expr, is_builtin: Callable[[str], bool]) -> None:
         """`target` is a name, or nested tuples of names.
 
@@ -71,7 +69,6 @@ class Condition:
             return False
 
     def _bind(self, target: ast.expr, path: tuple[int, ...]) -> None:
-        """Enter a part of the target in `_names` and `_lengths`; the indices `path` lead to it."""
         if isinstance(target, ast.Name):
             self._names[target.id] = path
             return
@@ -162,7 +159,6 @@ class Condition:
     def _compile_comparison(self, node: ast.Compare) -> Evaluate:
         sides = [self._compile(side) for side in (node.left, *node.comparators[:-1])]
         sides.append(self._compile(node.comparators[-1], isinstance(node.ops[-1], ast.In | ast.NotIn)))
-        # `a < b < c` is `a < b and b < c`.
         links = [_call(_COMPARISONS[type(op)], sides[i : i + 2]) for i, op in enumerate(node.ops)]
         return links[0] if len(links) == 1 else _short_circuit(links, False)
 
@@ -180,7 +176,6 @@ class Filter:
         self.identity: Hashable = condition, identify(operands)
 
     def keeps(self, element: Any) -> bool:
-        """Return whether the element may have an effect."""
         return not (is_plain(element) and self._condition.rejects(element, self._operands))
 
     def keeps_key(self, table_key: Any) -> bool:
@@ -191,7 +186,6 @@ class Filter:
         return not (is_plain(table_key) and self._condition.rejects(_Item((table_key,)), self._operands))
 
     def map_operands(self, function: Callable[[Any], Any]) -> Filter:
-        """Return the filter with a function, such as a permutation of nodes, applied to its operands."""
         return Filter(
             self._condition, [value if value is UNKNOWN else function(value) for value in self._operands]
         )
@@ -216,8 +210,6 @@ def _call(function: Callable[..., Any], parts: Sequence[Evaluate]) -> Evaluate:
 
 
 def _short_circuit(parts: Sequence[Evaluate], decisive: bool) -> Evaluate:
-    """Return the truth of `or` if `decisive` is True, and otherwise that of `and`."""
-
     def evaluate(element: Any, operands: Sequence[Any]) -> bool:
         for part in parts:
             if _truth(part(element, operands)) is decisive:

@@ -40,8 +40,6 @@ MAX_VIEWS: Final = 32
 
 
 class _SiteFilter(Filter):
-    """A filter of one site, with a cache of its results."""
-
     def __init__(self, condition: Condition, operands: list[Any], has_views: bool) -> None:
         super().__init__(condition, operands)
         self.has_views = has_views
@@ -73,8 +71,6 @@ class _Site:
 
 
 class Loops:
-    """The loops of one model over its tracked collections."""
-
     def __init__(self, layout: Layout, slots: Slots, network: Network) -> None:
         self.layout, self.slots, self.network = layout, slots, network
         self._by_offset: dict[tuple[int, int, int], tuple[_Site | None, object]] = {}
@@ -87,7 +83,6 @@ class Loops:
         """The same sites by source position, since a loop's offset may change when Python specialises it."""
 
     def open(self, run: SlotRun, frame: FrameType) -> Loop | None:
-        """Return the loop for which the frame is fetching an element; None if it cannot skip any."""
         code, namespace = frame.f_code, frame.f_globals
         if code.co_filename == "<string>":  # it has no source, and may be new in every run
             return None
@@ -103,8 +98,6 @@ class Loops:
 
 
 class _FilteredLoop(Loop):
-    """One execution of a loop."""
-
     def __init__(self, site: _Site, frame: FrameType, run: SlotRun, loops: Loops) -> None:
         self._site, self._run, self._loops = site, run, loops
         self._scope = Scope(frame, site.local_names, run, loops.layout)
@@ -128,12 +121,10 @@ class _FilteredLoop(Loop):
         return self._finite_members(collection, collection.universe)
 
     def messages(self, message_filter: MessageFilter) -> Iterator[Message]:
-        """Yield the messages in flight that match, skipping some only if they form one collection."""
         collection = self._loops.network.find_collection(message_filter)
         return self._open_members(collection) if collection else self._run.list_in_flight(message_filter)
 
     def _finite_members(self, collection: Collection, universe: tuple[Any, ...]) -> Iterator[Any]:
-        """Yield the members of a set with a universe. Only elements that pass are tested for membership."""
         current = self._update_filter()
         for index, element in enumerate(universe):
             if current is not None:
@@ -163,11 +154,7 @@ class _FilteredLoop(Loop):
                 return
 
     def skips_entry(self, place: Place, has_key: bool, is_value: bool) -> bool:
-        """Return whether the loop's test would reject this entry of a table.
-
-        `has_key` means that the loop iterates over (key, value) items, and not over values alone. `is_value`
-        means that `place` holds the entry's value, which can then be tested too.
-        """
+        """See `Loop.skips_entry`."""
         if (current := self._update_filter()) is None:
             return False
         if has_key:
@@ -178,5 +165,4 @@ class _FilteredLoop(Loop):
         if not (is_value and current.has_views):
             return False
         keeps = (lambda value: current.keeps((place.key, value))) if has_key else current.keeps
-        # The run observes only whether the entry passes, and not its value.
         return not self._run.view(place, (current, has_key), keeps)

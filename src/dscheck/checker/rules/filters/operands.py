@@ -114,7 +114,6 @@ def _list_dataclass_fields(cls: Any) -> tuple[str, ...] | None:
 
 
 def _is_generated(hook: Any) -> bool:
-    """Return whether `dataclass` wrote the method."""
     code = getattr(unwrap_hash(hook), "__code__", None)
     return code is not None and code.co_qualname.startswith("__create_fn__.")
 
@@ -197,7 +196,6 @@ class Scope:
         return UNKNOWN if type(value) is Packed else value
 
     def _read_member(self, owner: Model | Node, name: str) -> Any:
-        """Read a variable or an ordinary attribute of the model or a node."""
         cls: Any = type(owner)
         declared = _find_member(cls, name)
         if type(declared) is Variable:
@@ -207,7 +205,6 @@ class Scope:
             return declared.get(owner)  # a `TrackedTable`, which reads nothing until `read_item`
         if declared is UNKNOWN or isinstance(declared, Variable):
             return UNKNOWN
-        # An ordinary attribute: that of the instance, or else that of the class.
         return vars(owner).get(name, UNKNOWN if declared is MISSING else declared)
 
 

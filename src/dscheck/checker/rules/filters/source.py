@@ -50,7 +50,6 @@ class _Source:
         with warnings.catch_warnings(action="ignore"):  # they were shown when the model was loaded
             tree = ast.parse(text)
             self.codes = set(nested_codes(compile(tree, "", "exec", flags, dont_inherit=True)))
-            """The code objects that the text compiles to, including those of nested functions."""
         self.parents = {child: node for node in ast.walk(tree) for child in ast.iter_child_nodes(node)}
         self.loops: dict[_Span, _Loop] = {
             _span(node.target): node for node in self.parents if isinstance(node, _Loop)
@@ -84,7 +83,6 @@ def _find_source(frame: FrameType) -> _Source | None:
 
 
 def find_target_span(frame: FrameType) -> _Span | None:
-    """Return the position of the target of the loop for which the frame is fetching an element."""
     instructions = [
         instruction for instruction in get_instructions(frame.f_code) if instruction.opname != "EXTENDED_ARG"
     ]
@@ -100,7 +98,6 @@ def list_local_names(code: CodeType) -> frozenset[str]:
 
 
 def find_condition(frame: FrameType, span: _Span) -> Condition | None:
-    """Return the condition of the frame's loop with this target; None if no element can be skipped."""
     code = frame.f_code
     # The test's names must be simply local or global. That is not so in the body of a module or class, which
     # lacks CO_OPTIMIZED, or if one name is both a local variable and one of an enclosing function.
@@ -129,7 +126,6 @@ def find_condition(frame: FrameType, span: _Span) -> Condition | None:
 def _list_comprehension_tests(
     source: _Source, loop: ast.comprehension, frame: FrameType, is_builtin: Callable[[str], bool]
 ) -> list[ast.expr]:
-    """Return the tests of one `for` clause of a comprehension, all of which an element must pass."""
     whole = source.parents[loop]
     assert isinstance(whole, _Comprehension)
     names, position = _list_names([loop.target]), whole.generators.index(loop)
@@ -176,7 +172,6 @@ def _is_called_by_parent(source: _Source, frame: FrameType, consumer: str) -> bo
 def _list_statement_tests(
     source: _Source, loop: ast.For, is_builtin: Callable[[str], bool]
 ) -> list[ast.expr]:
-    """Return the tests of a `for` that begins with `if ...: continue`, or is one `if` without `else`."""
     names = _list_names([loop.target])
     function = next(node for node in source.ancestors(loop) if isinstance(node, _FUNCTIONS))
     for node in ast.walk(function):
@@ -275,7 +270,6 @@ def _is_zero_or_one(node: ast.expr) -> bool:
 
 
 def _is_simple_target(target: ast.expr) -> bool:
-    """Return whether a target is a name or nested tuples of names, none of which Python mangles."""
     if isinstance(target, ast.Tuple | ast.List):
         return all(map(_is_simple_target, target.elts))
     return isinstance(target, ast.Name) and not target.id.startswith("__")

@@ -82,7 +82,6 @@ class Linearizability(Monitor):
                 self.values.append(MonitorState(number, partial(str, text), text))
 
     def _describe(self, number: int) -> str:
-        """Describe the possible object states, each with the pending operations that led to it."""
         pending, configurations = self._engine_monitor.content(number)
         operations = dict(pending)
         return " or ".join(

@@ -36,7 +36,6 @@ class MonitorState(Ranked):
 
     @property
     def number(self) -> int:
-        """Its index in the monitor's `values`."""
         return self._rank
 
     def __repr__(self) -> str:
@@ -44,8 +43,6 @@ class MonitorState(Ranked):
 
 
 class Monitor(ABC):
-    """An automaton that keeps as much of the events as its property needs. It numbers its own states."""
-
     def __init__(self, steps: StepTable, may_crash: bool) -> None:
         """The subclass adds the initial state to `values`.
 
@@ -73,7 +70,6 @@ class Monitor(ABC):
         """Return the successor of each state for an event, by number."""
 
     def check(self, event: Event) -> None:
-        """Reject a function that the specification lacks."""
         if isinstance(event, Invoked):
             self._steps.check(event.function)
 

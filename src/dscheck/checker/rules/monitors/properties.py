@@ -36,10 +36,7 @@ _MONITORS: dict[str, type[Monitor]] = {
 
 
 class MonitoredProperty:
-    """A property about the operations on one object."""
-
     def __init__(self, model: Model, declared: Declared, args: tuple[Any, ...]) -> None:
-        """`declared` is the decorated method, and `args` are its arguments: `("x",)` above, or none."""
         self.declared, self.args = declared, args
         may_crash = faults.can_happen(model.layout, "crash")
         self.monitor = _MONITORS[declared.kind](StepTable(specification_of(declared, model)), may_crash)
@@ -50,12 +47,10 @@ class MonitoredProperty:
         return key(event.on) == key(self._on)
 
     def record(self, run: Run, event: Event) -> None:
-        """Advance the monitor by an event, without observing its state."""
         self.monitor.check(event)  # raises if the specification lacks the event's function
         run.operate(self.place, event.identity(), EventUpdate(self.monitor, event))
 
     def evaluate(self, run: Run) -> bool:
-        """Return whether the property holds so far; only the monitor's verdict is observed."""
         verdict = run.view(self.place, "kept", attrgetter("verdict"))
         # A text is an error message: the events are malformed, as with a response without an invocation.
         if isinstance(verdict, str):
@@ -64,7 +59,6 @@ class MonitoredProperty:
 
 
 def monitored_properties(model: Model, selected: Iterable[str]) -> list[MonitoredProperty]:
-    """Return the monitored properties among the selected names, one for each object."""
     names = set(selected)
     return [
         MonitoredProperty(model, declared, args)

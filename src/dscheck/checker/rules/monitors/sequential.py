@@ -127,7 +127,6 @@ class SequentialConsistency(Monitor):
         return ClientHistory(tuple(others), tuple(sorted([*history.abandoned, *abandoned])))
 
     def _intern_histories(self, histories: dict[int, ClientHistory]) -> int:
-        """Return the number of the state with these histories; a new one is checked first."""
         items = ((client, history) for client, history in histories.items() if history != ClientHistory())
         non_empty = tuple(sorted(items))
         total = sum(len(history.operations) + len(history.abandoned) for _, history in non_empty)

@@ -48,8 +48,6 @@ class Transition(NamedTuple):
 
 
 class Invocation(NamedTuple):
-    """An operation without its result."""
-
     function: str
     argument: Any
     process: str | None = None
@@ -94,10 +92,8 @@ class StepTable:
         self._completed_steps: dict[tuple[int, int, int], tuple[int, ...]] = {}
         self._effects: dict[tuple[int, int], tuple[tuple[int, int], ...]] = {}
         self._fits: dict[tuple[int, int, int], bool] = {}
-        """The results of `matches_prophecy`."""
 
     def check(self, function: str) -> None:
-        """Reject a function that the specification lacks."""
         functions = self._spec.functions
         if functions and function not in functions:
             raise ModelError(
@@ -105,7 +101,6 @@ class StepTable:
             )
 
     def start(self) -> int:
-        """Return the number of the initial state."""
         return self._states.number(self._check_state(self._call("initial")))
 
     def operation(self, function: str, argument: Hashable, process: str | None = None) -> int:
@@ -116,7 +111,6 @@ class StepTable:
         return self._results.number(value)
 
     def is_pure(self, operation: int) -> bool:
-        """Return whether an operation leaves the state unchanged, whatever its result."""
         invocation = self._operations.values[operation]
         return bool(
             self._call("is_pure", Call(invocation.function, invocation.argument, UNKNOWN, invocation.process))

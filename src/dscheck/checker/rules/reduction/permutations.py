@@ -52,11 +52,9 @@ class PermutationTables:
         self._sizes: list[int] = []
         """The number of values of each slot that are already in the tables."""
         self._group_count = self._instance_count = 0
-        """The numbers of groups and trees that are already in the tables."""
         self._trees: dict[Hashable, int | None] = {}
         """Trees by the keys that `_index` gives them; None where several trees have the same key."""
         self._slot_images: list[dict[int, int]] = [{} for _ in self._transpositions]
-        """For each transposition: the image of each slot."""
         self._checked_sizes: dict[Collection, int] = {}
         """The number of members of each filtered set whose images have been checked."""
         known = system.encoding.slots.count_values()
@@ -149,7 +147,6 @@ class PermutationTables:
             self._trees[*method, key(instance.args)] = tree
 
     def _map_tree(self, transposition: Transposition, tree: int) -> int:
-        """Return the tree of the same step or predicate for the swapped atoms."""
         system, instance = self._system, self._system.instances[tree]
         method = instance.kind, instance.name
         # The engine builds such a tree itself, to check that another tree is symmetric. It is its own image.

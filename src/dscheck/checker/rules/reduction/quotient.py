@@ -55,24 +55,20 @@ class Quotient:
         self.merged: list[int] = []
         """The numbers of the states whose view an earlier state has."""
         self._representatives: dict[Hashable, int] = {}
-        """The number of the first state with each key."""
         self._system, self._bounds, self._trees = system, system.trees("bound"), system.add_view()
         model, layout = system.model, system.model.layout
         self.name = name_views(model)
         of_variables = [declared for declared in model.declared(VIEW) if "messages" not in declared.options]
         self._parts = [(declared, args) for declared in of_variables for args in model.instances_of(declared)]
-        """Each view of variables, with each combination of its arguments."""
         self._covers_variables = bool(of_variables)
         self._covers_messages = len(of_variables) < len(model.declared(VIEW))
         monitors = (monitored.place for monitored in system.encoding.monitored)
         self._built_in = {*layout.budgets.values(), *layout.up.values(), layout.partition, *monitors}
         """The places of faults and of properties such as @linearizable, which no view hides."""
         self._slot_count = 0
-        """The number of slots that have been classified."""
         self._kept_slots: list[int] = []
         """The slots that distinguish states, whatever the view returns."""
         self._message_slots: list[Slot] = []
-        """The slots of the network, if the view covers messages."""
 
     # -- queries of the engine
 
@@ -116,7 +112,6 @@ class Quotient:
         return pairs
 
     def _complete_keys(self, keys: Sequence[bytes | None]) -> list[Hashable]:
-        """Take keys that have all slots, and return the final ones, with the views of the messages."""
         completed: list[Hashable] = []
         for key in keys:
             if key is None:
@@ -134,7 +129,6 @@ class Quotient:
 
     @property
     def _is_constant(self) -> bool:
-        """Whether no view of variables has read anything so far."""
         return all(self._system.direct.policy.method_of(tree).needs_observation for tree in self._trees)
 
     @property
@@ -160,7 +154,6 @@ class Quotient:
         return tuple(parts), tuple(self._list_kept(state)), self._view_messages(state)
 
     def _build_key(self, results: Sequence[int], state: State) -> Hashable:
-        """Return the key that the engine would build, with the views of the messages if there are any."""
         key = array("I", chain(results, *self._list_kept(state))).tobytes()
         return (key, self._view_messages(state)) if self._covers_messages else key
 
@@ -169,14 +162,12 @@ class Quotient:
         return [(slot, number) for slot in self._kept_slots if (number := number_at(state, slot))]
 
     def _reading(self, state: State) -> AbstractContextManager[object]:
-        """Return a context in which the model's methods read `state`, and may not change it."""
         system = self._system
         run = ReadOnlyRun(system.encoding, observe_state(state), self.name)
         run.cached = system.surroundings.cached if system.surroundings else None
         return running(run)
 
     def _classify_new_slots(self) -> None:
-        """Add each new slot to `_message_slots` or `_kept_slots`, unless it is hidden."""
         encoding = self._system.encoding
         if encoding.rules.slot_count() == self._slot_count:
             return

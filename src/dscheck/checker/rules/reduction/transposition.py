@@ -83,7 +83,7 @@ class Transposition:
         cls: Any = type(value)
         if not self._contains_atom(value):
             return value
-        if cls is str or isinstance(value, Ranked):  # `Ranked` is the base class of nodes
+        if cls is str or isinstance(value, Ranked):
             return self._images[value]
         if cls is tuple:
             return tuple(map(self.map_value, value))
@@ -95,9 +95,9 @@ class Transposition:
             image = self.map_value(value._packed)
             is_ordered = self._layout.precision.keeps_order(cls.__name__)
             return from_packed(image if is_ordered else self._encoding.key_orders.represent(image))
-        if isinstance(value, FrozenContainer):  # a hashable dict, list or set
+        if isinstance(value, FrozenContainer):
             return value._create(self.map_value(value._content()))
-        if isinstance(value, Queue):  # the messages in an ordered channel
+        if isinstance(value, Queue):
             return value.map(self.map_value)
         if isinstance(value, tuple) and hasattr(value, "_make"):
             return cls._make(map(self.map_value, value))
@@ -138,7 +138,6 @@ class Transposition:
         return image
 
     def map_place(self, place: Place) -> Place:
-        """Return the place with the same name, and with the images of the owner and the key."""
         layout, network = self._layout, self._encoding.network
         owner, element = self._owner(place), self.map_value(place.key)
         if network.has(place):  # its key is a message, or the two ends of a channel
@@ -150,7 +149,7 @@ class Transposition:
         is_unchanged = owner is place.owner and within is place.within and key(element) == key(place.key)
         if is_unchanged or place is layout.partition:  # there is one partition for the whole model
             return place
-        if isinstance(place.owner, Node) and place is layout.up.get(place.owner):  # whether the node is up
+        if isinstance(place.owner, Node) and place is layout.up.get(place.owner):
             return layout.up[owner]
         for (node, name), order_of_keys in layout.table_orders.items():
             if place is order_of_keys:
@@ -166,7 +165,6 @@ class Transposition:
         return self._images.get(target.owner, target.owner)
 
     def map_collection(self, collection: Collection) -> Collection:
-        """Return the image of a set: that of the other node, or under the other key."""
         slots = self._encoding.slots
         # For a loop such as `[v for v in s1.votes if v != s1]`, the members that pass the condition form a
         # collection of their own. Its image swaps the atoms in both the whole set and the condition.
@@ -199,7 +197,6 @@ def unordered_key(args: tuple[Any, ...]) -> Hashable:
 
 
 def _list_leaves(packed: Packed) -> list[Any]:
-    """Return the parts of a packed value that the codec does not take apart."""
     leaves = []
 
     def collect(leaf: Any) -> Any:

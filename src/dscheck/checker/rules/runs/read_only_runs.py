@@ -56,18 +56,15 @@ class RefinementRun(Run):
         self.abstract = TrackedRun(abstract, observe_state(abstract.default))
         """Starts from the state in which each abstract variable has its declared initial value."""
         self._owners = {id(abstract.model), *map(id, abstract.layout.nodes)}
-        """The identities of the abstract model and its nodes."""
 
     @property
     def observer(self) -> TrackedRun:
         return self.concrete
 
     def effects(self) -> Effects:
-        """Return the assignments, encoded for the abstract model."""
         return self.abstract.effects()
 
     def _side(self, target: Place | Collection | Target) -> TrackedRun:
-        """Return the run of the model that a variable belongs to."""
         return self.abstract if id(target.owner) in self._owners else self.concrete
 
     def _readable_side(self, place: Place) -> TrackedRun:

@@ -53,7 +53,6 @@ class SlotRun(Run):
         """
         self.layout, self._slots, self._observe_state = layout, slots, observe
         self._results: dict[int, int] = {}
-        """The result of each observation so far, by its number."""
         self._written: dict[Place, Any] = {}
         self._pending: dict[Place, list[NamedUpdate]] = {}
         """The blind updates of each place that the run has not read or written, in order."""
@@ -135,7 +134,6 @@ class SlotRun(Run):
             yield from (element for element in collection.universe if self.contains(collection, element))
 
     def member_places(self, collection: Collection) -> list[Place]:
-        """Return the places of the current members, observing them one at a time."""
         places = self._observe_members(collection)
         return _apply_changes(places, self.list_changes(collection))
 
@@ -194,12 +192,10 @@ class SlotRun(Run):
     # -- implementation
 
     def _read_original(self, place: Place) -> Any:
-        """Return the value of `place` in the state, ignoring this run's changes."""
         slot = self._slots[place]
         return slot.values[self._observe(slot.observation)]
 
     def _observe(self, observation: Observation) -> int:
-        """Return the result of an observation, and add it to the footprint the first time."""
         number = observation.number
         if (result := self._results.get(number)) is None:
             result = self._results[number] = self._observe_state(observation)
@@ -218,14 +214,12 @@ class SlotRun(Run):
         return places
 
     def _is_known(self, place: Place) -> bool:
-        """Return whether the value at `place` follows from this run's observations and writes."""
         return place in self._written or self._is_observed(place)
 
     def _is_observed(self, place: Place) -> bool:
         return self._slots.has(place) and self._slots[place].observation.number in self._results
 
     def _touched_in(self, collection: Collection) -> list[Place]:
-        """Return the places of a collection that this run has written or updated, in canonical order."""
         if not self._written and not self._pending:
             return []
         return self._slots.sort(place for place in self.touched() if collection in self._slots.within(place))

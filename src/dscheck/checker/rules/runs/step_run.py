@@ -52,7 +52,6 @@ _NOT_TRAVERSED = (NotAValue, ComparedByIdentity, Message, Enum, type, ModuleType
 _DICT_VIEWS: dict[type, Callable[[Any], Any]] = {
     type(view({})): view for view in (dict.keys, dict.values, dict.items)
 }
-"""For the class of each view of a dict: the method that creates it."""
 
 ObservationResults = tuple[tuple[int, int], ...]
 """(observation, result) pairs, by their numbers."""
@@ -87,8 +86,6 @@ class _EarlierRun(ReadOnlyRun):
 
 
 class StepRun(ReadOnlyRun):
-    """A run that reads the state after a step, and through `before` the state before it."""
-
     def __init__(self, encoding: Encoding, before: Observe, after: Observe, name: str) -> None:
         super().__init__(encoding, after, name)
         self.earlier = _EarlierRun(encoding, before, name)
@@ -100,11 +97,8 @@ class StepRun(ReadOnlyRun):
         """
 
     def evaluate_before(self, function: Callable[[], Any]) -> Any:
-        """Implement `before(function)`: evaluate it in the earlier state, and return a copy of its result.
-
-        The result may be a variable such as a set, which reads the state whenever it is used. The copy holds
-        the earlier values instead.
-        """
+        """The result may be a variable such as a set, which reads the state whenever it is used. So it is
+        copied."""
         # Both runs execute one method, so they share `cached` and `has_copies`.
         if self.cached:
             self.earlier.cached = self.cached
@@ -131,7 +125,6 @@ def detach(result: Any) -> Any:
         return result[:]
     if isroutine(result) or isinstance(result, Iterator):
         _reject_lazy(result)
-    # Walk through everything that the result refers to, to reject lazy parts and to find dict views.
     views: list[Any] = []
     seen, todo = set(), [result]
     while todo:

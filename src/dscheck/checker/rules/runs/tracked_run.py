@@ -114,13 +114,11 @@ class TrackedRun(SlotRun):
         yield from self._network.select(self, message_filter)
 
     def copies_in_flight(self, message: Message) -> list[Message]:
-        """Return a message that is in flight, once for each copy."""
         return [message] * self._network.copies(self, message)
 
     # -- operations of clients
 
     def record(self, event: Event) -> None:
-        """Pass an event to the monitor of each property, such as @linearizable, that covers its object."""
         check_event_is_monitored(self._model, event)
         self.recorded.append(event)
         for monitored_property in self._monitored:
@@ -134,7 +132,6 @@ def encode_initial_states(encoding: Encoding) -> list[list[int]]:
     # A cache, since most values occur in many states: (slot, value code) by the place and the value's id.
     writes: dict[tuple[Place, int], tuple[int, int]] = {}
     for start in encoding.layout.starts:
-        # `default` encodes the declared values, and `start.values` has set-up's changes to it.
         state = encoding.default.copy()
         assigned = list(zip(start.values, map(id, start.values.values()), strict=True))
         if not all(map(writes.__contains__, assigned)):
