@@ -22,7 +22,6 @@ FENCE = re.compile(r"^```(\w+)(?: ([\w.-]+))?\n(.*?)^```$", re.MULTILINE | re.DO
 
 MEASURED = re.compile(r"\d[\d,.]*\s?(?:ms|s|min|h|[kMG]?i?B|(?:bytes|states|B)(?:/| per )\w+|bytes)\b")
 """Numbers that differ from run to run: durations, sizes, rates."""
-VERSION = re.compile(r"(?<=with version )\S+(?=:)")
 TIMED_ROWS = ("  slowest ", "  change ")
 """Lines of a result that appear only if the machine is slow or busy."""
 
@@ -167,8 +166,8 @@ def apply_diff(text: str, diff: str) -> str:
 
 
 def normalise_output(output: str) -> str:
-    """Remove what differs from run to run: measured numbers, the version and column widths."""
-    kept = (line for line in VERSION.sub("#", output).splitlines() if not line.startswith(TIMED_ROWS))
+    """Remove what differs from run to run: measured numbers and column widths."""
+    kept = (line for line in output.splitlines() if not line.startswith(TIMED_ROWS))
     lines = (re.sub(r"\s+", " ", MEASURED.sub("#", line)).strip() for line in kept)
     return "\n".join(lines).strip()
 

@@ -92,6 +92,7 @@ def assert_output_matches(shown: str, printed: str, location: str) -> None:
 def test_wildcards_and_measurements() -> None:
     shown = "holds   1,568 states, ... 0.31 s\n...\n12 MB\n"
     assert matches_output(shown, "holds 1,568 states, depth 9, 1.2 ms\nmany\nlines\n 900 kB")
+    assert not matches_output("with version 0.3.0: dscheck", "with version 0.4.0: dscheck")
     assert not matches_output(shown, "holds 1,569 states, depth 9, 1.2 ms\nmany\nlines\n900 kB")
 
 
