@@ -234,3 +234,17 @@ def test_table_describes_its_roles_and_cautious_outcomes(tmp_path):
     )
     assert rows.roles.describe({"function"}) == "op as function"
     assert rows.outcomes() == [OK, INFO, FAIL]
+
+
+@pytest.mark.parametrize("outcome", ["ok", "info"])
+def test_a_client_whose_name_ends_in_nemesis_is_a_client(outcome, save_file):
+    events = [
+        ("clock-nemesis", "info", "bump", None),
+        ("dr-nemesis", "invoke", "write", 1),
+        ("dr-nemesis", outcome, "write", 1),
+        ("ann", "invoke", "read", None),
+        ("ann", "ok", "read", 1),
+    ]
+    lines = (json.dumps(dict(zip(("process", "type", "f", "value"), event, strict=True))) for event in events)
+    result = verify(save_file("\n".join(lines) + "\n"))
+    assert (str(result.verdict), len(result.history)) == ("holds", 2)

@@ -60,6 +60,8 @@ pub struct Fields<'a> {
     pub misspelt: Option<(String, &'static str)>,
     /// Whether the process is Jepsen's nemesis, whose events are faults and not operations.
     pub nemesis: bool,
+    /// Whether the process is a string such as "clock-nemesis", which a client may be called too.
+    pub may_be_nemesis: bool,
     /// Whether the operation is marked as a final read.
     pub is_final: Option<bool>,
 }
@@ -150,7 +152,9 @@ fn parse_field<'a, S: Syntax>(
             let at = text.at;
             let process = S::value(text, pool, 1)?;
             let source = &text.bytes[at..text.at];
-            fields.nemesis = source.ends_with(b"nemesis") || source.ends_with(b"nemesis\"");
+            fields.nemesis =
+                source.ends_with(b"nemesis") || matches!(source, b"\"nemesis\"" | b"\":nemesis\"");
+            fields.may_be_nemesis = source.ends_with(b"nemesis\"");
             fields.process.replace(process).is_some()
         }
         "value" => parse_field_value::<S>(text, pool, &mut fields.value)?,

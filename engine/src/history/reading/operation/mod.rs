@@ -52,7 +52,12 @@ fn record_fields<S: Syntax>(
     }
     check_field_names(fields, line)?;
     let kind = fields.kind.unwrap_or("");
-    if fields.nemesis || matches!(kind, "begin" | "end" | "note") {
+    // A nemesis logs only `info` events, without an invocation.
+    let acts_as_nemesis = fields.may_be_nemesis
+        && kind == "info"
+        && !fields.is_whole()
+        && recorder.pending_function(fields.process).is_none();
+    if fields.nemesis || acts_as_nemesis || matches!(kind, "begin" | "end" | "note") {
         return record_note::<S>(text, recorder, fields, line);
     }
     record_final(recorder, fields, line)?;
