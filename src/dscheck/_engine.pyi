@@ -3,23 +3,11 @@
 The engine works on integers only. It contains no protocol-specific code and does no formatting or printing.
 The bindings are in engine/src/python/.
 
-For models, `dscheck.checker.rules` maps the integers to Python values:
+For models, the terms are those of `dscheck.checker.rules`, which maps the integers to Python values. A `tree`
+is the number of an instance's decision tree, and `picks` are the alternatives that a run took at its choices.
+A gap or miss is a case that no footprint covers, so that Python must run the method.
 
-    slot         one variable, set element or message; a state has the number of each slot's value
-    tree         an action or property with fixed arguments, such as `timeout(s1)`, and its footprints
-    footprint    what one run of a tree's method observed, and its result; it applies to all such states
-    observation  a fact about the state that a run has used, such as a slot's value
-    picks        the alternatives that a run took at its nondeterministic choices
-    leaf         the result of a run: the id of an outcome (a step's effect), or disabled, or an exception
-    gap, miss    a case that no footprint covers, so that Python must run the method
-    direct run   a run on one state that records no footprint
-
-For histories, the arguments are the columns of a `dscheck.histories.history.History`:
-
-    row              the index of an operation or transaction
-    code             the integer that stands for a value
-    position         the rank of an invocation or completion among all events
-    micro-operation  one step of a transaction
+For histories, the terms are those of `dscheck.histories`, and the arguments are the columns of a `History`.
 
 Limits are in `seconds` and in bytes of `memory`. `progress` is called at most once in `pause` seconds.
 """
@@ -125,18 +113,15 @@ class Rules:
         """
     def add_group(self) -> int:
         """Add a group: an ordered set of slots, whose members are those with a non-default value."""
-    def extend_group(self, group: int, slot: int) -> None:
-        """Append a slot to a group."""
+    def extend_group(self, group: int, slot: int) -> None: ...
     def add_view(self, slot: int) -> int:
         """Add a view: a function of one slot's value."""
     def extend_view(self, view: int, results: list[int]) -> None:
         """Append results for the slot's next values. A view must cover every value that a state can hold."""
     def fill_view(self, view: int, result: int, count: int) -> None:
         """Like `extend_view`, with the same result for `count` values."""
-    def observe_slot(self, slot: int) -> int:
-        """Return the observation of a slot's value."""
-    def observe_view(self, view: int) -> int:
-        """Return the observation of a view's result."""
+    def observe_slot(self, slot: int) -> int: ...
+    def observe_view(self, view: int) -> int: ...
     def observe_size(self, group: int) -> int:
         """Return the observation of a group's member count."""
     def observe_next(self, group: int, after: int) -> int:
@@ -183,8 +168,7 @@ class Rules:
     def dependencies(self) -> list[tuple[int, list[int]]]:
         """Return (tree, slots read or written) for each footprint of an enabled step."""
     def slot_count(self) -> int: ...
-    def footprint_count(self) -> int:
-        """Return the number of footprints in all trees."""
+    def footprint_count(self) -> int: ...
 
 @type_check_only
 class Learner(Protocol):
@@ -212,11 +196,10 @@ class DirectRunner(Protocol):
 
 @final
 class DirectBatch:
-    """Some *queries*, and their results. A query is a state, with the trees to run there or on its steps."""
+    """Some queries, and their results. A query is a state, with the trees to run there or on its steps."""
 
     def __len__(self) -> int: ...
-    def count_runs(self) -> dict[int, int]:
-        """Return the number of runs of each tree."""
+    def count_runs(self) -> dict[int, int]: ...
     def describe(self, index: int, /) -> tuple[list[int], list[int]]:
         """Return the distinct trees of a query, and its state up to the last slot that is not 0."""
     def select(self, index: int, /) -> DirectBatch:
@@ -389,7 +372,7 @@ class Packed:
 
 @final
 class Sharing:
-    """What a search has shown about the *sites* of one model, which are positions in its variables."""
+    """What a search has shown about the sites of one model, which are positions in its variables."""
 
     def __new__(cls) -> Self: ...
     def count_facts(self) -> int:
@@ -502,7 +485,7 @@ class LivenessReport:
     cycle: list[Step] | None
     """The lasso's cycle, from the trace's last state back to it. None if the trace has no loop."""
     stuck: int
-    """The number of states that cannot reach the goal."""
+    """The number of states that cannot reach the goal, with those that symmetry reduction has not stored."""
     evidence: list[tuple[bool, bool, bool]]
     """Only if `bounded`: for each fixed form that holds, the fields of `BoundEvidence`."""
     formula_evidence: list[tuple[bool, bool]]
@@ -646,7 +629,7 @@ class Search:
         Args:
             properties: Each is a formula, or a tree and its decorator's name: recoverable, leads_to, ...
             fairness: Indexed by tree: 0 for none, 1 for weak, 2 for strong fairness.
-            bounded: Also collect `LivenessReport.evidence`.
+            bounded: Whether a bound of the model cut off states. If so, also collect `evidence`.
         """
     def find_bad_prefix(
         self, formulas: list[FormulaQuestion], *, seconds: float | None = None, memory: int | None = None
@@ -705,8 +688,7 @@ class Diagrams:
 
         `steps` is a deterministic time limit, counted in units of work.
         """
-    def states(self, states: list[list[int]]) -> StateSet:
-        """Return the set of the given states."""
+    def states(self, states: list[list[int]]) -> StateSet: ...
     def prepare(self, *, properties_only: bool = False, stops_at_findings: bool = True) -> None:
         """Compile the rules recorded so far.
 
@@ -756,8 +738,7 @@ class Diagrams:
     def select(self, set: StateSet, trees: list[int], leaf: int) -> StateSet:
         """Return the states of `set` in which one of the properties `trees` evaluates to `leaf` (0 or 1)."""
     def union(self, a: StateSet, b: StateSet) -> StateSet: ...
-    def difference(self, a: StateSet, b: StateSet) -> StateSet:
-        """Return the states of `a` that are not in `b`."""
+    def difference(self, a: StateSet, b: StateSet) -> StateSet: ...
     def intersection(self, a: StateSet, b: StateSet) -> StateSet: ...
     def count(self, set: StateSet) -> int:
         """Return the exact number of states in `set`."""
@@ -893,7 +874,8 @@ class Reader:
 
         Args:
             shape: json-lines, json, edn or log.
-            order: checked, line or time.
+            order: Whether events are ordered by "line" or by "time". "checked" is like "line", but times that
+                contradict the order of the lines are an error.
             strict: Reject unknown fields.
             jepsen: Interpret functions and values by the conventions of Jepsen's workloads.
             exact: Keep results as recorded: do not drop echoed arguments or convert lists to sets.
@@ -920,17 +902,17 @@ class Reader:
             final_lines: A 64-bit column of the lines of the operations that are marked as final.
             error_rows, errors: 64-bit columns of the non-ok operations that have an error, and the code
                 of the start of each error's source text. Transactions have none.
-            notes: (line, phase, name, code of the detail, position, time) tuples.
+            notes: (line, phase, name, code of the detail, position, time) of faults and other system events.
             long_names: Whether transactions use "read" and "write" rather than "r" and "w".
             echoed: One byte per row, which is 1 if the result was cleared as an echo; or empty.
             is_set: Whether the operations are set operations.
-            unordered: Whether only completions were recorded.
+            unordered: Whether only completions were recorded, so that the real-time order is unknown.
             doubts: Warnings about how the input was interpreted.
             paired: Whether values were `[key value]` pairs.
             skipped: (unused field names, lines from other loggers, how many of those contain an event).
-            drained: None unless `drain` was called, in which case the columns are only a sample and
-                this is (remaining records, metadata, total operation count, whether a process moved
-                from one key to another at the same timestamp).
+            drained: None unless `drain` was called, in which case the columns are only a sample, for
+                detecting the data type, and this is (remaining records, metadata, total operation count,
+                whether a process moved from one key to another at the same timestamp).
             early_lines: Only after `drain`, and if there are any: the lines of the operations such as
                 [5, 9] that follow a later line's [5, 5].
         """
@@ -961,7 +943,9 @@ class Partitioner:
 def cut_records(records: bytes, blind: Sequence[int], pure: Sequence[int]) -> tuple[bytes, bytes, int]:
     """Split one key's records before the last blind write that overlaps no other operation.
 
-    Return the records before the cut, the remaining records, and the weight of the latter.
+    Return the records before the cut, the remaining records, and the estimated bytes needed to check the
+    latter. Without such a write, the first part is empty. An operation with an unknown outcome overlaps
+    everything after it, unless it is pure.
     """
 
 def restore_records(
@@ -1003,13 +987,12 @@ class LinearizabilityMonitor:
     def __len__(self) -> int:
         """Return the number of monitor states so far."""
     def invoked(self, client: int, operation: int) -> int:
-        """Return the event id for a client invoking an operation."""
-    def responded(self, client: int, result: int) -> int:
-        """Return the event id for a client receiving a result."""
+        """Return the id of the event, as do the next three methods."""
+    def responded(self, client: int, result: int) -> int: ...
     def abandoned(self, client: int) -> int:
-        """Return the event id for a client abandoning its pending operation."""
+        """The client will get no response, but its operation may take effect at any later time."""
     def failed(self, client: int) -> int:
-        """Return the event id for a client's operation failing without any effect."""
+        """The client's operation has ended without an effect."""
     def after(self, event: int, values: list[int]) -> list[int]:
         """Apply `event` to each monitor state in `values` and return the successors."""
     def verdict(self, value: int) -> tuple[str, int]:
@@ -1177,8 +1160,9 @@ def near_linear(
     Args:
         columns: function, outcome, key, argument, result, invoked and returned.
         roles: Per function: 0 read, 1 put, 2 take, 3 compare-and-set, 4 scan of a set, -1 unknown.
-        true_code: The code of True.
-        false_code: The code of False.
+        rows: Check only these rows.
+        initial: The code of the initial value. The next two are those of True and False.
+        items: The contents of lists and sets. Those of number i are `items[offsets[i]:offsets[i + 1]]`.
         evidence: Whether to build a witness for each violation.
         seconds: The time limit. Objects that remain after it are not applicable (obstacle 7). Up to a
             million operations are checked between polls of the clock and of signals.
@@ -1186,9 +1170,8 @@ def near_linear(
     Returns:
         A tuple per key, in order of appearance: (key, operation count, verdict, rule or obstacle, rows
         involved, witness rows, whether the witness is minimal, first violating row). The verdict is 0
-        (accepted), 1 (violated) or 2 (not applicable). The witness is a subhistory that is a violation
-        on its own. The first violating row is the operation whose completion causes the violation, or
-        2**32 - 1 if unknown.
+        (accepted), 1 (violated) or 2 (not applicable). The first violating row is the operation whose
+        completion causes the violation, or 2**32 - 1 if unknown.
     """
 
 # -- versioned-kv
@@ -1365,7 +1348,11 @@ class StepCache:
         Args:
             classes: For each class of `operations`, its id in this cache.
             effects: For each class: 1 read-only, 2 blind write (always allowed, fixed next state), 0 other.
-            weak: For each row: 0 as recorded, 1 optional (as recorded, or not at all), 2 omitted.
+            initial: The states in which each object may start.
+            objects: The objects to check; by default all.
+            weak: For each row: 0 as recorded, 1 optional (as recorded, or not at all), 2 omitted. It serves
+                to minimise a witness.
+            until: The last event position that counts. An operation that completes later is optional.
         """
     def longest_prefix(
         self,
@@ -1487,7 +1474,7 @@ class StrongLevelReport:
     decided: int
     """The number of write orders that pruning decided."""
     open: int
-    """The number of writer pairs left to the search."""
+    """The number of writer pairs left to the SAT solver."""
     conflicts: int
     ambiguous_keys: list[tuple[int, int]]
     """If stopped early: (key, number of reads with several possible writers), largest count first."""
@@ -1550,7 +1537,7 @@ def replay_timestamps(
 
 @final
 class Accesses:
-    """The single reads and writes of a history. The *input row* of one is its index in `columns`."""
+    """The single reads and writes of a history. The input row of one is its index in `columns`."""
 
     def __new__(
         cls,
@@ -1574,7 +1561,8 @@ class Accesses:
         """Return statistics of the history as (name, count) pairs.
 
         Besides "accesses", "reads", "writes", "sessions" and "keys", "evidence" counts the pairs of writes
-        with a known order. "total", "partial" and "contradictory" count the keys with such a version order.
+        with a known order, and "maybe" the indeterminate writes that no read saw. "total", "partial" and
+        "contradictory" count the keys with such a version order.
         """
     def unknown(self) -> tuple[bytes, bytes]:
         """Return the thin-air reads and the reads with several possible writers, as 64-bit arrays."""
@@ -1667,7 +1655,8 @@ class Supervisor:
         """Make all files durable as they are."""
     def serve_turns(self, descriptor: int) -> bytes:
         """Serve the requests for turns on a `Connection`, and return the first other message."""
-    def log_calls(self) -> None: ...
+    def log_calls(self) -> None:
+        """Log the trapped calls, until `take_call_log`."""
     def take_call_log(self) -> bytes: ...
     def take_caveats(self) -> dict[str, Any]:
         """Return the fields of the `Caveats` since the last call."""

@@ -3,10 +3,6 @@
 //! The coordinator and the workers are in Rust, and their messages are opaque bytes. Python only carries
 //! them: the coordinator calls a pool of workers through `PythonTransport`, and that pool calls the methods
 //! of a `Worker` in each process.
-//!
-//! Each state has an *owner*, the worker that stores it. In a round, each worker generates successors
-//! (`execute`) and splits them by owner (`partition`). The owners reply which ones are new (`insert_owned`),
-//! and each worker returns those to the coordinator (`collect_output`).
 
 use std::sync::Mutex;
 
@@ -19,7 +15,6 @@ use crate::util::budget::StopReason;
 
 pyo3::create_exception!(_engine, WorkerLost, PyException, "A worker has died, and its states are lost.");
 
-/// Python's pool of workers, as the coordinator's means of reaching them.
 struct PythonTransport(Py<PyAny>);
 
 pub fn make_transport(pool: Py<PyAny>) -> Box<dyn Transport> {
@@ -42,23 +37,19 @@ impl PythonTransport {
 }
 
 impl Transport for PythonTransport {
-    /// Replaces all workers. Returns their number, and how many states each expands in a round.
     fn start_workers(&self) -> Result<(usize, u64), SearchError> {
         self.call(|pool| pool.call_method0("start_workers")?.extract())
     }
 
-    /// Sends each worker the setup, if any, and then its command. Returns the replies.
     fn send(&self, setup: Option<Message>, commands: Vec<Message>) -> Result<Vec<Message>, SearchError> {
         self.call(|pool| pool.call_method1("send", (setup, commands))?.extract())
     }
 
-    /// Runs `partition`, `insert_owned` and `collect_output` on every worker. Returns the outputs.
     fn exchange(&self) -> Result<Vec<Message>, SearchError> {
         self.call(|pool| pool.call_method0("exchange")?.extract())
     }
 }
 
-/// A worker of a distributed search.
 #[pyclass(frozen, module = "dscheck._engine")]
 pub struct Worker(Mutex<search::Worker>);
 
@@ -85,7 +76,6 @@ impl Worker {
         Worker(Mutex::new(search::Worker::new(threads, memory)))
     }
 
-    /// Executes a command of the coordinator. A `setup`, which has its rules and options, is applied first.
     fn execute(&self, py: Python<'_>, setup: Option<&[u8]>, command: &[u8]) -> PyResult<Message> {
         self.work(py, |worker| {
             setup.map(|setup| worker.apply_setup(setup)).transpose()?;
@@ -93,18 +83,15 @@ impl Worker {
         })
     }
 
-    /// Returns a batch of this worker's successors for each owner.
     fn partition(&self, py: Python<'_>, owners: usize) -> PyResult<Vec<Message>> {
         self.work(py, |worker| Ok(worker.partition(owners)))
     }
 
-    /// Stores the states that the workers have sent to this owner. Each batch gets a reply: which were new.
     #[pyo3(signature = (*batches))]
     fn insert_owned(&self, py: Python<'_>, batches: Vec<Message>) -> PyResult<Vec<Message>> {
         self.work(py, |worker| batches.iter().map(|batch| worker.insert_owned(batch)).collect())
     }
 
-    /// Takes the owners' replies to this worker's batches, and returns its output for the coordinator.
     #[pyo3(signature = (*replies))]
     fn collect_output(&self, py: Python<'_>, replies: Vec<Message>) -> PyResult<Message> {
         self.work(py, |worker| Ok(worker.collect_output(&replies)))

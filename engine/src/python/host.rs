@@ -1,25 +1,7 @@
 //! Lets a search call back into Python, and converts errors between the two languages.
 //!
-//! The engine cannot run a model's code. It knows only the *footprints* that Python has recorded: what one
-//! run of a method read and wrote. When it meets a state that none covers (a *miss*), it calls its `Host`,
-//! which `PythonHost` forwards:
-//!
-//! ```text
-//! learn              run the method of each miss, and record its footprint
-//! learn_updates      for an update such as `count += 1`, compute the new value for each given old value
-//! plan               choose the methods whose footprints are reused too rarely to be worth recording
-//! run_directly       run those methods without recording a footprint (a *direct* run)
-//! announce_batches   name the next direct runs, so that other processes can make some of them
-//! list_hidden_slots  name the variables that the model's view omits
-//! merge              return the states whose view equals that of an earlier state, each with that state
-//! poll               check for Ctrl-C, and report progress
-//! journal_failed     report that the checkpoint file could not be written
-//! ```
-//!
-//! A *tree* is the number of a method with fixed arguments, and a *slot* that of a variable. *Picks* are
-//! the indices of the options that a run takes at its `choose` calls. A model's *view* is a function of the
-//! state, and states with the same view count as one. The protocols `Learner`, `DirectRunner` and `Quotient`
-//! in `_engine.pyi` describe the Python side.
+//! `PythonHost` forwards the calls of `Host` to the objects that the protocols `Learner`, `DirectRunner` and
+//! `Quotient` in `_engine.pyi` describe.
 
 use std::error::Error;
 use std::sync::Mutex;
@@ -35,9 +17,7 @@ use crate::model::rules::DirectResult;
 use crate::model::search::{DirectQuery, Host, ModelRole, Plan, Progress, SearchError, ViewKey};
 use crate::util::budget::StopReason;
 
-/// Forwards a search's queries and progress reports to Python, and polls for signals.
 pub struct PythonHost<'a> {
-    /// The Python object that records the model's footprints.
     pub learner: &'a Py<PyAny>,
     /// The learner of the abstract model, in a check of refinement.
     pub spec_learner: Option<&'a Py<PyAny>>,
@@ -52,7 +32,6 @@ pub struct PythonHost<'a> {
     pub last_progress: Mutex<Instant>,
 }
 
-/// Converts a Python exception: `KeyboardInterrupt` stops the search as interrupted, any other is a failure.
 pub fn to_search_error(py: Python<'_>, error: PyErr) -> SearchError {
     if error.is_instance_of::<PyKeyboardInterrupt>(py) {
         StopReason::Interrupted.into()
@@ -125,8 +104,6 @@ impl Host for PythonHost<'_> {
     fn merge(&self, first: u32, keys: &[ViewKey]) -> Result<Vec<(u32, u32)>, SearchError> {
         let view = self.view.expect("only a search with a view merges states");
         Python::attach(|py| {
-            // `keys` has the numbers that determine the view of each state, from state `first` on. A key is
-            // `None` for a state that must not stand for others. Python gets each key as `bytes`.
             let mut bytes = Vec::new();
             let mut to_bytes = |key: &[u32]| {
                 bytes.clear();
@@ -192,7 +169,7 @@ pyo3::create_exception!(
     "A level has another size than the expected one. Arguments: its depth, and its number of stored states."
 );
 
-/// Converts the error of a failed search. An exception from a callback is passed on unchanged.
+/// An exception from a callback is passed on unchanged.
 pub fn python_error(error: Box<dyn Error + Send + Sync>) -> PyErr {
     let error = match error.downcast::<PyErr>() {
         Ok(error) => return *error,
@@ -210,17 +187,11 @@ pub fn python_error(error: Box<dyn Error + Send + Sync>) -> PyErr {
     }
 }
 
-/// Calls the planning method of Python's `DirectRunner`.
-///
-/// `states` is the size of the search so far, and `missed` has the tree of each miss. The plan says for each
-/// miss whether to record its footprint (`is_tracked`), and which trees to run directly from here on. `None`
-/// means that nothing changes.
 fn plan_direct_runs(runner: &Bound<PyAny>, states: u64, missed: Vec<u32>) -> PyResult<Option<Plan>> {
     let plan: Option<(Vec<bool>, Vec<u32>)> = runner.call_method1("plan", (states, missed))?.extract()?;
     Ok(plan.map(|(is_tracked, direct_trees)| Plan { is_tracked, direct_trees }))
 }
 
-/// Has Python run the trees of each query on its state, and returns the results of each query.
 fn run_directly(runner: &Bound<PyAny>, queries: &[DirectQuery]) -> PyResult<Vec<Vec<DirectResult>>> {
     let batch = Bound::new(runner.py(), DirectBatch::new(queries))?;
     runner.call_method1("run", (&batch,))?;

@@ -93,31 +93,26 @@ pub fn run_with_budget<T: Send>(
     py.detach(|| work(&Budget::new(seconds, memory, &interrupted)))
 }
 
-/// Returns the resident memory of the process in bytes, or `None` if the system does not report it.
 #[pyfunction]
 pub fn resident_bytes() -> Option<u64> {
     memory::resident_bytes()
 }
 
-/// Returns the bytes that can still be mapped under `ulimit -v` and `ulimit -d`, or `None` if neither is set.
 #[pyfunction]
 pub fn address_space_left() -> Option<u64> {
     memory::address_space_left()
 }
 
-/// Returns whether a memory check has failed because of `ulimit` since the last call.
 #[pyfunction]
 pub fn address_space_ran_out() -> bool {
     memory::address_space_ran_out()
 }
 
-/// Returns whether the process is within `limit` bytes of resident memory and not close to a `ulimit`.
 #[pyfunction]
 pub fn has_room(limit: u64) -> bool {
     memory::has_room(Some(limit), 0)
 }
 
-/// Sets the message and exit status for a failed allocation in the engine. With `None`, the process aborts.
 #[pyfunction]
 #[pyo3(signature = (exit))]
 pub fn set_last_resort(exit: Option<(String, i32)>) {
@@ -127,7 +122,6 @@ pub fn set_last_resort(exit: Option<(String, i32)>) {
 /// The limit in bytes that `check_memory` enforces.
 static MEMORY_LIMIT: AtomicU64 = AtomicU64::new(u64::MAX);
 
-/// Sets the memory limit of the process in bytes. `None` removes it.
 #[pyfunction]
 #[pyo3(signature = (most))]
 pub fn limit_memory(most: Option<u64>) {

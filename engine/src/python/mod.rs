@@ -1,7 +1,8 @@
 //! The Python bindings of the engine, the module `dscheck._engine`.
 //!
 //! They convert arguments and results, release the GIL during long work, and turn errors into exceptions.
-//! `src/dscheck/_engine.pyi` documents what Python sees, so the methods here repeat little of it.
+//! `src/dscheck/_engine.pyi` documents what Python sees, and the comments here only add to it. The terms are
+//! those of `crate::model` and `crate::history`.
 //!
 //! * Model checking: Python describes a model in `rules`, and starts a `search`, which calls back through
 //!   `host`. `liveness`, `monitors`, `cluster` and `symbolic` bind the further checks and kinds of search.
@@ -31,7 +32,6 @@ mod values;
 
 use pyo3::prelude::*;
 
-/// Adds all classes, functions and exceptions to the extension module.
 pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<rules::Rules>()?;
     module.add_class::<search::Search>()?;

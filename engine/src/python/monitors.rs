@@ -9,29 +9,21 @@
 //! [value] = monitor.after(event, [0])          # 0 is the initial value
 //! monitor.verdict(value)                       # ("holds", 0)
 //! ```
-//!
-//! A value is a number too. It stands for the *pending* operations, which were invoked and have not ended,
-//! and for the *configurations*: the ways to linearize the events so far. The events are linearizable as long
-//! as a configuration is left. Below, a `state` is the number of a state of the object, such as a register.
 
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
 use crate::model::monitor::{self, ClientEvent, MonitorVerdict, Specification};
 
-/// A sequential specification that a Python object evaluates.
 struct PythonSpec(Py<PyAny>);
 
 impl Specification for PythonSpec {
     type Error = PyErr;
 
-    /// Returns the (prophecy, next state) pairs of an operation that takes effect before its result is known.
-    /// A *prophecy* is the number of a condition that the result must then meet.
     fn effects(&self, state: u32, operation: u32) -> PyResult<Vec<(u32, u32)>> {
         Python::attach(|py| self.0.call_method1(py, "effects", (state, operation))?.extract(py))
     }
 
-    /// Returns the states that an operation with this result can lead to.
     fn next_states(&self, state: u32, operation: u32, result: u32) -> PyResult<Vec<u32>> {
         Python::attach(|py| self.0.call_method1(py, "next_states", (state, operation, result))?.extract(py))
     }
@@ -47,21 +39,15 @@ impl Specification for PythonSpec {
     }
 }
 
-/// An online linearizability monitor: tracks the possible linearizations after each client event.
 #[pyclass(module = "dscheck._engine")]
 pub struct LinearizabilityMonitor {
     inner: monitor::LinearizabilityMonitor<PythonSpec>,
 }
 
-/// The pending (client, operation) pairs, and each possible (object state, clients whose pending operation
-/// has taken effect).
 type Description = (Vec<(u32, u32)>, Vec<(u32, Vec<u32>)>);
 
 #[pymethods]
 impl LinearizabilityMonitor {
-    /// `steps` is the specification, with the methods that `PythonSpec` calls, and `start` is the object's
-    /// initial state. With `may_crash`, a client's new invocation abandons its pending operation; without it,
-    /// such an invocation is a misuse.
     #[new]
     fn new(steps: Py<PyAny>, start: u32, may_crash: bool) -> LinearizabilityMonitor {
         LinearizabilityMonitor {
@@ -69,12 +55,10 @@ impl LinearizabilityMonitor {
         }
     }
 
-    /// Returns the number of values so far.
     fn __len__(&self) -> usize {
         self.inner.len()
     }
 
-    /// Returns the number of the event, as do the next three methods.
     fn invoked(&mut self, client: u32, operation: u32) -> u32 {
         self.inner.intern_event(ClientEvent::Invoked { client, operation })
     }
@@ -83,17 +67,14 @@ impl LinearizabilityMonitor {
         self.inner.intern_event(ClientEvent::Responded { client, result })
     }
 
-    /// The client will get no response, but its operation may take effect at any later time.
     fn abandoned(&mut self, client: u32) -> u32 {
         self.inner.intern_event(ClientEvent::Abandoned { client })
     }
 
-    /// The client's operation has ended without an effect.
     fn failed(&mut self, client: u32) -> u32 {
         self.inner.intern_event(ClientEvent::Failed { client })
     }
 
-    /// Returns, for each of the values, the value that follows it after the event.
     fn after(&mut self, event: u32, values: Vec<u32>) -> PyResult<Vec<u32>> {
         if !self.inner.has_event(event) {
             return Err(PyValueError::new_err(format!("there is no event {event}")));
@@ -102,8 +83,6 @@ impl LinearizabilityMonitor {
         values.into_iter().map(|value| self.inner.step(value, event)).collect()
     }
 
-    /// Returns the verdict and, for a misuse, the number of the offending event; otherwise 0. A misuse is an
-    /// invocation while the client has a pending operation, or the end of an operation while it has none.
     fn verdict(&self, value: u32) -> PyResult<(&'static str, u32)> {
         self.check_value(value)?;
         Ok(match self.inner.verdict(value) {
@@ -114,7 +93,6 @@ impl LinearizabilityMonitor {
         })
     }
 
-    /// Returns what a value stands for.
     fn content(&self, value: u32) -> PyResult<Description> {
         self.check_value(value)?;
         let (pending, configurations) = self.inner.describe(value);

@@ -17,7 +17,6 @@ use pyo3::types::{PyString, PyType};
 /// The Python string "_rank". It is set before the class exists, and never freed.
 static RANK: AtomicPtr<ffi::PyObject> = AtomicPtr::new(null_mut());
 
-/// Creates the class.
 pub fn create(py: Python<'_>) -> PyResult<Bound<'_, PyAny>> {
     RANK.store(PyString::intern(py, "_rank").into_ptr(), Ordering::Relaxed);
     let slots = [(ffi::Py_tp_hash, hash as *mut c_void), (ffi::Py_tp_richcompare, compare as *mut c_void)];

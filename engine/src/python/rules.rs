@@ -1,8 +1,6 @@
 //! Bindings for the rule set, in which Python records what a model's methods do, as numbers.
 //!
-//! A *slot* is one variable of the state. A *tree* belongs to one method with fixed arguments, and holds its
-//! *footprints*: what one run observed, and its result, the *leaf*. Python records a run of `require(not
-//! self.done); self.done = True` like this:
+//! Python records a run of `require(not self.done); self.done = True` like this:
 //!
 //! ```text
 //! done = rules.add_slot(boolean=True)
@@ -12,17 +10,8 @@
 //! rules.learn(tree, [(rules.observe_slot(done), 0)], leaf)  # if done is 0
 //! ```
 //!
-//! The methods mostly check that the given ids exist, and then change the `RuleSet`. Their other terms are:
-//!
-//! * A slot's values are the numbers below its *size*. The default value is 0.
-//! * A *group* is a list of slots that encodes a set. Its *members* are the slots whose value is not 0.
-//! * A *view* is a function of one slot's value, such as `term > 2`, as a table of results by value.
-//! * An *observation* is one read of the state: of a slot, of a view, or of a group's size or next member.
-//! * An *operator*, or *blind update*, is a table from a slot's old value to its new one. With it, one
-//!   footprint of `x += 1` serves all values of x, because the footprint does not observe x.
-//! * An *outcome* is the effect of a step: (slot, value) pairs to write, and then operators to apply.
-//! * A *cell* is a (slot, value) pair. Swapping two interchangeable nodes of the model maps each cell, tree
-//!   and group to its *image*: (s1.term, 3) becomes (s2.term, 3).
+//! The methods mostly check that the given ids exist, and then change the `RuleSet`. What Python calls an
+//! operator is a `BlindUpdate`.
 
 use std::hash::Hash;
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -36,17 +25,15 @@ use crate::model::symmetry::{SwapImages, Symmetry};
 
 pyo3::create_exception!(_engine, Contradiction, PyException, "A run contradicts a recorded footprint.");
 
-/// A model's slots and the decision trees of its footprints. All search engines share them.
 #[pyclass(frozen, module = "dscheck._engine")]
 #[derive(Default)]
 pub struct Rules {
     pub shared: Arc<RwLock<RuleSet>>,
 }
 
-/// A path and its leaf. Each entry of the path is (observation, result), or (-number of alternatives, the one
-/// picked) for a nondeterministic choice.
 type Footprint = (Vec<(i64, u32)>, i64);
-/// The images of the (slot, value) pairs, the trees and the groups, when two symmetric nodes are swapped.
+/// The images of the (slot, value) pairs, the trees and the groups, when two interchangeable nodes are
+/// swapped: (s1.term, 3) becomes (s2.term, 3).
 type Swap = (Vec<(u32, u32)>, Vec<u32>, Vec<u32>);
 
 impl Rules {
@@ -100,7 +87,6 @@ impl Rules {
         Rules::default()
     }
 
-    /// Adds a slot whose only value is 0. A `boolean` slot will never have more than two values.
     #[pyo3(signature = (*, boolean = false))]
     fn add_slot(&self, boolean: bool) -> u32 {
         self.write_with_digest(("slot", boolean)).add_slot(boolean)
@@ -113,12 +99,8 @@ impl Rules {
         Ok(())
     }
 
-    /// Describes the first tree that has no description yet, for random walks.
-    ///
-    /// `nodes` begins with the node that takes the step and its peer, such as the sender of its message.
-    /// Nodes are numbered from 1, and 0 means none. `fairness` is the number of a `Fairness`. `propositions`
-    /// has two bit masks for each liveness property: the propositions of its formula that hold if the step is
-    /// enabled, and those that hold if it is taken.
+    /// `nodes` begins with the node that takes the step and its peer, such as the sender of its message; 0
+    /// means none. `fairness` is the number of a `Fairness`, and `propositions` has bit masks.
     fn describe_next_tree(
         &self,
         method: u32,
@@ -151,7 +133,6 @@ impl Rules {
         Ok(rules.views.len() as u32 - 1)
     }
 
-    /// Appends the view's results for the next values of its slot.
     fn extend_view(&self, view: u32, results: Vec<u32>) -> PyResult<()> {
         let mut rules = self.write_with_digest(("results", view, &results));
         check_id("view", view, rules.views.len())?;
@@ -181,8 +162,6 @@ impl Rules {
         Ok(rules.intern_observation(Observation::Size(group)))
     }
 
-    /// Returns the observation of the first member after position `after`. Positions count from 1, and the
-    /// observation gives 0 if there is no such member.
     fn observe_next(&self, group: u32, after: u32) -> PyResult<u32> {
         let mut rules = self.write();
         check_id("group", group, rules.groups.len())?;
@@ -249,8 +228,6 @@ impl Rules {
         Ok(self.write_with_digest(("tree", kind)).forest.add_tree(kind))
     }
 
-    /// Adds a tree in which the engine caches its checks that the tree `about` treats interchangeable nodes
-    /// alike.
     fn add_symmetry_tree(&self, about: u32) -> PyResult<u32> {
         let mut rules = self.write_with_digest(("likeness", about));
         check_id("tree", about, rules.forest.trees.len())?;
@@ -262,8 +239,6 @@ impl Rules {
         }))
     }
 
-    /// Turns on symmetry reduction. `classes` has the size of each class of interchangeable nodes.
-    /// `max_comparisons` limits the work of the checks that the model is symmetric.
     #[pyo3(signature = (classes, max_comparisons = None))]
     fn enable_symmetry(&self, classes: Vec<usize>, max_comparisons: Option<u64>) -> PyResult<()> {
         let mut symmetry = Symmetry::new(&classes).map_err(PyValueError::new_err)?;
@@ -272,7 +247,6 @@ impl Rules {
         Ok(())
     }
 
-    /// Turns off symmetry reduction. The trees of its checks stay, so that all trees keep their numbers.
     fn disable_symmetry(&self) {
         let mut rules = self.write_with_digest("no exchange");
         rules.symmetry = None;
@@ -284,8 +258,6 @@ impl Rules {
         }
     }
 
-    /// Registers new cells. For each swap of two adjacent nodes of a class, `swaps` has the images of those
-    /// cells, and of the new trees and groups.
     fn extend_symmetry(&self, cells: Vec<(u32, u32)>, swaps: Vec<Swap>) -> PyResult<()> {
         let mut rules = self.write_with_digest(("exchanges", &cells, &swaps));
         let symmetry = rules
@@ -297,8 +269,6 @@ impl Rules {
         symmetry.extend(&cells, &swaps).map_err(PyValueError::new_err)
     }
 
-    /// Records a `Footprint`. Raises `Contradiction` if the tree has a run that observed the same and then
-    /// behaved differently.
     fn learn(&self, tree: u32, path: Vec<(i64, u32)>, leaf: i64) -> PyResult<()> {
         let mut rules = self.write();
         check_id("tree", tree, rules.forest.trees.len())?;
@@ -324,7 +294,6 @@ impl Rules {
         Ok(result)
     }
 
-    /// Returns, for each footprint of an enabled step, its tree and the slots that it reads or writes.
     fn dependencies(&self) -> Vec<(u32, Vec<u32>)> {
         self.read().dependencies()
     }

@@ -1,15 +1,8 @@
 //! Bindings for the checks of session guarantees, causal consistency and staleness of registers.
 //!
-//! Python splits a history into *accesses*, single reads and writes of one key, and passes them to `Accesses`
-//! as columns. Each method then runs one check, and returns its findings as tuples.
-//!
 //! The engine drops some accesses, such as indeterminate writes that no read saw, and renumbers the others.
-//! Python knows an access only by its *input row*, its index in the columns. So every result is translated
-//! back through `input_index`.
-//!
-//! A *session* is the sequence of one process's accesses. The *source* of a read is the write whose value it
-//! returned. A *version* is the value that one write installed, and the *staleness* of a read is how far it
-//! lags behind, in versions or in time. A *stop reason* names the limit that ended a check early.
+//! Python knows an access only by its *input row*, its index in the columns that it has passed. So every
+//! result is translated back through `input_index`.
 
 use pyo3::buffer::{Element, PyBuffer};
 use pyo3::exceptions::PyValueError;
@@ -33,7 +26,7 @@ use crate::util::budget::{Budget, StopReason};
 /// 6. the number of violations in the session
 type ViolationTuple = (u32, u32, u32, Vec<u32>, Vec<Option<(u32, u32)>>, u64);
 
-/// A *bad pattern*, which is a path or cycle of accesses that a causal level forbids:
+/// A bad pattern of a causal level:
 ///
 /// 1. its name, such as CyclicCO
 /// 2. its accesses, each of which must precede the next
@@ -50,14 +43,11 @@ type PatternTuple = (&'static str, Vec<u32>, Vec<i64>, i64, Vec<u32>);
 /// The third is its read that was invoked last.
 type RangeTuple = (u32, i64, i64, &'static str, Vec<[i64; 3]>);
 
-/// (key, whether the violation is proven) for a key with no known order that satisfies both bounds.
 type KeyTuple = (u32, bool);
 
-/// The reads and writes of a history.
 #[pyclass(frozen, module = "dscheck._engine")]
 pub struct Accesses {
     inner: sessions::Accesses,
-    /// What is known of the order of each key's writes.
     orders: KnownOrders,
 }
 
@@ -143,14 +133,10 @@ fn proof(
 
 #[pymethods]
 impl Accesses {
-    /// Copies the columns, and finds the source of each read.
-    ///
     /// The columns `earlier` and `later` list pairs of writes with a known order. The others have an entry
-    /// for each access. Values are integer codes, and `initial` is the code of the initial value. The list
-    /// with the index i, which a read may have returned, is `items[offsets[i]..offsets[i + 1]]`.
-    ///
-    /// A read with several possible sources gets a likely one if `guess` is set, and is dropped otherwise.
-    /// `tick` is the number of time units in a nanosecond; finer units order events with equal timestamps.
+    /// for each access. The list with the index i, which a read may have returned, is
+    /// `items[offsets[i]..offsets[i + 1]]`. Time units finer than a nanosecond (`tick`) order events with
+    /// equal timestamps.
     #[new]
     #[pyo3(signature = (columns, offsets, items, *, initial, guess, tick=1))]
     fn new(
@@ -190,10 +176,6 @@ impl Accesses {
         }))
     }
 
-    /// Returns statistics of the history as (name, count) pairs.
-    ///
-    /// "evidence" counts the pairs of writes with a known order, and "maybe" the indeterminate writes that no
-    /// read saw. The last three count the keys by what is known of their version order.
     fn counts(&self) -> Vec<(&'static str, usize)> {
         let count_keys = |wanted| self.orders.kinds.iter().filter(|&&kind| kind == wanted).count();
         let (inner, reads) = (&self.inner, self.inner.is_write.iter().filter(|&&write| !write).count());
@@ -211,15 +193,11 @@ impl Accesses {
         ]
     }
 
-    /// Returns the reads of values that were never written, and the reads with several possible writers, as
-    /// arrays of 64-bit integers.
     fn unknown<'py>(&self, py: Python<'py>) -> (Bound<'py, PyBytes>, Bound<'py, PyBytes>) {
         let pack = |rows: &[u32]| bytes(py, rows.iter().map(|&row| i64::from(row)));
         (pack(&self.inner.thin_air_reads), pack(&self.inner.ambiguous_reads))
     }
 
-    /// Returns the input row and the source of each retained access, as arrays of 64-bit integers. The source
-    /// is the row of the write that was read, -1 for the initial value, or -2 if the access is a write.
     fn sources<'py>(&self, py: Python<'py>) -> (Bound<'py, PyBytes>, Bound<'py, PyBytes>) {
         let inner = &self.inner;
         let source = inner.source.iter().map(|&source| match source {
@@ -230,7 +208,6 @@ impl Accesses {
         (bytes(py, inner.input_index.iter().map(|&row| i64::from(row))), bytes(py, source))
     }
 
-    /// Returns the sessions that violate a guarantee, and the stop reason if the scan ended early.
     #[pyo3(signature = (guarantee, *, seconds=None, memory=None))]
     fn find_violations(
         &self,
@@ -271,8 +248,6 @@ impl Accesses {
         })
     }
 
-    /// Searches for a bad pattern of `causal-consistency`, `causal-convergence`, `causal-memory` or `pram`.
-    /// Returns the pattern, if any, and the stop reason if the search ended early.
     #[pyo3(signature = (level, *, seconds=None, memory=None))]
     fn pattern(
         &self,
@@ -313,10 +288,9 @@ impl Accesses {
         })
     }
 
-    /// Bounds the minimum staleness of each key that was read. `measure` is `versions` or `time`.
-    ///
-    /// A bound of `i64::MAX` means that no finite staleness is sufficient, or is known to be. `budget` limits
-    /// the work of the search for each key, whereas `seconds` and `memory` limit the whole call.
+    /// `measure` is `versions` or `time`. A bound of `i64::MAX` means that no finite staleness is sufficient,
+    /// or is known to be. `budget` limits the work of the search for each key, whereas `seconds` and `memory`
+    /// limit the whole call.
     #[pyo3(signature = (measure, *, budget=2_000_000, seconds=None, memory=None))]
     fn staleness(
         &self,
@@ -348,8 +322,6 @@ impl Accesses {
         Ok((result, stop))
     }
 
-    /// Checks, for each key that was read, that a single order satisfies both the version and the time bound.
-    /// Returns the keys for which no such order exists (`true`) or none was found (`false`).
     #[pyo3(signature = (versions, time, *, budget=2_000_000, seconds=None, memory=None))]
     fn check_both_bounds(
         &self,
@@ -379,8 +351,6 @@ impl Accesses {
         Ok((result, stop))
     }
 
-    /// Returns each read's input row and the lower and upper bounds of its staleness, as arrays of 64-bit
-    /// integers.
     fn lags<'py>(
         &self,
         py: Python<'py>,
@@ -402,12 +372,6 @@ impl Accesses {
         (access, bytes(py, all.iter().map(|lag| lag.lower)), bytes(py, all.iter().map(|lag| lag.upper)))
     }
 
-    /// Checks consistent prefix: there is one order of all writes such that every read sees a prefix of it.
-    /// With `sessions`, that order must also satisfy the four session guarantees. With `versions` or `time`,
-    /// no read may be staler than that.
-    ///
-    /// Returns (verdict, cycle, stop reason). The verdict is `None` if undecided. The cycle of a violation is
-    /// empty if exhaustive search proved it.
     #[pyo3(signature = (*, sessions=false, versions=None, time=None, seconds=None, memory=None))]
     fn prefix(
         &self,
@@ -434,7 +398,6 @@ impl Accesses {
         })
     }
 
-    /// Returns a cycle of writes (input rows) for each of up to 100 keys with a contradictory version order.
     /// The list for a key is empty if its contradiction is not a cycle.
     fn cycles(&self) -> Vec<Vec<u32>> {
         let row = |access: u32| self.inner.input_index[access as usize];
@@ -442,8 +405,7 @@ impl Accesses {
         items.into_iter().map(|cycle| cycle.into_iter().map(row).collect()).collect()
     }
 
-    /// Returns (write, later write) for each of `writes` that is known to be overwritten, by session order or
-    /// by the recorded version order. Writes are input rows.
+    /// A write is known to be overwritten by session order or by the recorded version order.
     fn find_later_writes(&self, writes: Vec<u32>) -> Vec<(u32, u32)> {
         let inner = &self.inner;
         // The retained accesses keep their order, so `input_index` is sorted.

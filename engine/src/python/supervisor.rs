@@ -1,8 +1,8 @@
-//! Bindings for the supervisor, which runs an unmodified program in virtual time, one thread at a time.
+//! Bindings for the supervisor.
 //!
 //! Only `simulation/machines/launcher.py` uses them, in a process of its own for each simulated machine. It
-//! calls `start`, and then `serve_turns`: in each *turn*, the simulator sends input and a time limit, and
-//! gets the program's output. The other methods are called between turns, such as `kill` for a crash.
+//! calls `start`, and then `serve_turns`. The other methods are called between turns, such as `kill` for a
+//! crash.
 
 use std::ffi::{CString, NulError};
 use std::mem::ManuallyDrop;
@@ -47,36 +47,31 @@ impl Supervisor {
         Ok(self.0.start(&to_c_strings(command)?, &to_c_strings(environment)?, seed, rules)?)
     }
 
-    /// Starts a further program on the same machine.
     fn add_program(&mut self, command: Vec<Vec<u8>>, environment: Vec<Vec<u8>>) -> PyResult<()> {
         Ok(self.0.add_program(&to_c_strings(command)?, &to_c_strings(environment)?)?)
     }
 
-    /// Gives the machine an IPv4 address on the simulated network. Call it before `start`.
+    /// Call it before `start`.
     fn join_network(&mut self, address: [u8; 4]) {
         self.0.join_network(address.into());
     }
 
-    /// Sets the (user, group) ids of the programs that start later. With `None`, they are those of the
-    /// supervisor.
+    /// With `None`, they are those of the supervisor.
     fn set_user(&mut self, user: Option<(u32, u32)>) {
         self.0.user = user;
     }
 
-    /// Makes all files durable as they are.
     fn sync_disk(&mut self) -> PyResult<()> {
         Ok(self.0.sync_disk()?)
     }
 
-    /// Serves turns on the simulator's socket until another kind of message arrives, and returns that
-    /// message. It is empty if the simulator has closed the socket.
+    /// The returned message is empty if the simulator has closed the socket.
     fn serve_turns(&mut self, descriptor: RawFd) -> PyResult<Vec<u8>> {
         // SAFETY: the caller keeps the socket open, and it is not closed here.
         let socket = ManuallyDrop::new(unsafe { UnixDatagram::from_raw_fd(descriptor) });
         Ok(self.0.serve_turns(&socket)?)
     }
 
-    /// Returns and resets the caveats, by the names of their fields.
     fn take_caveats<'py>(&mut self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
         let (caveats, fields) = (std::mem::take(&mut self.0.caveats), PyDict::new(py));
         fields.set_item("system_calls", caveats.system_calls)?;
@@ -89,12 +84,10 @@ impl Supervisor {
         Ok(fields)
     }
 
-    /// Begins to log the trapped calls.
     fn log_calls(&mut self) {
         self.0.call_log = Some(Vec::new());
     }
 
-    /// Ends the log, and returns it.
     fn take_call_log(&mut self) -> Vec<u8> {
         self.0.call_log.take().unwrap_or_default()
     }
@@ -108,8 +101,7 @@ impl Supervisor {
         self.0.kill();
     }
 
-    /// Kills the program, and discards a seeded part of what it has not synced. Returns the number of names
-    /// and files that this has changed.
+    /// Returns the number of names and files that this has changed.
     fn lose_power(&mut self, seed: u64) -> PyResult<usize> {
         Ok(self.0.lose_power(seed)?)
     }
@@ -119,19 +111,16 @@ fn to_c_strings(words: Vec<Vec<u8>>) -> Result<Vec<CString>, NulError> {
     words.into_iter().map(CString::new).collect()
 }
 
-/// Enters new Linux namespaces. The next child of this process is process 1 in them.
 #[pyfunction]
 fn enter_namespaces() -> PyResult<()> {
     Ok(isolation::enter_namespaces()?)
 }
 
-/// Called by that child: replaces each of `folders` by an empty one. The entries `visible` stay, read-only.
 #[pyfunction]
 fn set_up_namespaces(folders: Vec<PathBuf>, visible: Vec<PathBuf>) -> PyResult<()> {
     Ok(isolation::set_up_namespaces(&folders, &visible)?)
 }
 
-/// Called after that: shows the first folder of each pair at the second path too.
 #[pyfunction]
 fn mount_aliases(aliases: Vec<(PathBuf, PathBuf)>) -> PyResult<()> {
     Ok(isolation::mount_aliases(aliases)?)

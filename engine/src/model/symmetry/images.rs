@@ -12,10 +12,10 @@
 //! Trees have images too, as `timeout(s1)` has `timeout(s2)`. So do `groups`, the lists of slots that encode
 //! sets, which are unrelated to the symmetry group. An item is a cell, a tree or such a list.
 //!
-//! Python passes `Symmetry::extend` only the images under adjacent transpositions, the swaps of atoms i and i
-//! + 1. Every permutation is a sequence of those, so its images are derived. `extend` checks that the result
-//! is a group action, and that the default value 0 maps to 0. A state can then be permuted by mapping each of
-//! its nonzero cells.
+//! Python passes `Symmetry::extend` only the images under adjacent transpositions, the swaps of two
+//! consecutive atoms. Every permutation is a sequence of those, so its images are derived. `extend` checks
+//! that the result is a group action, and that the default value 0 maps to 0. A state can then be permuted by
+//! mapping each of its nonzero cells.
 
 use serde::{Deserialize, Serialize};
 

@@ -16,7 +16,6 @@ thread_local! {
     static STATES: RefCell<Vec<Py<DirectState>>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Creates the class.
 pub fn create(py: Python<'_>) -> PyResult<Bound<'_, PyAny>> {
     create_class(
         c"dscheck._engine.VariableBase",
@@ -25,7 +24,6 @@ pub fn create(py: Python<'_>) -> PyResult<Bound<'_, PyAny>> {
     )
 }
 
-/// Calls a function, during which variables are read from these states.
 #[pyfunction]
 #[pyo3(signature = (states, function, /))]
 pub fn call_with_states<'py>(

@@ -31,7 +31,6 @@ impl DirectBatch {
         self.queries.len()
     }
 
-    /// Returns the number of runs of each tree.
     fn count_runs(&self) -> BTreeMap<u32, usize> {
         let mut counts = BTreeMap::new();
         for (tree, _) in self.queries.iter().flat_map(DirectQuery::runs) {
@@ -40,7 +39,6 @@ impl DirectBatch {
         counts
     }
 
-    /// Returns the distinct trees of a query, and its state up to the last slot that is not 0.
     #[pyo3(signature = (index, /))]
     fn describe(&self, index: usize) -> PyResult<(Vec<u32>, Vec<u32>)> {
         let (query, mut state) = (self.query(index)?, Vec::new());
@@ -54,7 +52,6 @@ impl DirectBatch {
         Ok((trees, state))
     }
 
-    /// Returns a batch with one query of this one, and its results.
     #[pyo3(signature = (index, /))]
     fn select(&self, index: usize) -> PyResult<DirectBatch> {
         Ok(DirectBatch {
@@ -63,12 +60,10 @@ impl DirectBatch {
         })
     }
 
-    /// Returns a batch with the same queries, and no results.
     fn repeat(&self) -> DirectBatch {
         DirectBatch::new(&self.queries)
     }
 
-    /// Returns a tree that has results here, and others in the repeated batch.
     #[pyo3(signature = (repeated, /))]
     fn find_difference(&self, repeated: &DirectBatch) -> Option<u32> {
         self.results.iter().zip(&repeated.results).find_map(|(first, second)| {

@@ -1,7 +1,6 @@
 //! The loop that calls a model's methods on the states of a batch.
 //!
-//! A *tree* is the number of a method with fixed arguments, such as `timeout(s1)`. Its *reply* consists of
-//! results, each with a *leaf*:
+//! Each result of a reply has a leaf:
 //!
 //! ```text
 //! the method                      the reply
@@ -12,7 +11,7 @@
 //! raises                          none; `executor.decline` is called
 //! ```
 //!
-//! The *executor* is the Python object that drives the loop, and handles messages, counters and errors.
+//! The executor is the Python object that drives the loop, and handles messages, counters and errors.
 //!
 //! If `vote(s1, s2)` fails a guard that does not depend on its second argument, so would `vote(s1, s3)`. The
 //! loop then skips that tree; see `share_guard`.
@@ -54,7 +53,6 @@ struct Call {
     shared_guards: FastMap<u32, Vec<u32>>,
 }
 
-/// Runs methods on a `DirectState`.
 #[pyclass(module = "dscheck._engine")]
 pub struct Dispatcher {
     state: Py<DirectState>,
@@ -117,7 +115,6 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// Looks for the reply of a tree in the memo.
     fn find_reply(&self, py: Python<'_>, tree: u32) -> PyResult<Option<Reply>> {
         let Some(mut node) = self.memo.root(tree) else { return Ok(None) };
         let mut state = self.state.try_borrow_mut(py)?;
@@ -339,8 +336,7 @@ impl Dispatcher {
         }
     }
 
-    /// Sets the results of a batch. It takes those in `exported`, and runs the other trees. Returns the seconds
-    /// of each tree in a sample.
+    /// Takes the replies in `exported`, and runs the other trees.
     #[pyo3(signature = (executor, batch, uses_memo, exported = None, /))]
     fn answer(
         &mut self,
@@ -371,7 +367,6 @@ impl Dispatcher {
         Ok(timings)
     }
 
-    /// In a forked process: runs the trees of a batch, and returns the replies for the parent's `answer`.
     #[pyo3(signature = (executor, batch, /))]
     fn export(&mut self, executor: &Bound<PyAny>, batch: &DirectBatch) -> PyResult<Vec<u8>> {
         let (py, mut replies, mut results) = (executor.py(), Vec::new(), Vec::new());

@@ -97,7 +97,6 @@ fn count_references(object: &Bound<PyAny>) -> isize {
     unsafe { ffi::Py_REFCNT(object.as_ptr()) }
 }
 
-/// What the cache knows about a call.
 enum Lookup {
     Found(u32),
     Missing,
@@ -298,7 +297,6 @@ impl DirectState {
     }
 }
 
-/// Stands for a bound method during direct runs.
 #[pyclass(frozen, module = "dscheck._engine")]
 pub struct CachedHelper {
     state: Py<DirectState>,

@@ -12,10 +12,14 @@
 //! * `state` has the cells and slots.
 //! * `batch` has the runs that a search asks for.
 //! * `dispatcher` calls their methods, once for each combination of their choices.
-//! * `memo` reuses the result of a method in states that agree in all that it has read, which `reads` records.
+//! * `memo` reuses the result of a method in states that agree in all that it has read, which `reads`
+//!   records.
 //! * `helpers` does the same for the methods that it calls.
 //! * `portable` passes replies from a forked process to its parent.
 //! * `slots` numbers the values that are written.
+//!
+//! The *version* of a cell is the value code in its slot or, if it has several slots, a number for their
+//! contents. The *reply* of a tree is the list of its results in one state.
 
 mod access;
 mod batch;

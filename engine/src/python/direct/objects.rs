@@ -41,7 +41,6 @@ pub struct Thawed {
     pub is_assigned: bool,
 }
 
-/// The objects of a run.
 #[derive(Default)]
 pub struct Objects {
     /// By cell.

@@ -1,6 +1,6 @@
 //! The record of what the current call of a method has read, for the caches in `memo` and `helpers`.
 
-/// Something that a method has read. Its *version* is a number for what it was.
+/// Something that a method has read. Each kind has a version, as a cell has: a number for what it was.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Read {
     Cell(u32),

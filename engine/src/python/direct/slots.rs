@@ -165,7 +165,6 @@ impl NumbersByKey {
     }
 }
 
-/// A value to be written.
 #[derive(Clone, Copy)]
 pub enum Written<'a, 'py> {
     Whole(Part),
@@ -196,7 +195,6 @@ impl Slot {
         Slot { values, intern, numbers, key, cell: None, member: None, rank: 0, outcomes }
     }
 
-    /// Returns the number of a value.
     pub fn number<'py>(
         &mut self,
         py: Python<'py>,

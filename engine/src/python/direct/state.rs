@@ -1,6 +1,4 @@
 //! `DirectState`: one state of a model, whose variables are thawed on demand.
-//!
-//! The *version* of a cell is the number in its slot or, if it has several slots, a number for their contents.
 
 use std::mem::swap;
 use std::sync::{Arc, RwLock};
@@ -73,7 +71,6 @@ pub struct DirectState {
     is_earlier: bool,
     /// By cell: the versions in the state before the step that were needed so far.
     pub earlier_versions: FastMap<u32, u32>,
-    /// Counts the moves to a state.
     #[pyo3(get)]
     pub loads: u64,
     /// The number of each slot's current value, and a copy for Python.
@@ -206,8 +203,8 @@ impl DirectState {
 
 #[pymethods]
 impl DirectState {
-    /// `numbers` is an empty list, in which it keeps the current state. `key` and `represent` are as in
-    /// `Parts`, and `disabled_class` is the exception for a choice without options.
+    /// `key` and `represent` are as in `Parts`, and `disabled_class` is the exception for a choice without
+    /// options.
     #[new]
     fn new(
         rules: &Rules,
@@ -246,7 +243,6 @@ impl DirectState {
         }
     }
 
-    /// Adds the cell that Python's `Cell` describes, and returns its number. A table follows its entries.
     fn add_cell(&mut self, handle: Bound<PyAny>) -> PyResult<u32> {
         let form = match handle.getattr("form")?.extract::<String>()?.as_str() {
             "value" => Form::Value,
@@ -291,8 +287,6 @@ impl DirectState {
         self.by_variable.insert((owner.as_ptr() as usize, variable.as_ptr() as usize), cell);
     }
 
-    /// Adds the next slot, which holds 0. If it is for a member of a set or dict, `member` has the element
-    /// or key, and its position among those of the cell.
     #[pyo3(signature = (values, intern, cell = None, member = None, /))]
     fn add_slot(
         &mut self,
@@ -321,7 +315,6 @@ impl DirectState {
         Ok(())
     }
 
-    /// Moves to the other state of the step whose property is running. Returns false if there is none.
     fn switch_state(&mut self, py: Python<'_>) -> PyResult<bool> {
         let Some(other) = self.other_state.take() else { return Ok(false) };
         self.other_state = Some(self.state.clone());
@@ -330,7 +323,6 @@ impl DirectState {
         self.load(py, &other).map(|()| true)
     }
 
-    /// Assigns a variable.
     #[pyo3(signature = (cell, value, /))]
     fn assign(&mut self, cell: u32, mut value: Bound<PyAny>) -> PyResult<()> {
         let (py, thawed) = (value.py(), &mut self.objects.thawed[cell as usize]);
@@ -356,13 +348,11 @@ impl DirectState {
         Ok(())
     }
 
-    /// Returns the object that a variable holds.
     #[pyo3(signature = (cell, /))]
     fn read_cell<'py>(&mut self, py: Python<'py>, cell: u32) -> PyResult<Bound<'py, PyAny>> {
         self.read(py, cell)
     }
 
-    /// Returns the value of a slot that belongs to no cell.
     #[pyo3(signature = (slot, /))]
     fn read_slot<'py>(&mut self, py: Python<'py>, slot: u32) -> PyResult<Bound<'py, PyAny>> {
         self.reads.scope.has_other_reads |= self.is_earlier;
@@ -370,7 +360,6 @@ impl DirectState {
         self.value(py, slot)
     }
 
-    /// Notes that the run has read something that `reads` cannot express.
     fn note_other_read(&mut self) {
         self.reads.scope.has_other_reads = true;
     }
@@ -391,7 +380,6 @@ impl DirectState {
         options.get_item(pick)
     }
 
-    /// Ends a run, and undoes it. Returns whether it has only read the variables.
     pub fn discard(&mut self, py: Python<'_>) -> PyResult<bool> {
         if self.objects.used.is_empty() {
             return Ok(true);
@@ -401,7 +389,6 @@ impl DirectState {
         Ok(change != Change::Any)
     }
 
-    /// Ends the run of a refinement mapping on this abstract state. Returns the (slot, number) writes.
     fn take_writes(this: &Bound<Self>) -> PyResult<Vec<(u32, u32)>> {
         DirectState::commit(this, false)
     }

@@ -5,11 +5,11 @@
 //! ```text
 //! process, function, outcome,   one entry for each operation; `function` is an index into `names`
 //!   argument, result, line
-//! invoked, returned             its positions among all invocations and completions
+//! invoked, returned             its event positions
 //! began, ended                  its times in the file; empty if the file has none
-//! kind, key, value              the steps of all transactions; those of row i are offsets[i]..offsets[i + 1]
+//! kind, key, value              the micro-operations; those of row i are offsets[i]..offsets[i + 1]
 //! atom_kinds, atom_ends,        the table of the values, such as strings, for which the columns have only
-//!   atom_bytes                  a number: the type of each, the end of its bytes, and all the bytes
+//!   atom_bytes                  a code: the type of each, the end of its bytes, and all the bytes
 //! datatype, notes               the data type that the file declares, and irregularities with their counts
 //! ```
 
@@ -34,7 +34,6 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(read_foreign, module)?)
 }
 
-/// Reads the files of one history in another tool's format. Returns the columns of `History` by name.
 #[pyfunction]
 fn read_foreign<'py>(
     py: Python<'py>,

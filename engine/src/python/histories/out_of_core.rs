@@ -1,12 +1,8 @@
 //! Bindings for checking a history that does not fit in memory, one part at a time.
 //!
-//! `Reader.drain` yields the operations as *records*, a byte encoding that needs no table of values. Then:
-//!
-//! * `Partitioner` distributes the records to files (*buckets*), by key or by time.
-//! * `cut_records` splits the records of one key, if even those are too many.
-//! * `restore_records` turns one part back into the columns of a history.
-//!
-//! The *weight* of records is the estimated memory needed to check them, in bytes.
+//! `Reader.drain` yields the operations as records, a byte encoding that needs no table of values.
+//! `Partitioner` distributes them to files, `cut_records` splits those of one key if even they are too many,
+//! and `restore_records` turns one part back into columns.
 
 use crate::history::reading::out_of_core::{self, PartitionKey};
 use crate::history::reading::{convert_set_reads, drop_echoes, split_keys};
@@ -23,20 +19,15 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
 
 /// The least and the greatest value, both included.
 type Range = (i64, i64);
-/// (path, size in bytes, weight, range of key hashes, range of invocation times, whether it has several keys,
-/// line of its first record).
 type Bucket = (PathBuf, usize, usize, Range, Range, bool, i64);
 
-/// Distributes records to bucket files, by key or by time.
 #[pyclass(module = "dscheck._engine")]
 struct Partitioner(out_of_core::Partitioner);
 
 #[pymethods]
 impl Partitioner {
-    /// Creates `count` buckets, at least two, with the files `stem.0`, `stem.1`, ...
-    ///
-    /// They divide `bounds` evenly, which is a range of key hashes, or of invocation times with `by_time`.
-    /// With `paired`, an argument of the form `[key value]` gives the record's key, as in Jepsen's histories.
+    /// There are at least two buckets, with the files `stem.0`, `stem.1`, ... `bounds` is a range of key
+    /// hashes, or of invocation times with `by_time`.
     #[new]
     #[pyo3(signature = (stem, count, bounds, *, paired, by_time = false))]
     fn new(stem: &str, count: u64, bounds: Range, paired: bool, by_time: bool) -> Self {
@@ -49,19 +40,17 @@ impl Partitioner {
         ))
     }
 
-    /// Whether some key was taken from a `[key value]` pair. If the whole history later shows that these were
-    /// plain values, the caller must distribute the records again.
+    /// If the whole history later shows that the pairs were plain values, the caller must distribute the
+    /// records again.
     #[getter]
     fn has_pairs(&self) -> bool {
         self.0.has_pairs
     }
 
-    /// Adds the next chunk of records, which may end in the middle of one.
     fn distribute(&mut self, py: Python<'_>, records: &[u8]) -> PyResult<()> {
         Ok(py.detach(|| self.0.distribute(records))?)
     }
 
-    /// Writes out the buckets, and returns those that are not empty.
     fn close(&mut self) -> PyResult<Vec<Bucket>> {
         let buckets = self.0.close()?.into_iter();
         Ok(buckets
@@ -73,12 +62,8 @@ impl Partitioner {
     }
 }
 
-/// Splits one key's records before the last blind write that overlaps no other operation. Returns the first
-/// part, the second part, and the weight of the second. Without such a write, the first part is empty.
-///
-/// A *blind* write sets the state whatever it was, so the two parts can be checked separately. `blind` has
-/// the numbers of such functions, and `pure` those of the functions that only read. An operation with an
-/// unknown outcome overlaps everything after it, unless it is pure.
+/// `blind` has the numbers of the functions that set the state whatever it was, and `pure` those of the
+/// functions that only read.
 #[pyfunction]
 fn cut_records(py: Python<'_>, records: &[u8], blind: Vec<u16>, pure: Vec<u16>) -> (Vec<u8>, Vec<u8>, usize) {
     let [before, after] = py.detach(|| out_of_core::cut(records, &blind, &pure));

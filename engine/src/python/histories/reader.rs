@@ -1,12 +1,8 @@
 //! Bindings for the streaming reader of histories in JSON, EDN and text logs.
 //!
 //! Python creates a `Reader`, passes the file to `feed` in chunks, and gets a dict of columns from `finish`.
-//! For a history that does not fit in memory, it calls `drain` between the chunks, which removes the
-//! completed operations and returns them as *records*, a few bytes for each, which Python stores on disk.
-//!
-//! A column has an entry for each operation, or, with the prefix `micro_`, for each step of a transaction.
-//! Values are integer codes. The *pool* decodes them: it has the *atoms*, such as strings, and the
-//! *compounds*, such as lists. `_engine.pyi` lists the keys of the dict.
+//! For a history that does not fit in memory, it calls `drain` between the chunks, and stores the records on
+//! disk.
 
 use crate::history::reading::out_of_core::{Drain, restore};
 use crate::history::reading::{
@@ -71,16 +67,13 @@ fn to_vocabulary((functions, outcomes, table): VocabularyTuple) -> PyResult<Voca
     Ok(Vocabulary { functions, outcomes, declared: table.into() })
 }
 
-/// Counts the line feeds of a chunk, if all lines that begin in it are blank, or begin with `{` or `opener`.
-///
-/// Such a chunk has no log prefixes, such as `12:00 INFO`, that Python must strip. `opener` is `#` for a file
-/// of `#jepsen.history.Op{...}`.
+/// A chunk that passes has no log prefixes, such as `12:00 INFO`, that Python must strip. `opener` is `#` for
+/// a file of `#jepsen.history.Op{...}`.
 #[pyfunction]
 fn count_object_lines(chunk: &[u8], opener: u8) -> Option<usize> {
     crate::history::reading::count_object_lines(chunk, opener)
 }
 
-/// Parses one history, chunk by chunk.
 #[pyclass(module = "dscheck._engine")]
 pub struct Reader {
     /// `None` after `finish`. Its `recorder` collects the columns.
@@ -91,15 +84,6 @@ pub struct Reader {
 
 #[pymethods]
 impl Reader {
-    /// Creates a reader.
-    ///
-    /// - `shape`: json-lines, json, edn or log.
-    /// - `order`: whether events are ordered by `line` or by `time`. `checked` is like `line`, but times that
-    ///   contradict the order of the lines are an error.
-    /// - `strict`: unknown fields are an error.
-    /// - `jepsen`: functions and values follow the conventions of Jepsen's workloads.
-    /// - `exact`: results are taken literally: `finish` clears none, and turns no list into a set.
-    /// - `truncated`: an incomplete last line is ignored.
     #[new]
     #[pyo3(signature = (shape, *, order = "line", strict = false, jepsen = false, exact = false, truncated = false, vocabulary = None))]
     fn new(
@@ -131,7 +115,6 @@ impl Reader {
         Ok(Self { stream: Some(stream), drain: None })
     }
 
-    /// Parses the next chunk of input.
     fn feed(&mut self, py: Python<'_>, chunk: &[u8]) -> PyResult<()> {
         let stream = self.stream.as_mut().ok_or_else(finished_error)?;
         check_memory(if stream.buffered_bytes() < LARGE_BUFFER_BYTES {
@@ -142,35 +125,17 @@ impl Reader {
         py.detach(|| stream.feed(chunk)).map_err(to_python_error)
     }
 
-    /// Ends the current file, and continues with the next one of the same history.
     fn next_file(&mut self, py: Python<'_>) -> PyResult<()> {
         let stream = self.stream.as_mut().ok_or_else(finished_error)?;
         py.detach(|| stream.next_file()).map_err(to_python_error)
     }
 
-    /// Removes the completed operations and returns them as records.
     fn drain(&mut self, py: Python<'_>) -> PyResult<Vec<u8>> {
         let stream = self.stream.as_mut().ok_or_else(finished_error)?;
         let drain = self.drain.get_or_insert_default();
         py.detach(|| drain.take(&mut stream.recorder, false)).map_err(to_python_error)
     }
 
-    /// Ends the input and returns the history's columns. If `drain` was called, they have only a sample of
-    /// the operations, from which the data type is detected.
-    ///
-    /// Besides the columns, the dict has:
-    ///
-    /// - `long_names`: whether the steps of transactions are called `read` and `write`, not `r` and `w`.
-    /// - `is_set`: whether the history is that of a set.
-    /// - `paired`: whether the keys were taken from `[key value]` pairs.
-    /// - `echoed`: for each operation, 1 if its result was cleared because it only repeated the argument.
-    /// - `skipped`: the unused fields, the number of lines from other loggers, and how many of those look
-    ///   like operations.
-    /// - `drained`: `None` without `drain`. Otherwise the remaining records, the metadata that decodes
-    ///   records, the number of operations, and whether a process invoked a call on another key at the
-    ///   instant at which its previous one returned.
-    /// - `early_lines`: the lines of calls that may have been drained before a later line showed that they
-    ///   directly follow another call of their process.
     fn finish<'py>(&mut self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
         let mut stream = self.stream.take().ok_or_else(finished_error)?;
         check_memory(2 * stream.buffered_bytes() + stream.recorder.columns.size())?;
@@ -200,7 +165,7 @@ impl Reader {
     }
 }
 
-/// The final columns, and what `normalize` did to them. `Reader::finish` explains the fields.
+/// The final columns, and what `normalize` did to them. The stub of `Reader.finish` explains the fields.
 struct Normalized {
     columns: Columns,
     skipped: Skipped,
@@ -233,15 +198,11 @@ fn finished_error() -> PyErr {
     PyValueError::new_err("the reader has finished")
 }
 
-/// Converts a `ReadError` to a `ParseError` with the arguments (line, message, fix).
 pub fn to_python_error(error: ReadError) -> PyErr {
     ParseError::new_err((error.line, error.message.clone(), error.fix.clone()))
 }
 
-/// Converts a history to a dict. Columns move into memoryviews without a copy.
-///
-/// `notes` lists the faults and other system events, and `doubts` the warnings about how the file was read.
-/// `unordered` is whether only completions were recorded, so that the real-time order is unknown.
+/// Columns move into memoryviews without a copy.
 pub fn columns_to_dict(py: Python<'_>, mut columns: Columns) -> PyResult<Bound<'_, PyDict>> {
     let (error_rows, errors) = columns.take_errors();
     let dict = PyDict::new(py);

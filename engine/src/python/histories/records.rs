@@ -1,5 +1,4 @@
-//! Parses the lines of a JSON log into dicts, for a *mapping*: the user's function that makes operations of
-//! them.
+//! Parses the lines of a JSON log into dicts, for the user's mapping.
 //!
 //! The dicts equal those of Python's `json`. But the lines of a log mostly have the same field names in the
 //! same order, so the strings for the names are reused from the previous line, which is faster.
@@ -13,7 +12,6 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<RecordParser>()
 }
 
-/// Parses one line after another.
 #[pyclass(module = "dscheck._engine")]
 pub struct RecordParser {
     /// Python's parser, for lists and uncommon numbers.
@@ -31,7 +29,6 @@ impl RecordParser {
         Self { parse_json, names: Vec::new(), next_name: 0 }
     }
 
-    /// Returns `None` unless the line is one object in strict JSON.
     fn parse<'py>(&mut self, line: &Bound<'py, PyString>) -> PyResult<Option<Bound<'py, PyDict>>> {
         self.next_name = 0;
         line.to_str().map_or(Ok(None), |text| self.parse_object(line.py(), text))

@@ -6,7 +6,6 @@ use pyo3::prelude::*;
 use pyo3::types::PyMemoryView;
 use std::ffi::{c_int, c_void};
 
-/// An immutable column.
 #[pyclass(module = "dscheck._engine", frozen)]
 pub enum SharedColumn {
     Int64(Vec<i64>),

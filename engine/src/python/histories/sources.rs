@@ -1,13 +1,7 @@
 //! Bindings that split a CSV or JSON file into columns, and that inspect the cells of a column.
 //!
-//! A column is dictionary-encoded: it has its distinct `Cells`, and for each row the *code* (index) of its
-//! cell. So Python examines each distinct cell only once.
-//!
-//! ```text
-//! rows    get, put, get
-//! codes   0, 1, 0
-//! cells   get, put
-//! ```
+//! A column is dictionary-encoded: it has its distinct `Cells`, and for each table row the index of its cell.
+//! So Python examines each distinct cell only once.
 //!
 //! The splitter handles only well-formed files. At anything unusual it gives up, and Python's slower reader
 //! takes over.
@@ -70,7 +64,6 @@ fn push_scalar(column: &mut ColumnBuilder, cell: &Bound<'_, PyAny>, digits: &mut
     Some(())
 }
 
-/// Splits one file into columns. Python calls `feed` for each chunk, and then `finish`.
 #[pyclass(module = "dscheck._engine")]
 pub struct TableSplitter {
     /// `None` after giving up or finishing.
@@ -105,8 +98,7 @@ impl TableSplitter {
         Self { stream: is_usual.then(|| Stream::new(Box::new(DelimitedSplitter::new(dialect)))) }
     }
 
-    /// Splits the next chunk. Returns false after giving up, and fails if the rows would exceed the memory
-    /// limit.
+    /// Fails if the rows would exceed the memory limit.
     fn feed(&mut self, py: Python<'_>, chunk: &[u8]) -> PyResult<bool> {
         let Some(stream) = &mut self.stream else { return Ok(false) };
         check_memory(stream.code_bytes())?;
@@ -116,7 +108,6 @@ impl TableSplitter {
         Ok(self.stream.is_some())
     }
 
-    /// Returns the table, or `None` if the splitter has given up.
     fn finish<'py>(&mut self, py: Python<'py>) -> PyResult<Option<Table<'py>>> {
         let Some(stream) = self.stream.take() else { return Ok(None) };
         check_memory(stream.code_bytes())?;
@@ -124,7 +115,6 @@ impl TableSplitter {
     }
 }
 
-/// An immutable list of cells.
 #[pyclass(module = "dscheck._engine", frozen)]
 pub struct Cells(sources::Cells);
 
@@ -139,7 +129,6 @@ impl Cells {
         Ok(Self(cells))
     }
 
-    /// Returns the column of some objects, or of one attribute of each, or `None` unless all are scalars.
     #[staticmethod]
     fn of_scalars<'py>(
         objects: &Bound<'py, PyList>,
@@ -158,7 +147,7 @@ impl Cells {
         export_column(objects.py(), column).map(Some)
     }
 
-    /// Concatenates lists of cells into a column. Its codes translate each part's cells to the merged ones.
+    /// The codes of the result translate each part's cells to the merged ones.
     #[staticmethod]
     fn merge<'py>(py: Python<'py>, parts: Vec<PyRef<'py, Self>>) -> PyResult<Column<'py>> {
         let mut column = ColumnBuilder::default();
@@ -166,7 +155,6 @@ impl Cells {
         export_column(py, column)
     }
 
-    /// Returns a list of one missing cell.
     #[staticmethod]
     fn missing() -> Self {
         let mut cells = sources::Cells::default();
@@ -178,8 +166,7 @@ impl Cells {
         self.0.len()
     }
 
-    /// Returns the cells from `start` to `stop` as Python objects. `parse` gets the JSON text of each cell
-    /// that is not converted here, such as a list, a Boolean or a very large integer.
+    /// `parse` gets each cell that is not converted here, such as a list, a Boolean or a very large integer.
     fn decode<'py>(
         &self,
         start: usize,
@@ -205,7 +192,6 @@ impl Cells {
         Ok(list)
     }
 
-    /// Returns the cells at some indices, which are 32-bit integers.
     fn take(&self, indices: &[u8]) -> PyResult<Self> {
         let mut cells = sources::Cells::default();
         for bytes in indices.chunks_exact(4) {
@@ -219,7 +205,6 @@ impl Cells {
         Ok(Self(cells))
     }
 
-    /// Returns the `Kind` of each cell, as a byte.
     fn kinds(&self) -> Vec<u8> {
         self.0.iter().map(|(kind, _)| kind as u8).collect()
     }
@@ -246,12 +231,7 @@ impl Cells {
         SharedColumn::Int64(values.collect()).into_memoryview(py)
     }
 
-    /// Parses the cells as times; returns `None` unless each is empty or a time in a common form.
-    ///
-    /// The three arrays have the part before the point, the part after it in billionths, and four bytes for
-    /// each cell: whether it is empty, its numbers of digits before and after the point, and whether it has a
-    /// time zone. So `12.5` gives 12, 500,000,000 and [0, 2, 1, 0]. For a date, the first part is the seconds
-    /// since 1970, and it counts as having no digits before the point.
+    /// `12.5` gives 12, 500,000,000 and [0, 2, 1, 0]. For a date, the whole part is the seconds since 1970.
     fn times<'py>(&self, py: Python<'py>) -> PyResult<Option<[Buffer<'py>; 3]>> {
         let (mut whole, mut billionths, mut forms) = (Vec::new(), Vec::new(), Vec::new());
         for (_, text) in self.0.iter() {
@@ -268,8 +248,6 @@ impl Cells {
         ]))
     }
 
-    /// Splits the cells that are objects into columns, with one row per cell. Returns `None` if it gives up,
-    /// as it does if the objects have too many different names.
     fn split_fields<'py>(&self, py: Python<'py>) -> PyResult<Option<Table<'py>>> {
         py.detach(|| split_fields(&self.0)).map(|table| export_table(py, table)).transpose()
     }

@@ -3,13 +3,8 @@
 //! Python builds `Dependencies` once for a history, and then calls `cycle` for each class of cycles that an
 //! isolation level forbids, such as `cycle("G-single", "session")`.
 //!
-//! The engine numbers the transactions and the keys. Results are translated back to the history's *rows*, and
-//! to the *codes* by which it stores values.
-//!
-//! A row is the index of a transaction in the history, and a code is an integer that stands for a key or
-//! value. `Facts` say which transaction wrote what each read returned. An `Inference` has the dependencies
-//! that follow from them. The *kind* of an edge is a bit, such as 1 for write-write, 2 for write-read and 4
-//! for read-write (an *anti-dependency*). Limits are pairs of seconds and bytes.
+//! The engine numbers the transactions and the keys. Results are translated back to history rows and value
+//! codes.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -24,14 +19,10 @@ use crate::history::isolation::{
 use crate::python::interrupts::{Signals, run_with_budget};
 use crate::util::budget::{Budget, StopReason};
 
-/// An edge: (source row, target row, kind, code of the key).
 type StepTuple = (i64, i64, u8, i64);
-/// The result of `Dependencies::cycle`.
 type CycleTuple = (Vec<StepTuple>, bool, u32, bool);
-/// An element of `Dependencies::findings`.
 type FindingTuple = (&'static str, i64, i64, i64, u32, u32);
 
-/// The dependency graph of a history, with the anomalies found while building it.
 #[pyclass(frozen, module = "dscheck._engine")]
 pub struct Dependencies {
     checker: DependencyChecker,
@@ -85,11 +76,9 @@ impl Dependencies {
 
 #[pymethods]
 impl Dependencies {
-    /// Builds the graph from `facts`. `keys` holds the codes of the keys, indexed by key number.
-    ///
-    /// A *predicate read* is a query, such as "all keys with a value above 5". `predicates` has a pair (row,
-    /// key code) for each key that such a query did not return. A later write of that key gives a predicate
-    /// anti-dependency (a phantom), which some levels allow although they forbid the ordinary kind.
+    /// A predicate read is a query, such as "all keys with a value above 5". A later write of a key that it
+    /// did not return gives a predicate anti-dependency (a phantom), which some levels allow although they
+    /// forbid the ordinary kind.
     #[staticmethod]
     #[pyo3(signature = (facts, keys, predicates, *, seconds = None, memory = None))]
     fn of_facts(
@@ -112,14 +101,11 @@ impl Dependencies {
         })
     }
 
-    /// The history's reads and writes, without their values.
     #[getter]
     fn facts(&self) -> Facts {
         Facts(Arc::new(self.checker.inference.facts.clone()))
     }
 
-    /// Anomalies that need no cycle, as (name, key, element, value, reader's row, other row).
-    ///
     /// `element` is the code of the offending element of a list. `value` is that of the value read, or of a
     /// second element. The other row is the writer, or a second reader.
     #[getter]
@@ -134,16 +120,12 @@ impl Dependencies {
             .collect()
     }
 
-    /// How much could be inferred, as four counts: the reads with an unknown writer, all keys, the keys whose
-    /// order of writes is only partly known, and the values that were written more than once.
     #[getter]
     fn coverage(&self) -> (u32, u32, u32, u32) {
         let counts = self.checker.inference.coverage;
         (counts.unknown_reads, counts.keys, counts.partially_ordered_keys, counts.ambiguous_elements)
     }
 
-    /// Returns the row whose read shows the version order of the key with this code, or -1.
-    ///
     /// For example, a read of the list `[1, 2]` shows that 1 was appended before 2.
     fn evidence(&self, key: i64) -> i64 {
         let number = self.keys.iter().position(|&code| code == key);
@@ -152,33 +134,23 @@ impl Dependencies {
         reader.map_or(-1, |reader| i64::from(self.checker.inference.facts.row[reader as usize]))
     }
 
-    /// Value codes of the keys, indexed by key number.
     #[getter]
     fn keys(&self) -> Vec<i64> {
         self.keys.clone()
     }
 
-    /// The number of edges of each kind.
     #[getter]
     fn edges(&self) -> Vec<(u8, usize)> {
         self.checker.edge_counts.clone()
     }
 
-    /// Whether the graph is acyclic, including session and real-time edges.
     #[getter]
     fn acyclic(&self) -> bool {
         self.checker.is_acyclic()
     }
 
-    /// Searches for a shortest cycle of the given class. Returns `None` if there is none.
-    ///
-    /// `shape` is the pattern of dependencies in the cycle: a name in `parse_shape`, "lost-update", or one of
-    /// the three kinds of stale read below. `orders` is the other kind of edge that it has: "session",
-    /// "real-time", or "" for none.
-    ///
-    /// The result has the edges, whether the cycle is proven shortest, the number of places found at which
-    /// such a cycle may start, and whether Ctrl-C was pressed. Raising `KeyboardInterrupt` would lose the
-    /// cycle, so Python gets the flag instead, and skips its remaining checks.
+    /// Raising `KeyboardInterrupt` would lose a cycle that was found, so Python gets a flag instead, and
+    /// skips its remaining checks.
     #[pyo3(signature = (shape, orders, *, seconds = None, memory = None))]
     fn cycle(
         &self,
@@ -190,10 +162,7 @@ impl Dependencies {
     ) -> PyResult<Option<CycleTuple>> {
         let orders = parse_order_edges(orders)?;
         let checker = &self.checker;
-        // A *stale read* returns an older version than one written by a transaction that is visible to it.
-        // The weak levels differ in which transactions are visible: those that the reader has read from
-        // earlier; all its direct predecessors; or all that reach it. Stale reads and lost updates have
-        // searches of their own, so they have no `class`.
+        // Stale reads and lost updates have searches of their own, so they have no `class`.
         let visibility = match shape {
             "monotonic" => Some(Visibility::EarlierReads),
             "atomic" => Some(Visibility::Direct),

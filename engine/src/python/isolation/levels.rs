@@ -1,20 +1,9 @@
 //! Bindings for the isolation checks that must find an order of the writes themselves.
 //!
-//! `check_weak_level` handles the levels up to causal consistency, and `check_strong_level` those above. Both
-//! take the `Facts` of a history (whose writes each transaction read), and a *base* order that the level must
-//! respect: none, that of sessions, or real time.
-//!
-//! For a violation, they return a proof by cases. Each case assumes what the history leaves open, such as the
-//! writer of a value that two transactions wrote, and shows a cycle of dependencies. Most of this file
-//! converts these proofs to tuples. Transactions and keys are given by their numbers in `Facts`.
-//!
-//! A read is *ambiguous* if several transactions wrote its value. The weak levels need cases only for such
-//! reads. The strong levels also need them for *write orders*: which of two writers of a key came first.
-//! Their check first derives the write orders that follow from the known edges (*pruning*), and leaves the
-//! other pairs of writers to a SAT solver.
-//!
-//! In both checks, `seconds` and `memory` (in bytes) limit the search for a verdict. The *stop reason* is the
-//! name of the limit that was reached. `Signals` notices Ctrl-C while the check runs without the GIL.
+//! For a violation, they return a proof by cases. Each case assumes what the history leaves open, and shows a
+//! cycle of dependencies. The weak levels need cases only for the writers of ambiguous reads, and the strong
+//! levels also for the order of two writers of a key. Most of this file converts these proofs to tuples, in
+//! which transactions and keys have their numbers in `Facts`.
 
 use pyo3::exceptions::{PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
@@ -65,7 +54,6 @@ fn to_link(step: &CommitEdge) -> Link {
     (step.source, step.target, kind, key, reader)
 }
 
-/// The assumption that an ambiguous read saw one of its possible writers: (reader, key, writer).
 type WriterChoice = (u32, u32, u32);
 /// A group of transactions that wrote the value of an ambiguous read, but need no case, because the base
 /// order shows that the read did not see them. The fields are:
@@ -87,23 +75,17 @@ fn to_excluded_tuples(groups: &[ExcludedWriters]) -> Vec<ExcludedTuple> {
         .collect()
 }
 
-/// The result of checking a weak level (up to causal consistency).
 #[pyclass(frozen, get_all, module = "dscheck._engine")]
 pub struct WeakLevelReport {
-    /// "holds", "violated", or the stop reason.
     verdict: &'static str,
-    /// The proof of a violation. Each case assigns writers to ambiguous reads and gives a commit-order cycle.
     cases: Vec<(Vec<WriterChoice>, Cycle)>,
-    /// A subset of the transactions that violates the level on its own.
     core: Vec<u32>,
     excluded_writers: Vec<ExcludedTuple>,
     /// Whether every transaction in `core` is needed.
     minimal: bool,
-    /// Whether Ctrl-C was pressed while the proof was being minimised.
     interrupted: bool,
 }
 
-/// Checks a weak level (up to causal consistency). `explain` limits the proof search, in seconds.
 #[pyfunction]
 #[pyo3(signature = (facts, level, base, *, seconds = None, memory = None, explain = 5.0))]
 pub fn check_weak_level(
@@ -155,10 +137,7 @@ pub fn check_weak_level(
     })
 }
 
-/// (earlier writer, later writer, key).
 type Order = (u32, u32, u32);
-/// A case of a strong level: (assumed writers, assumed write orders, lemmas, cycle). A *lemma* is a write
-/// order that must hold, together with the cycle that the opposite order would close.
 type CaseTuple = (Vec<WriterChoice>, Vec<Order>, Vec<(Order, Vec<Link>)>, Vec<Link>);
 
 fn to_order(order: &WriteOrder) -> Order {
@@ -185,31 +164,22 @@ fn to_case(case: &ProofCase) -> CaseTuple {
     (to_writer_choices(&case.sources), assumed, lemmas.collect(), to_links(&case.cycle))
 }
 
-/// The result of checking a strong level.
 #[pyclass(frozen, get_all, module = "dscheck._engine")]
 pub struct StrongLevelReport {
-    /// "holds", "violated", or the stop reason.
     verdict: &'static str,
-    /// The number of write orders that pruning decided.
     decided: usize,
-    /// The number of pairs of writers whose order was left to the SAT solver.
     open: usize,
     /// If the check stopped early: the number of conflicts that the SAT solver met, as a measure of its work.
     conflicts: u64,
-    /// If the check stopped early: (key, number of reads with several possible writers), largest count first.
     ambiguous_keys: Vec<(u32, u32)>,
-    /// If violated: a subset of the transactions that violates the level on its own.
     core: Vec<u32>,
-    /// The cases of the proof.
     cases: Vec<CaseTuple>,
     excluded_writers: Vec<ExcludedTuple>,
     /// Whether every transaction in the proof is needed.
     minimal: bool,
-    /// Whether Ctrl-C was pressed while the proof was being minimised.
     interrupted: bool,
 }
 
-/// Checks a strong level (prefix consistency or above). `explain` limits the proof search, in seconds.
 #[pyfunction]
 #[pyo3(signature = (facts, level, base, *, seconds = None, memory = None, explain = 5.0))]
 pub fn check_strong_level(

@@ -1,7 +1,4 @@
 //! Bindings for replaying transactions in the order of the database's own start and commit timestamps.
-//!
-//! The replay checks that each read returned what the database held at the transaction's start (snapshot
-//! isolation), or at its commit (serializability).
 
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
@@ -9,10 +6,6 @@ use pyo3::prelude::*;
 use super::column;
 use crate::history::isolation::timestamps;
 
-/// (kind, row, index of the micro-operation or -1, the other transaction's row or -1).
-///
-/// A *row* is the index of a transaction, and a *micro-operation* is one of its reads or writes. -1 means
-/// none.
 type AnomalyTuple = (&'static str, u32, i64, i64);
 
 /// Returns the name by which Python knows a kind of anomaly:
@@ -36,22 +29,8 @@ fn anomaly_name(kind: timestamps::TimestampAnomalyKind) -> &'static str {
     }
 }
 
-/// Replays transactions in timestamp order: under serializability if `serializable`, and otherwise under
-/// snapshot isolation. With `sessions` or `time`, the timestamps must also respect session order or real
-/// time.
-///
-/// The history comes as arrays, in which keys and values are integer codes:
-///
-/// * `rows` has an entry for each transaction: its process, its outcome, the client's invocation and return,
-///   and the database's start and commit timestamps.
-/// * `micro` has the kind, key and value of each micro-operation. Those of row i are at the indices
-///   `offsets[i]..offsets[i + 1]`.
-/// * `values` has the contents of lists. List i is `items[bounds[i]..bounds[i + 1]]`.
-/// * `initial` is the initial value of every key.
-///
-/// Returns the anomalies, up to a limit for each kind; their full counts by kind; and four numbers. Those
-/// count the replayed transactions, the checked reads, the reads that may have returned a write of a
-/// transaction without timestamps, and the committed transactions without timestamps.
+/// With `sessions` or `time`, the timestamps must also respect session order or real time. `micro` and
+/// `values` are as for `Transactions`. The list of anomalies has a limit for each kind.
 #[pyfunction]
 #[pyo3(signature = (rows, micro, values, *, initial, serializable, sessions, time))]
 #[allow(clippy::type_complexity)]

@@ -4,14 +4,8 @@
 //! of reads and writes. Both lead to `Facts`, which say whose writes each transaction read, without the
 //! values. If transaction 1 writes 5 to the first key and transaction 2 reads it, `reads` has (2, 0, 1).
 //!
-//! A *row* is a transaction's index in the history, and a *micro-operation* is one of its steps.
-//!
-//! `Facts` has its own numbers for transactions, in which 0 is the initial state, and numbers the keys from
-//! 0. In the columns, keys and values are integer *codes*. Both constructors take:
-//!
-//! * `process` and `outcome` (committed, aborted or unknown) of each row;
-//! * `invoked` and `returned`, its positions among all events, and `timed`, whether these reflect real time;
-//! * `micro`, the columns of the micro-operations. Row i has those at `offsets[i]..offsets[i + 1]`.
+//! Both constructors take `timed`, whether the event positions reflect real time, and `micro`, the columns of
+//! the micro-operations. Row i has those at `offsets[i]..offsets[i + 1]`.
 
 use std::sync::Arc;
 
@@ -24,7 +18,6 @@ use crate::history::isolation::registers::{self, ReadAnomalyKind};
 use crate::history::isolation::{self, Read, TransactionColumns, TransactionHistory};
 use crate::util::budget::Budget;
 
-/// The transactions of a history, built from its columns.
 #[pyclass(frozen, module = "dscheck._engine")]
 pub struct Transactions(TransactionHistory);
 
@@ -65,7 +58,6 @@ impl Transactions {
         Ok(Transactions(transactions))
     }
 
-    /// Infers the dependency graph of a list-append history.
     #[pyo3(signature = (*, seconds = None, memory = None))]
     fn appends(&self, py: Python<'_>, seconds: Option<f64>, memory: Option<u64>) -> PyResult<Dependencies> {
         let extract = |budget: &Budget| isolation::list_append::infer_dependencies(&self.0, budget);
@@ -73,66 +65,55 @@ impl Transactions {
     }
 }
 
-/// The reads, writes and known orders of a history's transactions.
 #[pyclass(frozen, module = "dscheck._engine")]
 pub struct Facts(pub Arc<isolation::Facts>);
 
 #[pymethods]
 impl Facts {
-    /// The history row of each transaction; -1 for transaction 0, the initial state.
     #[getter]
     fn rows(&self) -> Vec<i64> {
         self.0.row.iter().map(|&row| if row == u32::MAX { -1 } else { i64::from(row) }).collect()
     }
 
-    /// (reader, key, writer) of each read, sorted by reader and then by program order.
     #[getter]
     fn reads(&self) -> Vec<(u32, u32, u32)> {
         self.0.reads.iter().map(|&Read { reader, key, writer, .. }| (reader, key, writer)).collect()
     }
 
-    /// Reads of values that several transactions wrote, as (reader, key, index into `repeated`).
     #[getter]
     fn open(&self) -> Vec<(u32, u32, u32)> {
         self.0.ambiguous_reads.iter().map(|read| (read.reader, read.key, read.value)).collect()
     }
 
-    /// The candidate writers of each value that a read in `open` returned.
     #[getter]
     fn repeated(&self) -> Vec<Vec<u32>> {
         self.0.candidate_writers.clone()
     }
 
-    /// The writers of each key.
     #[getter]
     fn writers(&self) -> Vec<Vec<u32>> {
         self.0.writers.clone()
     }
 
-    /// The known version order, as (key, earlier writer, later writer).
     #[getter]
     fn order(&self) -> Vec<(u32, u32, u32)> {
         self.0.version_order.iter().map(|edge| (edge.key, edge.earlier, edge.later)).collect()
     }
 
-    /// Each session's transactions in order.
     #[getter]
     fn sessions(&self) -> Vec<Vec<u32>> {
         self.0.sessions.clone()
     }
 }
 
-/// The analysis of a history of read-write register transactions.
-///
-/// In its constructor, `initial` is the code of every key's initial value. `partial` means that the history
-/// is incomplete, so that a value may come from a write that was not recorded.
+/// `initial` is the code of every key's initial value. `partial` means that the history is incomplete, so
+/// that a value may come from a write that was not recorded.
 #[pyclass(frozen, module = "dscheck._engine")]
 pub struct Registers {
     facts: Arc<isolation::Facts>,
     analysis: registers::RegisterAnalysis,
 }
 
-/// An element of `Registers::findings`.
 type FindingTuple = (&'static str, u32, u32, i64);
 /// The offset, kind, key, value and position columns of the micro-operations. The position is that in program
 /// order, which the reads of one multi-key operation share.
@@ -179,14 +160,12 @@ impl Registers {
         Facts(Arc::clone(&self.facts))
     }
 
-    /// Value codes of the keys, indexed by key number.
     #[getter]
     fn keys(&self) -> Vec<i64> {
         self.analysis.keys.clone()
     }
 
-    /// Reads that no committed transaction's last write explains, as (kind, reader's row, index of the
-    /// micro-operation, writer's row or -1). The list may be cut short.
+    /// Reads that no committed transaction's last write explains.
     #[getter]
     fn findings(&self) -> Vec<FindingTuple> {
         let tuple = |anomaly: &registers::ReadAnomaly| {
@@ -195,7 +174,6 @@ impl Registers {
         self.analysis.anomalies.iter().map(tuple).collect()
     }
 
-    /// The number of anomalies of each kind, including those that `findings` omits.
     #[getter]
     fn counts(&self) -> Vec<(&'static str, u64)> {
         let kinds = [
@@ -208,7 +186,6 @@ impl Registers {
         kinds.into_iter().map(|kind| (anomaly_name(kind), self.analysis.counts[kind as usize])).collect()
     }
 
-    /// In a partial history, the number of reads whose value may have been written outside it.
     #[getter]
     fn unknown(&self) -> u64 {
         self.analysis.unknown_reads

@@ -1,15 +1,7 @@
 //! Bindings for the near-linear linearizability checks of registers, sets, locks, queues and the like.
 //!
-//! `near_linear` groups the rows of a history by key, and checks each key with the algorithm for its data
-//! type. The algorithms know no function names. Python gives each function a *role* instead: a queue's
-//! `enqueue` puts, its `dequeue` takes, and its `peek` reads.
-//!
-//! A key is accepted; or it violates a numbered *rule*, such as "an element was taken twice"; or an
-//! *obstacle*, such as a value that was put twice, makes the algorithm inapplicable.
-//!
-//! Keys, arguments and results are *codes*: integers that are equal exactly if the values are. A row's
-//! outcome is OK, `FAIL` (it had no effect) or `INFO` (it may have taken effect, at any time after its
-//! invocation).
+//! The algorithms know no function names. Python gives each function a `Role` instead: a queue's `enqueue`
+//! puts, its `dequeue` takes, and its `peek` reads.
 
 use std::cell::{Cell, OnceCell};
 use std::time::{Duration, Instant};
@@ -33,19 +25,8 @@ const MEMORY_CHECK_ROWS: usize = 4096;
 /// Estimated size of one result, including its Python copy.
 const RESULT_BYTES: usize = 500;
 
-/// The result for one key. Its fields are:
-///
-/// 1. the key;
-/// 2. the number of its operations;
-/// 3. the verdict: 0 (accepted), 1 (violated) or 2 (not applicable);
-/// 4. the number of the rule or the obstacle;
-/// 5. the rows that break the rule, or that cause the obstacle;
-/// 6. for a violation, the rows of a *witness*: a part of the history that is a violation by itself;
-/// 7. whether that witness is minimal;
-/// 8. the row whose completion causes the violation, or `OPEN` (`u32::MAX`) if none is known.
 type ResultTuple = (i64, usize, u8, u8, Vec<u32>, Vec<u32>, bool, u32);
 
-/// The function, outcome, key, argument, result, invoked and returned columns.
 type ColumnBuffers =
     (PyBuffer<u16>, PyBuffer<u8>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>);
 
@@ -53,15 +34,6 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(near_linear, module)?)
 }
 
-/// Checks each object (key) of a history with the algorithm for its data type.
-///
-/// * `roles` has the role of each function, as a number for `role`.
-/// * `rows` restricts the check to these rows.
-/// * `initial`, `true_code` and `false_code` are the codes of the initial value, of true and of false.
-/// * `items` and `offsets` have the content of lists and sets, such as the argument of a compare-and-set. The
-///   items of number `i` are `items[offsets[i]..offsets[i + 1]]`.
-/// * `evidence` says whether to build a witness for each violation.
-/// * `seconds` is the time limit. For the objects that remain after it, the limit is the obstacle.
 #[pyfunction]
 #[pyo3(signature = (data_type, columns, roles, *, rows=None, initial, true_code, false_code, items, offsets, evidence=true, seconds=None))]
 #[expect(clippy::too_many_arguments)]
@@ -171,7 +143,6 @@ fn data_type_of(name: &str) -> PyResult<DataType> {
     }
 }
 
-/// Converts Python's number for a role; -1 is a function without one. A *scan* reads a whole set.
 fn role(number: i8) -> Option<Role> {
     let roles = [Role::Read, Role::Put, Role::Take, Role::CompareAndSet, Role::Scan];
     roles.get(usize::try_from(number).ok()?).copied()

@@ -1,29 +1,8 @@
 //! Bindings for the general searches for linearizability and sequential consistency.
 //!
-//! The searches work for any data type, because Python evaluates its specification. `StepCache` calls back
-//! with (state, class) pairs, and caches the possible next states. A *class* is a call with its result, such
-//! as `read -> 3`.
-//!
-//! `Operations` holds a history, grouped into *objects* that are checked separately, usually one for each
-//! key. A cache can serve many histories, so each search gets `classes`, which maps the history's classes to
-//! the cache's. States are numbers that Python assigns. A *row* is the index of an operation in the history,
-//! an *event* is an invocation or a completion, and a *position* is an event's place in their order.
-//!
-//! The three searches share these arguments:
-//!
-//! ```text
-//! classes   for each class of the history, its number in the cache
-//! effects   for each class: 1 if it only reads, 2 if it is always allowed and has a fixed next state, else 0
-//! initial   the state in which each object starts, or a list of the possible ones
-//! objects   the objects to check; by default all
-//! weak      for each row: 0 as recorded, 1 optional, 2 omitted; Python minimises a witness in that way
-//! until     the last position that counts; an operation that completes later is optional
-//! seconds   the time limit; `memory` is the limit in bytes
-//! ```
-//!
-//! Each search releases the GIL. It gets its steps from a `StepOracle`, which looks them up in the cache,
-//! calls Python for those that are missing, and checks the limits. A `Projection` bundles the arguments that
-//! say how to read the rows, and a *timeline* is the resulting list of one object's events.
+//! The searches work for any data type, because Python evaluates its specification and numbers its states. A
+//! `StepCache` can serve many histories, so each search gets `classes`, which maps the history's classes of
+//! operations to the cache's.
 
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
@@ -52,7 +31,6 @@ fn column<T: Element>(py: Python<'_>, buffer: &PyBuffer<T>, count: usize) -> PyR
     buffer.to_vec(py)
 }
 
-/// The operations of a history, grouped by object and class.
 #[pyclass(frozen, module = "dscheck._engine")]
 pub struct Operations {
     inner: orders::Operations,
@@ -72,9 +50,6 @@ impl Operations {
 
 #[pymethods]
 impl Operations {
-    /// Takes the columns of a history. Keys, arguments and results are *codes*, integers that stand for
-    /// values, and `invoked` and `returned` are positions. With `keyed`, each key is an object; otherwise
-    /// there is only one.
     #[new]
     #[pyo3(signature = (process, function, outcome, key, argument, result, invoked, returned, *, keyed))]
     #[allow(clippy::too_many_arguments)] // the columns of a history
@@ -107,66 +82,46 @@ impl Operations {
         Ok(Operations { inner: orders::Operations::new(columns, keyed) })
     }
 
-    /// (function, argument, result, whether the result is known) of each class.
     #[getter]
     fn classes(&self) -> Vec<(u16, i64, i64, bool)> {
         self.inner.classes.clone()
     }
 
-    /// The code of each object's key.
     #[getter]
     fn keys(&self) -> Vec<i64> {
         self.inner.keys.clone()
     }
 }
 
-/// The result of a linearizability search.
 #[pyclass(frozen, get_all, module = "dscheck._engine")]
 pub struct LinearizationReport {
-    /// Why the search ended; see `stop_name`.
     stop: &'static str,
-    /// (object, the row at whose completion no linearization was left) for each violated object.
     violated: Vec<(u32, u32)>,
-    /// (object, events processed, all its events, position of the last processed) for each undecided object.
     undecided: Vec<(u32, u64, u64, i64)>,
-    /// The number of events processed, over all objects.
     events: u64,
-    /// The number of the specification's steps that were taken.
     step_count: u64,
-    /// The most configurations (partial linearizations) that the search held at once.
     peak: u64,
 }
 
-/// The longest linearizable prefix of one object's operations.
 #[pyclass(frozen, get_all, module = "dscheck._engine")]
 pub struct Prefix {
-    /// The rows in the order of linearization, without the first `skipped` ones.
     order: Vec<u32>,
     skipped: u64,
-    /// The possible states after the prefix.
     states: Vec<u32>,
-    /// The row that cannot be linearized before it completes, if there is one.
     stuck: Option<u32>,
-    /// The rows that are invoked but not completed at that point.
     open: Vec<u32>,
 }
 
-/// The result of a sequential consistency search.
 #[pyclass(frozen, get_all, module = "dscheck._engine")]
 pub struct SequentialReport {
     stop: &'static str,
-    /// Whether a valid order exists. It is meaningful only if `stop` is "done".
     possible: bool,
-    /// The rows of the longest valid order that was found.
     order: Vec<u32>,
-    /// The next row of each process. None of them can extend `order`.
     stuck: Vec<u32>,
-    /// The (object, state) pairs after `order`.
     states: Vec<(u32, u32)>,
     step_count: u64,
 }
 
-/// A sequential specification that a Python callback evaluates.
 struct PythonSpec<'a>(&'a Py<PyAny>);
 
 /// Converts an exception of the callback. When a time or memory limit is reached in Python code, dscheck
@@ -204,11 +159,8 @@ impl SpecCallback for PythonSpec<'_> {
     }
 }
 
-/// Memoises the steps of a sequential specification, and runs searches with them.
 #[pyclass(frozen, module = "dscheck._engine")]
 pub struct StepCache {
-    /// The callback. For each (state, class) pair it returns the next states: none if the step is not
-    /// allowed.
     learner: Py<PyAny>,
     cache: Mutex<orders::SpecStepCache>,
 }
@@ -263,12 +215,10 @@ impl StepCache {
         StepCache { learner, cache: Mutex::default() }
     }
 
-    /// Returns the number of cached steps.
     fn __len__(&self) -> PyResult<usize> {
         Ok(self.lock()?.len())
     }
 
-    /// Checks that each of the objects is linearizable.
     #[pyo3(signature = (operations, classes, effects, initial, *, objects = None, weak = None, until = i64::MAX,
                         seconds = None, memory = None))]
     #[allow(clippy::too_many_arguments)] // Python keyword arguments
@@ -319,8 +269,6 @@ impl StepCache {
         Ok(LinearizationReport { stop, violated, undecided, events, step_count, peak })
     }
 
-    /// Returns the longest linearizable prefix of one object, or `None` if a limit was reached. The order is
-    /// recorded only for the final `last` events.
     #[pyo3(signature = (operations, classes, effects, initial, *, object, weak = None, until = i64::MAX,
                         last = 1000, seconds = None, memory = None))]
     #[allow(clippy::too_many_arguments)] // Python keyword arguments
@@ -362,8 +310,6 @@ impl StepCache {
         }
     }
 
-    /// Checks sequential consistency: searches for one order of the calls on all these objects that keeps the
-    /// order of each process.
     #[pyo3(signature = (operations, classes, effects, initial, *, objects = None, weak = None, seconds = None,
                         memory = None))]
     #[allow(clippy::too_many_arguments)] // Python keyword arguments

@@ -2,10 +2,6 @@
 //!
 //! `StoreHistory` reads the columns of a Python `History`, and compiles its calls into a few kinds of steps.
 //! Its `check` returns the verdict and, for a violation, `StoreConflict`s, which Python puts into words.
-//!
-//! A *row* is the index of a call in the history. A *code* is the integer by which the history stores a
-//! value, and its table `values` decodes it. A *revision* is a store-wide counter of changes. A *ttl* is a
-//! time to live, and a *lease* is a ttl that several keys can share.
 
 use std::cell::OnceCell;
 
@@ -35,20 +31,13 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<StoreHistory>()
 }
 
-/// A compiled history.
 #[pyclass(frozen, module = "dscheck._engine")]
 struct StoreHistory(Compiled);
 
 #[pymethods]
 impl StoreHistory {
-    /// Compiles a history. A malformed call raises `InvalidCallError` with its row, a message, and perhaps
-    /// the code of the offending value.
-    ///
-    /// * `versions` names the kind of the keys' versions, such as tags or revisions. `None` means to guess.
-    /// * Without `starts_empty`, each key may have any entry at first.
-    /// * `has_times` is whether the history has timestamps, and not only an order of events.
-    /// * `early` and `late` are the seconds by which an expiry may deviate from its ttl.
-    /// * `memory` is a limit in bytes.
+    /// `versions` names the kind of the keys' versions, such as tags or revisions; `None` means to guess.
+    /// Without `starts_empty`, each key may have any entry at first.
     #[new]
     #[pyo3(signature = (history, *, versions, starts_empty, has_times, early, late, memory))]
     fn new(
@@ -99,19 +88,16 @@ impl StoreHistory {
         }
     }
 
-    /// The kind of versions that is checked; `None` if the history has no versions.
     #[getter]
     fn versions(&self) -> Option<&'static str> {
         self.0.has_versions.then_some(self.0.versions.name())
     }
 
-    /// Whether a call deletes by a prefix or by bounds.
     #[getter]
     fn deletes_ranges(&self) -> bool {
         self.0.deletes_ranges
     }
 
-    /// Whether the renewal of a lease may belong to grants with different ttls.
     #[getter]
     fn has_uncertain_ttl(&self) -> bool {
         self.0.has_uncertain_ttl
@@ -127,18 +113,14 @@ impl StoreHistory {
         self.0.longest_ttl.map(|ttl| ttl as f64 / NANOSECONDS)
     }
 
-    /// Returns the number of events that watches have delivered.
     fn count_events(&self) -> usize {
         count_events(&self.0)
     }
 
-    /// Returns whether some result depends on what another call has written or found.
     fn tests_anything(&self) -> bool {
         tests_anything(&self.0)
     }
 
-    /// Returns "holds", "violated" with the conflicts, or the limit that was reached. The verdict "leases" is
-    /// undecided too: it depends on which keys from before the history share a lease, which is not known.
     fn check(
         &self,
         py: Python<'_>,
@@ -159,11 +141,8 @@ impl StoreHistory {
     }
 }
 
-/// Why the operation `subject` is impossible.
-///
-/// An operation is `(row, false)` for a call, `(row, true)` for the expiry of what that call wrote or
-/// granted, and `None` for the initial state. Suppose that row 0 put 1 in x, and that row 1 got 2 from x.
-/// The `kind` is then "WrongEntry", `subject` is row 1, `other` is row 0, `cell` is x, and `code` is 1.
+/// Suppose that row 0 put 1 in x, and that row 1 got 2 from x. The `kind` is then "WrongEntry", `subject` is
+/// row 1, `other` is row 0, `cell` is x, and `code` is 1.
 #[pyclass(frozen, get_all, module = "dscheck._engine")]
 struct StoreConflict {
     kind: String,
@@ -220,10 +199,7 @@ fn column<T: Element>(owner: &Bound<'_, PyAny>, name: &str) -> PyResult<Vec<T>> 
     if array.is_empty()? { Ok(Vec::new()) } else { PyBuffer::get(&array)?.to_vec(owner.py()) }
 }
 
-/// Returns the calls that did not fail, since a failed call has no effect.
-///
-/// A call with the outcome `INFO`, such as a timeout, has neither a result nor a completion. `invoked` and
-/// `returned` are *positions* in the order of all events. Without timestamps, they also serve as times.
+/// Returns the calls that did not fail. Without timestamps, their event positions also serve as times.
 fn list_rows<'a>(
     history: &Bound<'_, PyAny>,
     functions: &'a [String],

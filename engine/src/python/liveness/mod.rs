@@ -2,10 +2,10 @@
 //!
 //! `check` takes the properties (`question`), and fills in a `report`:
 //!
-//! 1. It builds the graph of the steps between the states, and *labels* each state with the values of the
+//! 1. It builds the graph of the steps between the states, and labels each state with the values of the
 //!    properties' predicates. For "a request leads to a reply", those are "request" and "reply".
 //! 2. It checks the properties in order, up to the first that has a counterexample.
-//! 3. For a property that holds, it collects *evidence* of whether it holds only vacuously, as it would if
+//! 3. For a property that holds, it collects evidence of whether it holds only vacuously, as it would if
 //!    there were never a request.
 
 mod question;
@@ -42,15 +42,11 @@ pub enum Scope {
     /// The states within the model's `@bound`. The bound may cut off all runs that exercise a property, so a
     /// check also collects evidence that the property does not hold vacuously.
     Bounded,
-    /// The search has paused, or reached its limit of states. Only *bad prefixes* are looked for: finite
-    /// paths that violate a formula however they continue.
+    /// The search has paused, or reached its limit of states. Only bad prefixes are looked for.
     Unfinished,
 }
 
-/// Checks liveness properties in order, up to the first violation.
-///
-/// `fairness` is indexed by action: 0 none, 1 weak, 2 strong. `reporting` is the callback for progress, and
-/// the least number of seconds between its calls.
+/// `reporting` is the callback for progress, and the least number of seconds between its calls.
 pub fn check(
     search: &Search,
     py: Python<'_>,
@@ -139,8 +135,8 @@ impl LabelledGraph {
         }
         search.backend.load_into_memory(session)?;
         let progress = &search.levels;
-        // A state is *expanded* if all its successors are stored. In an unfinished search, the limit of
-        // states may have cut off successors of any state of the current depth.
+        // In an unfinished search, the limit of states may have cut off successors of any state of the
+        // current depth.
         let first_unexpanded =
             if scope == Scope::Unfinished { progress.current_level().start } else { progress.expanded }
                 as u32;
@@ -153,7 +149,6 @@ impl LabelledGraph {
     }
 }
 
-/// What the checks of all properties share.
 struct Checks<'a> {
     labelled: &'a LabelledGraph,
     fairness: &'a [Fairness],
@@ -214,7 +209,6 @@ impl Checks<'_> {
         let predicates = formula.predicates.iter().map(|&(proposition, _)| proposition).zip(labels).collect();
         let alphabet = &Alphabet { predicates, enabled: &formula.enabled, taken: &formula.taken };
         let automaton = &to_automaton(&formula.violations);
-        // The search runs on the product of the graph and the automaton.
         let factors =
             Factors { graph, fairness: self.fairness, initial_count: depth_ends[0], alphabet, automaton };
         if self.scope == Scope::Unfinished {

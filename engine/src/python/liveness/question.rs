@@ -1,8 +1,8 @@
 //! The liveness properties that Python passes to the engine.
 //!
-//! A property has a *fixed form*, such as `@leads_to`, or is a temporal formula, which Python has translated
-//! into automata. A predicate or an action is given by its number, called a *tree*. A *proposition* is an
-//! atom of a formula, given as one bit of a mask. For "always, a request implies eventually a reply":
+//! A property has a fixed form, such as `@leads_to`, or is a temporal formula, which Python has translated
+//! into automata. Each proposition of a formula is one bit of a mask. For "always, a request implies
+//! eventually a reply":
 //!
 //! ```text
 //! predicates   [(0b01, the tree of "request"), (0b10, the tree of "reply")]
@@ -17,7 +17,6 @@ use crate::model::liveness::{Automaton, Property, Transition};
 use crate::model::search::LivenessProperty;
 use crate::util::budget::Budget;
 
-/// A property to check.
 #[derive(FromPyObject)]
 pub enum Question {
     /// The tree and the decorator's name of a fixed form.
@@ -31,7 +30,6 @@ fn parse_property(name: &Bound<'_, PyAny>) -> PyResult<Property> {
 }
 
 impl Question {
-    /// Converts it to the form in which random walks check it.
     pub fn into_walk_property(self) -> LivenessProperty {
         match self {
             Question::Fixed(tree, kind) => LivenessProperty::Fixed { tree, kind },
@@ -81,7 +79,6 @@ impl FormulaQuestion {
     }
 }
 
-/// Returns whether the automaton of a formula's violations is that of a safety formula.
 #[pyfunction]
 pub fn accepts_only_by_prefixes(automaton: TransitionTable) -> bool {
     let unlimited = Budget::new(None, None, &|| false);

@@ -15,19 +15,15 @@ use crate::model::liveness::{Counterexample, Evidence, StateGraph, StuckStates};
 use crate::model::search::{StateSpace, TraceStep};
 use crate::python::search::{SearchData, StepTuple, step_to_tuple};
 
-/// The result of checking liveness properties.
 #[pyclass(frozen, module = "dscheck._engine")]
 #[derive(Default)]
 pub struct LivenessReport {
-    /// "exhausted", or the stop reason: "time", "memory", "states" or "interrupted".
     #[pyo3(get)]
     pub stop: &'static str,
-    /// The number of leading properties that hold. If there is a trace, it violates the next property.
     #[pyo3(get)]
     pub holding_count: usize,
     #[pyo3(get)]
     trace: Vec<StepTuple>,
-    /// The steps from the trace's last state back to it.
     #[pyo3(get)]
     cycle: Option<Vec<StepTuple>>,
     /// The number of stuck states, including those that symmetry reduction has not stored.
@@ -67,7 +63,6 @@ impl LivenessReport {
         LivenessReport { stop, ..LivenessReport::default() }
     }
 
-    /// Fills in `trace`, `cycle` and `stuck`. A *stem* is the path that leads to a lasso's cycle.
     pub fn set_counterexample(
         &mut self,
         counterexample: &Counterexample,

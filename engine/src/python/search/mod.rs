@@ -1,16 +1,9 @@
-//! Bindings for explicit-state search: breadth-first search and random walks.
+//! Bindings for explicit-state search: breadth-first search and random walks. `report` has their result.
 //!
 //! Python creates a `Search` from a model's `Rules` and initial states, and runs `breadth_first` or `walks`
-//! once. The states stay stored afterwards, for liveness checks and for questions about traces. Only a
-//! breadth-first search that has *paused* at `pause_states` may be called again, and then continues.
-//!
-//! The engine cannot run a model's code. The *rules* are what Python has recorded about it so far: for each
-//! run of a method, what it read and wrote (its *footprint*). If no rule covers a state, the search calls the
-//! *learner*, a Python object that runs the method and adds a rule.
-//!
-//! Everything is numbers. A state is the list of the values of its *slots* (variables). A *tree* stands for
-//! an action or a property with fixed arguments, and *picks* are the alternatives that a step took at its
-//! nondeterministic choices. A stored state is given by its `index`, in order of discovery.
+//! once. The states stay stored afterwards, for liveness checks and for questions about traces, in which a
+//! state's `index` is its place in the order of discovery. Only a breadth-first search that has paused at
+//! `pause_states` may be called again, and then continues.
 
 mod report;
 
@@ -41,7 +34,6 @@ type SpecArguments<'py> = (Bound<'py, Rules>, Py<PyAny>, Vec<Vec<u32>>);
 
 /// What a `Search` keeps between calls from Python.
 pub struct SearchData {
-    /// The rules, and the store of states.
     pub space: StateSpace,
     /// The rules and states of the abstract model, in a check of refinement.
     refinement: Option<Refinement>,
@@ -68,15 +60,12 @@ impl SearchData {
     }
 }
 
-/// A state store and the search that fills it.
 #[pyclass(frozen, module = "dscheck._engine")]
 pub struct Search {
     learner: Py<PyAny>,
     /// The learner of the abstract model, in a check of refinement.
     spec_learner: Option<Py<PyAny>>,
-    /// Runs the methods whose footprints are reused too rarely to be worth recording.
     direct_runner: Option<Py<PyAny>>,
-    /// Finds the states that count as one, if the model declares a view (a function of the state) for that.
     view: Option<Py<PyAny>>,
     initial: Vec<Vec<u32>>,
     workers: usize,
@@ -114,15 +103,6 @@ impl Search {
         Search { learner, spec_learner, direct_runner: direct, view, initial, workers, data }
     }
 
-    /// Searches level by level, within the limits `depth`, `states`, `seconds` and `memory`.
-    ///
-    /// * `deadlock`: whether a deadlock is a violation.
-    /// * `journal`: the checkpoint file, which is synced every `sync_seconds`. If it exists, the search
-    ///   resumes from it.
-    /// * `disk`: a folder for the states that do not fit in memory, or that exceed `max_in_memory`.
-    /// * `pool`: the workers of a cluster, which then own the states. A copy is kept on disk.
-    /// * `pause_states`: pause once this many states are stored.
-    /// * `expected_levels`: the number of stored states that each of the first levels must have.
     #[pyo3(signature = (*, depth = None, states = None, seconds = None, memory = None, deadlock = false,
                         journal = None, sync_seconds = 600.0, disk = None, max_in_memory = None, pool = None,
                         progress = None, pause = 0.2, pause_states = None, expected_levels = Vec::new()))]
@@ -172,13 +152,6 @@ impl Search {
         })
     }
 
-    /// Takes the random walks with the numbers `first..walks`, each of at most `length` steps.
-    ///
-    /// * `guided`: draw a strategy for each walk, restart from rare states, and shorten a counterexample.
-    ///   Otherwise steps are chosen uniformly.
-    /// * `liveness`: the liveness properties that guided walks check.
-    /// * `max_cache_bytes`: stop once the learned rules take about this much memory.
-    /// * `should_stop`: gets the numbers of steps and distinct states so far, and returns whether to stop.
     #[pyo3(signature = (*, walks, length, seed, first = 0, guided = false, liveness = Vec::new(),
                         max_cache_bytes = None, should_stop = None, seconds = None, memory = None, deadlock = false,
                         pool = None, progress = None, pause = 0.2))]
@@ -225,10 +198,6 @@ impl Search {
         })
     }
 
-    /// Checks liveness properties on the states that `breadth_first` stored.
-    ///
-    /// `fairness` has for each tree 0 (none), 1 (weak) or 2 (strong). `bounded` means that a bound of the
-    /// model cut off states; the check then also collects evidence that a property does not hold vacuously.
     #[pyo3(signature = (properties, fairness, *, bounded = false, seconds = None, memory = None, progress = None, pause = 0.2))]
     #[allow(clippy::too_many_arguments)] // Python keyword arguments
     fn check_liveness(
@@ -247,8 +216,6 @@ impl Search {
         liveness::check(self, py, &properties, &fairness, scope, options, (progress, pause))
     }
 
-    /// Looks in an unfinished search for a *bad prefix*: a finite path that violates a formula however it
-    /// continues.
     #[pyo3(signature = (formulas, *, seconds = None, memory = None))]
     fn find_bad_prefix(
         &self,
@@ -261,24 +228,21 @@ impl Search {
         liveness::check(self, py, &formulas, &[], Scope::Unfinished, options, (None, 0.0))
     }
 
-    /// Returns the slot values of a stored state.
     fn state(&self, index: u64) -> PyResult<Vec<u32>> {
         self.with_data(|data| Ok(data.search_containing(index)?.backend.values(&data.space, index)))
     }
 
-    /// Returns whether a state may be stored. A search on disk is too slow, so with states there it is true.
+    /// A search on disk is too slow, so with states there the result is true.
     fn may_contain(&self, state: Vec<u32>) -> PyResult<bool> {
         self.with_data(|SearchData { space, .. }| {
             Ok(space.store.roots().archived() > 0 || space.store.find(&space.encode(&state)).is_some())
         })
     }
 
-    /// Returns, for each slot, the sorted values that it has in the stored states.
     fn values(&self, py: Python<'_>) -> PyResult<Vec<Vec<u32>>> {
         py.detach(|| self.with_data(|data| Ok(data.finished()?.values_seen(&data.space))))
     }
 
-    /// Returns a shortest path to a stored state.
     fn path(&self, index: u64) -> PyResult<Vec<StepTuple>> {
         self.with_data(|data| {
             Ok(data
@@ -290,11 +254,8 @@ impl Search {
         })
     }
 
-    /// Explains why `tree` is not symmetric in `state`: returns the tree that behaves differently, the
-    /// permutation of nodes that shows it, and the nodes that are still interchangeable.
-    ///
-    /// The explanation may need a rule that is missing: a footprint, or the result of an *update* such as
-    /// `count += 1` for one old value. The learner then adds the rule, and the loop tries again.
+    /// The explanation may need a footprint or a blind update that is missing. The learner then adds it, and
+    /// the loop tries again.
     fn explain_asymmetry(&self, py: Python<'_>, tree: u32, state: Vec<u32>) -> PyResult<Asymmetry> {
         loop {
             let result = self.with_data(|stored| {
@@ -315,7 +276,6 @@ impl Search {
         }
     }
 
-    /// Returns (tree, picks, index of the target) for each step from a stored state to another.
     fn successors(&self, index: u32) -> PyResult<Vec<(u32, Vec<u32>, u32)>> {
         self.with_data(|data| {
             check_stored(index.into(), data.space.store.len() as u64)?;
@@ -324,7 +284,6 @@ impl Search {
     }
 }
 
-/// Returns the number of stored states in each complete level of a checkpoint's journal.
 #[pyfunction]
 pub fn read_level_sizes(py: Python<'_>, journal: PathBuf) -> io::Result<Vec<u64>> {
     py.detach(|| search::read_level_sizes(&journal))
@@ -345,7 +304,6 @@ fn limits(seconds: Option<f64>, memory: Option<u64>) -> PyResult<Limits> {
 }
 
 impl Search {
-    /// Calls `inspect` on the stored states. Fails while a search is running.
     pub fn with_data<T>(&self, inspect: impl FnOnce(&SearchData) -> PyResult<T>) -> PyResult<T> {
         let mut data = self.data.lock().expect("the state is not poisoned");
         let data = data.as_mut();

@@ -1,8 +1,7 @@
 //! The result of a breadth-first search or of random walks, as Python sees it.
 //!
-//! Everything is numbers. A state is the list of the values of its variables. A *tree* stands for an action
-//! or a property with fixed arguments, and *picks* are the alternatives that a step took at its choices. So
-//! the trace `[(-1, [], [0, 0]), (4, [1], [0, 2])]` starts in `[0, 0]`, and action 4 leads to `[0, 2]`.
+//! The trace `[(-1, [], [0, 0]), (4, [1], [0, 2])]` starts in the state `[0, 0]`, from which tree 4 with the
+//! pick 1 leads to `[0, 2]`.
 
 use pyo3::prelude::*;
 
@@ -11,53 +10,31 @@ use crate::model::search;
 /// A step of a trace: (tree or -1 for an initial state, picks, the state after the step).
 pub type StepTuple = (i64, Vec<u32>, Vec<u32>);
 
-/// The result and statistics of a search.
 #[pyclass(frozen, get_all, module = "dscheck._engine")]
 pub struct Report {
-    /// Why the search ended, such as "exhausted", "violation" or "time".
     stop: &'static str,
-    /// A violation: its kind, the tree of the property or else of the step (-1 for none), and the picks.
+    /// Its tree is that of the property, or else that of the step.
     finding: Option<(&'static str, i64, Vec<u32>)>,
-    /// The path from an initial state to the finding.
     trace: Vec<StepTuple>,
     states: u64,
     transitions: u64,
-    /// The greatest depth that was fully checked, or -1 if not even the initial states were.
     depth: i64,
-    /// The states that were found but not expanded.
     frontier: u64,
-    /// The states that were not expanded because they are beyond a bound that the model declares.
     pruned: u64,
-    /// The expanded states without a successor.
     ended: u64,
-    /// Per tree: the number of its transitions.
     taken: Vec<u64>,
-    /// Per tree: the number of expanded states in which it was enabled.
     enabled: Vec<u64>,
-    /// The number of states in each category that the rules count.
     counted: Vec<u64>,
-    /// For each `sometimes` property that was satisfied: its tree, and the first such state (-1 in walks).
     reached: Vec<(u32, i64)>,
-    /// The memory of the state store.
     bytes: u64,
-    /// Per depth: the distinct states, without those beyond a bound.
     levels: Vec<u64>,
-    /// Per depth: the stored states, with those beyond a bound. With symmetry reduction, one per orbit.
     stored: Vec<u64>,
-    /// The time that the search had taken before it was resumed.
     previous_seconds: f64,
-    /// The error that stopped the writing of the checkpoint file, if any.
     journal_error: Option<String>,
-    /// The number of random walks.
     walks: u64,
-    /// Whether the walks visited too many states to count them exactly.
     is_estimate: bool,
-    /// If a walk violates a liveness property: its position among those given, and the number of steps before
-    /// the cycle, if the trace has one.
     liveness: Option<(usize, Option<usize>)>,
-    /// Whether a limit stopped the shortening of a walk's counterexample.
     is_unshortened: bool,
-    /// Whether the next call of `breadth_first` would continue this search.
     is_paused: bool,
 }
 

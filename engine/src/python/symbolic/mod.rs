@@ -11,16 +11,11 @@
 //! diagrams.probe_hits(known)                       # violations, goals and gaps
 //! ```
 //!
-//! A *gap* is a state that the rules do not cover. Python runs the model's method on it, which adds a rule,
-//! and repeats from `prepare`. A *tree* is the number of an action or a property with fixed arguments, and
-//! *picks* are the alternatives taken at its nondeterministic choices.
+//! For each gap, Python runs the model's method, which adds a rule, and repeats from `prepare`.
 //!
-//! A *state* is a list with a value number for each *slot* (variable). A *probe* is a condition to look for
-//! in a set: a gap, a violated property, an exception or a reached goal.
-//!
-//! Most methods run through `work`, which passes the top nodes of the given sets to a closure on another
-//! thread. If a limit, Ctrl-C or a violation sets the `abort` flag, the closure ends early, and `work` raises
-//! `Aborted`. `run_partial` returns the partial result instead.
+//! * `roots` keeps the sets that Python holds from being garbage collected.
+//! * `work` runs an operation so that a limit, Ctrl-C or a violation can abort it. Most methods go through
+//!   it.
 
 mod roots;
 mod work;
@@ -40,18 +35,15 @@ use crate::model::symbolic::{
     State, SymbolicSpace,
 };
 
-/// Smaller MDDs are not worth *sifting*: moving each variable to the position that makes them smallest.
+/// Smaller MDDs are not worth sifting.
 const MIN_SIFT_NODES: usize = 10_000;
 
-/// The state sets of one model, represented as MDDs.
 #[pyclass(frozen, module = "dscheck._engine")]
 pub struct Diagrams {
     /// The nodes of all diagrams, and the compiled rules.
     space: Mutex<SymbolicSpace>,
     abort: Arc<AbortFlag>,
-    /// The top nodes of the sets that Python holds. Garbage collection renumbers them.
     roots: Arc<Mutex<Roots>>,
-    /// The limits and the progress callback.
     supervision: Mutex<Supervision>,
     /// The number of live nodes after the last garbage collection.
     in_use: Mutex<usize>,
@@ -82,7 +74,6 @@ impl Diagrams {
 
 #[pymethods]
 impl Diagrams {
-    /// `order` is the variable order of the diagrams, and `max_bytes` limits the memory of their nodes.
     #[new]
     fn new(rules: &Rules, order: Vec<u32>, max_bytes: usize) -> PyResult<Diagrams> {
         let mut sorted = order.clone();
@@ -101,8 +92,6 @@ impl Diagrams {
         })
     }
 
-    /// Sets the limits of later operations. `progress` is called with the node count every `pause` seconds.
-    /// `steps` is a deterministic time limit, in units of work.
     #[pyo3(signature = (*, seconds = None, memory = None, progress = None, pause = 0.2, steps = None))]
     fn limit(
         &self,
@@ -128,8 +117,6 @@ impl Diagrams {
         Ok(self.hold(output))
     }
 
-    /// Compiles the rules; with `properties_only`, not those of steps. With `stops_at_findings`, later
-    /// operations are aborted when a state violates a property.
     #[pyo3(signature = (*, properties_only = false, stops_at_findings = true))]
     fn prepare(&self, py: Python<'_>, properties_only: bool, stops_at_findings: bool) -> PyResult<()> {
         self.work(py, [], |space, []| {
@@ -138,10 +125,7 @@ impl Diagrams {
         })
     }
 
-    /// Returns the states reachable from `set`, and the abort reason if the result is incomplete.
-    ///
-    /// `closed` promises that `set` is closed under the steps that were known at the last `mark_fixpoint`,
-    /// which saves applying those again. `nodes` limits the number of new nodes.
+    /// `closed` saves applying again the steps that were known at the last `mark_fixpoint`.
     #[pyo3(signature = (set, *, closed, nodes = None))]
     fn saturate(
         &self,
@@ -177,12 +161,11 @@ impl Diagrams {
         Ok((self.hold(output), abort_reason.map(abort_reason_name)))
     }
 
-    /// Records that the reachable set is closed under the current steps, and violates no property.
     fn mark_fixpoint(&self) {
         self.lock().mark_fixpoint();
     }
 
-    /// Runs all probes on `set`, and notes which of them match. `probe_hits` then finds example states.
+    /// Notes which probes match in `set`. `probe_hits` then finds example states.
     fn probe(&self, py: Python<'_>, set: &StateSet) -> PyResult<()> {
         self.work(py, [set], |space, [set]| {
             space.run_unconditional_probes(set);
@@ -190,8 +173,6 @@ impl Diagrams {
         })
     }
 
-    /// Returns (kind, tree, picks, state in `set`) for each probe hit. The kind is gap, violated, raised or
-    /// reached.
     fn probe_hits(&self, py: Python<'_>, set: &StateSet) -> PyResult<Vec<ProbeHit>> {
         self.work(py, [set], |space, [set]| {
             let mut results = Vec::new();
@@ -216,8 +197,7 @@ impl Diagrams {
         })
     }
 
-    /// Recompiles `trees` to include new rules, and returns (tree, state, picks) for their gaps in
-    /// `set`.
+    /// Recompiles `trees` first, to include new rules.
     fn find_gaps(&self, py: Python<'_>, set: &StateSet, trees: Vec<u32>) -> PyResult<Vec<TreeStep>> {
         self.work(py, [set], |space, [set]| {
             space.recompile(&trees);
@@ -230,18 +210,14 @@ impl Diagrams {
         })
     }
 
-    /// Returns the blind updates that Python must still compute, as (update, old value). A *blind update*,
-    /// such as an increment, changes a slot without reading it, by a table that is filled on demand.
     fn missing(&self) -> Vec<(u32, u32)> {
         self.lock().missing.iter().copied().collect()
     }
 
-    /// Like `missing`, for the abstract model.
     fn missing_in_spec(&self) -> Vec<(u32, u32)> {
         self.lock().abstract_model.iter().flat_map(|spec| &spec.missing).copied().collect()
     }
 
-    /// Stops looking for the goal `tree`, which has been reached.
     fn retire(&self, tree: u32) {
         let mut space = self.lock();
         let trees = space.reached_goals.len().max(tree as usize + 1);
@@ -254,7 +230,6 @@ impl Diagrams {
         Ok(self.hold(output))
     }
 
-    /// Returns the states of `within` that have a step (of `tree`, if given) to another state in `target`.
     #[pyo3(signature = (within, target, tree = None))]
     fn preimage(
         &self,
@@ -270,18 +245,12 @@ impl Diagrams {
         Ok(self.hold(output))
     }
 
-    /// Returns the states of `within` that can reach `part` without leaving `within`.
     fn states_reaching(&self, py: Python<'_>, within: &StateSet, part: &StateSet) -> PyResult<StateSet> {
         let output =
             self.work(py, [within, part], |space, [within, part]| space.states_reaching(within, part))?;
         Ok(self.hold(output))
     }
 
-    /// Returns the states with a fair run that stays in `region` and enters `visited` infinitely often. The
-    /// second result has the *quiescent* ones: a subset that all of them can reach, in which few weakly fair
-    /// actions are enabled.
-    ///
-    /// `known` has all reachable states. `fairness` is indexed by tree: 0 for none, 1 for weak, 2 for strong.
     fn find_fair_states(
         &self,
         py: Python<'_>,
@@ -297,7 +266,6 @@ impl Diagrams {
         Ok((self.hold(output.states), self.hold(output.quiescent)))
     }
 
-    /// Returns the states of `set` in which some step is enabled.
     fn enabled(&self, py: Python<'_>, set: &StateSet) -> PyResult<StateSet> {
         let output =
             self.work(
@@ -308,7 +276,6 @@ impl Diagrams {
         Ok(self.hold(output))
     }
 
-    /// Returns the states of `set` in which one of `trees` has the outcome `leaf` (0 or 1 for a property).
     fn select(&self, py: Python<'_>, set: &StateSet, trees: Vec<u32>, leaf: u32) -> PyResult<StateSet> {
         let output = self.work(py, [set], |space, [set]| {
             let mut output = EMPTY;
@@ -344,14 +311,11 @@ impl Diagrams {
         to_python_int(py, &count)
     }
 
-    /// Returns the number of transitions of `tree` from `set`, and the number of states in which it is
-    /// enabled.
     fn count_steps(&self, py: Python<'_>, set: &StateSet, tree: u32) -> PyResult<(Py<PyAny>, Py<PyAny>)> {
         let (taken, enabled) = self.work(py, [set], |space, [set]| space.count_steps(set, tree))?;
         Ok((to_python_int(py, &taken)?, to_python_int(py, &enabled)?))
     }
 
-    /// Returns whether `tree` is enabled in some state of `set`.
     fn is_possible(&self, py: Python<'_>, set: &StateSet, tree: u32) -> PyResult<bool> {
         self.work(py, [set], |space, [set]| {
             let paths = space.trees[tree as usize].paths.clone();
@@ -361,20 +325,16 @@ impl Diagrams {
         })
     }
 
-    /// Returns one state of `set`, chosen deterministically; `None` if the set is empty.
     fn pick(&self, py: Python<'_>, set: &StateSet) -> PyResult<Option<Vec<u32>>> {
         let picked = self.work(py, [set], |space, [set]| space.find_witness(set, IDENTITY, false))?;
         Ok(picked.map(|state| state.values))
     }
 
-    /// Returns the *pair* of the state that `pick` returns: its states in the abstract model of a refinement
-    /// (the `spec`), before and after a step.
     fn pick_pair(&self, py: Python<'_>, set: &StateSet) -> PyResult<Option<Vec<u32>>> {
         let picked = self.work(py, [set], |space, [set]| space.find_witness(set, IDENTITY, false))?;
         Ok(picked.map(|state| state.pair))
     }
 
-    /// Returns (tree, picks, source state) of a step from `set` to the state `target` with this `pair`.
     #[pyo3(signature = (set, target, pair = Vec::new()))]
     fn find_predecessor(
         &self,
@@ -388,48 +348,40 @@ impl Diagrams {
         Ok(results.map(|before| (before.tree, before.picks, before.values)))
     }
 
-    /// Attaches an abstract model for refinement checking.
     fn attach(&self, spec: &Rules) {
         self.lock().abstract_model = Some(AbstractModel::new(spec.shared.clone()));
     }
 
-    /// Extends each state with its abstract state. `side` is 0 before a step, and 1 after it.
     fn apply_mapping(&self, py: Python<'_>, set: &StateSet, side: u32) -> PyResult<StateSet> {
         let output = self.work(py, [set], |space, [set]| space.apply_mapping(set, side.min(1)))?;
         Ok(self.hold(output))
     }
 
-    /// Returns the pairs of two different abstract states in a set that has been mapped on both sides.
     fn changes(&self, py: Python<'_>, set: &StateSet) -> PyResult<StateSet> {
         let output = self.work(py, [set], |space, [set]| space.abstract_changes(set))?;
         Ok(self.hold(output))
     }
 
-    /// Returns the states that carry `pair`, in a set that has been mapped on both sides.
     fn with_pair(&self, py: Python<'_>, set: &StateSet, pair: Vec<u32>) -> PyResult<StateSet> {
         let output = self.work(py, [set], |space, [set]| space.select_pair(set, &pair))?;
         Ok(self.hold(output))
     }
 
-    /// Removes the pairs that are known steps of the abstract model from the latest result of `changes`.
     fn subtract_abstract_steps(&self, py: Python<'_>, changes: &StateSet) -> PyResult<StateSet> {
         let output = self.work(py, [changes], |space, [changes]| space.subtract_abstract_steps(changes))?;
         Ok(self.hold(output))
     }
 
-    /// Returns, for each slot, the sorted values that occur in `set`.
     fn values(&self, py: Python<'_>, set: &StateSet) -> PyResult<Vec<Vec<u32>>> {
         self.work(py, [set], |space, [set]| space.values(set))
     }
 
-    /// Returns (nodes of `set`, all nodes including garbage, bytes of the nodes and the operation cache).
     fn size(&self, set: &StateSet) -> PyResult<(usize, usize, usize)> {
         let space = self.lock();
         let set = set.node();
         Ok((space.mdd.node_count(set), space.mdd.len(), space.mdd.bytes() + space.cache.bytes()))
     }
 
-    /// Changes the variable order. Python must then call `prepare` again.
     fn reorder(&self, py: Python<'_>, order: Vec<u32>) -> PyResult<()> {
         self.work(py, [], |space, []| {
             let mut roots = self.roots.lock().expect("roots are not poisoned");
@@ -437,7 +389,6 @@ impl Diagrams {
         })
     }
 
-    /// Improves the variable order. If this returns true, Python must call `prepare` again.
     #[pyo3(signature = (*, min_nodes = MIN_SIFT_NODES))]
     fn sift(&self, py: Python<'_>, min_nodes: usize) -> PyResult<bool> {
         self.work(py, [], |space, []| {

@@ -39,7 +39,6 @@ impl Roots {
     }
 }
 
-/// A set of states. It is valid only with the `Diagrams` (the owner of the table of nodes) that created it.
 #[pyclass(frozen, module = "dscheck._engine")]
 pub struct StateSet {
     pub roots: Arc<Mutex<Roots>>,

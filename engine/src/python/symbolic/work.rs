@@ -3,10 +3,6 @@
 //! One operation can take minutes, and needs a large stack. So it runs on a thread of its own, while the
 //! calling thread checks the limits and Python's signals, and reports progress. To stop the operation, it
 //! raises the abort flag, which the operation tests.
-//!
-//! `Diagrams` is the object that Python holds. Its `SymbolicSpace` has the nodes of all diagrams, and a
-//! `StateSet` is Python's handle for one diagram, whose top node is a `SetId`. Garbage collection keeps the
-//! nodes that such handles reach, but renumbers them.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -34,7 +30,6 @@ const GC_MIN_BYTES: usize = 1 << 30;
 /// The threshold in nodes, unless twice the number that survived the last collection (`in_use`) is more.
 const GC_MIN_NODES: usize = 1 << 18;
 
-/// The limits and the progress callback of the operations.
 #[derive(Default)]
 pub struct Supervision {
     limits: Limits,
@@ -82,7 +77,6 @@ impl Diagrams {
         sets: [&StateSet; N],
         job: impl FnOnce(&mut SymbolicSpace, [SetId; N]) -> T + Send,
     ) -> PyResult<(T, Option<AbortReason>)> {
-        // `roots` is the table of handles, of which each `Diagrams` has its own.
         if sets.iter().any(|set| !Arc::ptr_eq(&self.roots, &set.roots)) {
             return Err(PyValueError::new_err("a set belongs to other diagrams"));
         }

@@ -40,7 +40,6 @@ static HOOKS: OnceLock<Hooks> = OnceLock::new();
 /// By the address of a class. Entries are never removed, and keep their classes alive.
 static CLASSES: LazyLock<Mutex<FastMap<usize, &'static Class>>> = LazyLock::new(Mutex::default);
 
-/// Supplies the functions of `Hooks`. Only the first call has an effect.
 #[pyfunction]
 pub fn configure_codec(
     describe: Bound<PyAny>,

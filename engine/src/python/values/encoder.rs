@@ -344,15 +344,14 @@ impl Encoder {
     }
 }
 
-/// Returns the value that a state stores for an object. With `keeps_sharing`, a container that occurs twice
-/// in it is thawed as one object.
+/// With `keeps_sharing`, a container that occurs twice in the object is thawed as one object.
 #[pyfunction]
 #[pyo3(signature = (object, /, *, keeps_sharing = false))]
 pub fn freeze<'py>(object: &Bound<'py, PyAny>, keeps_sharing: bool) -> PyResult<Bound<'py, PyAny>> {
     Encoder { numbers: keeps_sharing.then(FastMap::default), ..Encoder::default() }.freeze(object, None)
 }
 
-/// Returns the key of an object, in which a container that occurs twice differs from two equal ones.
+/// In this key, a container that occurs twice differs from two equal ones.
 #[pyfunction]
 #[pyo3(signature = (object, /))]
 pub fn encode_key<'py>(object: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyBytes>> {
@@ -361,7 +360,6 @@ pub fn encode_key<'py>(object: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyByte
     Ok(PyBytes::new(object.py(), &encoder.key))
 }
 
-/// Returns the containers in an object, each as often as it occurs.
 #[pyfunction]
 #[pyo3(signature = (object, /))]
 pub fn list_containers(object: &Bound<PyAny>) -> PyResult<Vec<Py<PyAny>>> {

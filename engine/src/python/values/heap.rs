@@ -116,7 +116,6 @@ impl Snapshots {
         }
     }
 
-    /// Returns the children that a snapshot has.
     pub fn list_children(&self, index: usize) -> &[Py<PyAny>] {
         &self.children[self.all[index].children.clone()]
     }
@@ -229,7 +228,6 @@ impl Holders {
     }
 }
 
-/// Thaws and freezes the values of one tracked run.
 #[pyclass(module = "dscheck._engine")]
 pub struct Heap {
     sharing: Py<Sharing>,
@@ -252,7 +250,6 @@ impl Heap {
 
 #[pymethods]
 impl Heap {
-    /// `merge` is as in `Recorder`.
     #[new]
     #[pyo3(signature = (sharing, merge = None, /))]
     fn new(sharing: Py<Sharing>, merge: Option<Py<PyAny>>) -> Heap {
@@ -260,7 +257,7 @@ impl Heap {
         Heap { sharing, merge, snapshots, noted: 0, proxies, holders }
     }
 
-    /// Returns a new copy of a value that the state has at this site. `targets` is as in `Recorder`.
+    /// `targets` is as in `Recorder`.
     #[pyo3(signature = (packed, site, targets = None, /))]
     fn thaw<'py>(
         &mut self,
@@ -275,7 +272,6 @@ impl Heap {
         packed.get().thaw_at(py, Some((&mut recorder, site)))
     }
 
-    /// Thaws the packed values of a dict at this site, in place. Returns their number.
     #[pyo3(signature = (entries, site, /))]
     fn thaw_entries(&mut self, entries: &Bound<PyDict>, site: Site) -> PyResult<usize> {
         let packed: Vec<_> =
@@ -287,7 +283,6 @@ impl Heap {
         Ok(packed.len())
     }
 
-    /// Notes that a container or proxy, which the caller has created, stands for the one at this site.
     #[pyo3(signature = (object, site, /))]
     fn adopt(&mut self, object: Bound<PyAny>, site: Site) -> PyResult<()> {
         let class = Class::of(&object)?;
@@ -299,18 +294,15 @@ impl Heap {
         Ok(())
     }
 
-    /// Reports the containers that were changed. Returns 0 if there are none, 1 if defaultdicts have only
-    /// gained keys, and otherwise 2.
+    /// Returns a `Change` as a number.
     fn compare(&mut self, py: Python<'_>) -> PyResult<u8> {
         Ok(self.snapshots.compare(py, &mut *self.sharing.try_borrow_mut(py)?, &mut Vec::new())? as u8)
     }
 
-    /// Undoes the changes that `compare` has found.
     fn restore(&mut self, py: Python<'_>) -> PyResult<()> {
         self.snapshots.restore(py, &mut Vec::new())
     }
 
-    /// Notes that the next state has a container or proxy at this site, but not what is in it.
     #[pyo3(signature = (object, site, /))]
     fn hold(&mut self, object: &Bound<PyAny>, site: Site) -> PyResult<()> {
         self.note_origins();
@@ -318,8 +310,7 @@ impl Heap {
         Ok(())
     }
 
-    /// Returns the value that the next state has for an object at this site. The caller must have read the
-    /// content of all proxies in it, since that may thaw values.
+    /// The caller must have read the content of all proxies in the object, since that may thaw values.
     #[pyo3(signature = (object, site, /))]
     fn freeze<'py>(&mut self, object: &Bound<'py, PyAny>, site: Site) -> PyResult<Bound<'py, PyAny>> {
         self.note_origins();

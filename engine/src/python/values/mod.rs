@@ -8,8 +8,9 @@
 //! freeze({"a": [1]})    a `Packed`; its `thaw()` is a new dict with a new list
 //! ```
 //!
-//! A *container* is a mutable object: a list, set, dict, deque or record. A `Packed` is a tree, so it does
-//! not show that two places held one container. `sharing` finds out whether that can matter.
+//! A *container* is a mutable object: a list, set, dict, deque or record. A `Packed` does not show that two
+//! places held one container. `sharing` finds out whether that can matter, for each *site*: a position in the
+//! variables, such as `queue[*]`.
 //!
 //! * `classes` reads and builds the objects of each class.
 //! * `encoder` freezes an object, and `packed` thaws it.

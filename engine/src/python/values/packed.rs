@@ -29,7 +29,6 @@ pub struct Packed {
     pub key: Arc<[u8]>,
     hash: u64,
     instructions: Box<[Instruction]>,
-    /// Whether it has a dict, other than an OrderedDict, with several keys.
     #[pyo3(get)]
     pub has_order: bool,
 }
@@ -127,18 +126,15 @@ impl Packed {
 
 #[pymethods]
 impl Packed {
-    /// Returns a new copy of the object.
     pub fn thaw<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {
         self.thaw_at(py, None)
     }
 
-    /// Returns a new copy, in which a function has replaced each immutable part, such as a key.
     #[pyo3(signature = (replace, /))]
     fn thaw_with<'py>(&self, replace: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>> {
         self.builder(replace.py(), Some(replace)).build(None)
     }
 
-    /// Returns a key that is equal for values that differ only in the order of their dicts.
     fn unordered_key<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyBytes>> {
         let mut encoder = Encoder::default();
         encoder.ignores_order = true;

@@ -1,7 +1,7 @@
 //! Finds out whether it can matter that states do not record which containers are one object.
 //!
-//! A *site* is a position in the variables, such as `queue[*]`. After each run of a method, the codec reports
-//! three kinds of facts, which hold for the whole search:
+//! After each run of a method, the codec reports three kinds of facts about sites, which hold for the whole
+//! search:
 //!
 //! ```text
 //! self.queue.append(job); self.index[1] = job    queue[*] and index[*] share a container
@@ -65,7 +65,6 @@ struct Facts {
     moves_to: Vec<Site>,
 }
 
-/// The facts about the sites of one model.
 #[pyclass(module = "dscheck._engine")]
 #[derive(Default)]
 pub struct Sharing {
@@ -77,7 +76,6 @@ pub struct Sharing {
     /// By `Mark`: the first site that has it, and is changed.
     conflicts: [Option<Site>; MARK_NAMES.len()],
     pub globals: Globals,
-    /// Whether any container was shared.
     #[pyo3(get)]
     is_used: bool,
 }
@@ -177,35 +175,29 @@ impl Sharing {
         Sharing::default()
     }
 
-    /// Begins to look for unlisted globals among the containers that runs store.
     fn end_setup(&mut self) {
         self.globals.compares_runs = true;
     }
 
-    /// Returns the site of a global, which has the mark for that.
     fn add_global(&mut self, name: &str) -> Site {
         let site = self.root(name);
         self.note_mark(site, Mark::Global);
         site
     }
 
-    /// Sets the site of each container in a global, by its address.
     fn list_globals(&mut self, sites: FastMap<usize, Site>) {
         self.globals.listed = sites;
     }
 
-    /// Returns whether a container has moved from this site to another.
     fn has_moves(&self, site: Site) -> bool {
         !self.sites[site as usize].moves_to.is_empty()
     }
 
-    /// Returns a number that grows with each new fact.
     fn count_facts(&self) -> usize {
         let count = |facts: &Facts| usize::from(facts.is_changed) + facts.origins.iter().flatten().count();
         self.moves.len() + self.sites.iter().map(count).sum::<usize>()
     }
 
-    /// Returns a new site for a tuple whose items are at these sites.
     fn add_tuple(&mut self, items: Vec<Site>) -> Site {
         let site = self.add_site(String::new());
         self.children.extend((0..).zip(items).map(|(position, item)| ((site, position), item)));
@@ -239,7 +231,6 @@ impl Sharing {
         self.sites[site as usize].origins[Mark::Shared as usize].is_some()
     }
 
-    /// For each mark with a conflict: its name, those of the two sites of its origin, and that of the change.
     #[getter]
     fn conflicts(&self) -> Vec<(&str, &str, &str, &str)> {
         let name = |site: Site| self.sites[site as usize].name.as_str();

@@ -16,7 +16,6 @@ use smallvec::SmallVec;
 use super::classes::{hooks, strip_common};
 use crate::python::node_base::create_class;
 
-/// Creates the class.
 pub fn create(py: Python<'_>) -> PyResult<Bound<'_, PyAny>> {
     let slots = [(ffi::Py_tp_iter, iterate as *mut c_void)];
     create_class(c"dscheck._engine.SortedSetBase", &py.get_type::<PySet>(), &slots)
