@@ -1,7 +1,7 @@
 """The tables of options in docs/reference/command-line.md, from the declarations of the commands.
 
 `python docs/generator/options.py` rewrites what stands between `<!-- options: NAME -->` and `<!-- end -->`.
-NAME is a command, or `shared` for the options of several commands, whose meaning is given only there.
+NAME is a command, or `shared` for the options of several commands.
 """
 
 from __future__ import annotations
@@ -25,29 +25,37 @@ _LITERAL: Final = re.compile(r"`[^`]*`|(?<![\w-])(?:--[a-z][a-z-]*|@\w+|\./[\w.:
 
 
 def update(page: str) -> str:
-    return _TABLE.sub(lambda found: f"{found[1]}\n{_render(found[2])}\n\n{found[3]}", page)
+    def replace(found: re.Match[str]) -> str:
+        table = _render_shared() if found[2] == "shared" else _render_command(found[2])
+        return f"{found[1]}\n{table}\n\n{found[3]}"
+
+    return _TABLE.sub(replace, page)
 
 
-def _render(name: str) -> str:
+def _render_shared() -> str:
     rows = []
-    if name == "shared":
-        for meaning, (option, commands) in _find_shared().items():
-            rows.append(f"| {_spell(option, has_choices=False)} | {_mark(meaning)} | {', '.join(commands)} |")
-        return "\n".join(["| option | meaning | commands |", "|---|---|---|", *sorted(rows)])
-    unchanged = []
+    for meaning, options in _find_shared().items():
+        spelling = min((_spell(option) for option in options.values()), key=len)
+        rows.append([spelling, _mark(meaning), _mark(_find_common_default(meaning)), ", ".join(options)])
+    return _render_table(["option", "meaning", "default", "commands"], sorted(rows))
+
+
+def _render_command(name: str) -> str:
+    """Return a row for each option of which the shared table does not say everything, and list the others."""
+    rows, others = [], []
     for option in _list_options(name):
         text, default = _describe(option)
-        meaning = _find_meaning(option)
-        if meaning in _find_shared():
-            text = text.removeprefix(meaning).strip()
-            if not text and not default:
-                unchanged.append(f"`{option.opts[0]}`")
-                continue
-            text = f"[Shared](#shared-options). {text}".strip()
-        rows.append(f"| {_spell(option)} | {_mark(text)} | {_mark(default)} |")
-    parts = ["\n".join(["| option | meaning | default |", "|---|---|---|", *rows])] if rows else []
-    parts += [f"[Shared options](#shared-options): {', '.join(unchanged)}."] if unchanged else []
+        if text in _find_shared() and default == _find_common_default(text):
+            others.append(f"`{option.opts[0]}`")
+        else:
+            rows.append([_spell(option), _mark(text), _mark(default)])
+    parts = [_render_table(["option", "meaning", "default"], rows)] if rows else []
+    parts += [f"[Shared options](#shared-options): {', '.join(others)}."] if others else []
     return "\n\n".join(parts)
+
+
+def _render_table(header: list[str], rows: list[list[str]]) -> str:
+    return "\n".join(f"| {' | '.join(row)} |" for row in [header, ["---"] * len(header), *rows])
 
 
 def _list_options(name: str) -> list[click.Option]:
@@ -64,17 +72,18 @@ def _find_meaning(option: click.Option) -> str:
 
 
 @cache
-def _find_shared() -> dict[str, tuple[click.Option, list[str]]]:
-    """Return, by its meaning, each option of several commands, with those commands."""
+def _find_shared() -> dict[str, dict[str, click.Option]]:
+    """Return the options of several commands, by meaning and command."""
     users: dict[str, dict[str, click.Option]] = defaultdict(dict)
     for name in main.list_commands(click.Context(main)):
         for option in _list_options(name):
             users[_find_meaning(option)][name] = option
-    return {
-        meaning: (min(options.values(), key=lambda option: len(_spell(option))), list(options))
-        for meaning, options in users.items()
-        if len(options) > 1
-    }
+    return {meaning: options for meaning, options in users.items() if len(options) > 1}
+
+
+def _find_common_default(meaning: str) -> str:
+    defaults = {_describe(option)[1] for option in _find_shared()[meaning].values()}
+    return defaults.pop() if len(defaults) == 1 else ""
 
 
 def _describe(option: click.Option) -> tuple[str, str]:
@@ -85,13 +94,13 @@ def _describe(option: click.Option) -> tuple[str, str]:
     return text, re.sub(r"; \d+<=x.*", "", default.removesuffix("]"))
 
 
-def _spell(option: click.Option, *, has_choices: bool = True) -> str:
+def _spell(option: click.Option) -> str:
     flags = ", ".join(f"`{flag}`" for flag in (*option.opts, *option.secondary_opts))
     if option.is_flag:
         return flags
     if isinstance(option.type, click.Choice) and not option.metavar:
         choices = ", ".join(f"`{choice}`" for choice in option.type.choices)
-        return f"{flags}: {choices}" if has_choices or len(option.type.choices) < 5 else f"{flags} NAME"
+        return f"{flags}: {choices}"
     return f"{flags} {option.metavar or 'N'}"
 
 
