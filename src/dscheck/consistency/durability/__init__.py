@@ -1,6 +1,17 @@
 """The check that the final reads account for every acknowledged write, whichever level a run requests.
 
-`cells.py` splits the state into registers and sums, `losses.py` finds the writes that the final reads of each
-lack, by the rules in `register_losses.py` and `sum_losses.py`, and `check.py` decides whether such a write is
-lost or only late.
+    cells             splits the state into cells
+    timeline          the order of the calls, and `Loss`
+    losses            finds the writes that the final reads of each cell lack
+    register_losses   its rule for registers
+    sum_losses        its rule for sums
+    check             decides whether such a write is lost or only late; the entry points
+
+Terms:
+
+- A *cell* is an independent part of the state. It is either a register, such as a key or whether a set has
+  some element, or a *sum*, such as a counter or the balance of an account. It may have a final read at each
+  replica.
+- A write is *due* if a fault has ended since it began, or if the system has had ample time to show it.
+- A write is *required* if it is due, and was acknowledged before the first final read of its cell began.
 """

@@ -1,4 +1,4 @@
-"""Split the state of a history into independent *cells*, each of which is either a register or a sum.
+"""Split the state of a history into cells, each of which is either a register or a sum.
 
 The check for lost writes then needs only two rules, whatever the data type. A register must end with the
 value of a write that no acknowledged write followed. A sum must end with the total of its acknowledged
@@ -11,13 +11,8 @@ writes and some of those that timed out. For example:
     inc(2), dec(1), read() -> 1               sum                     +2, -1         1
 
 The balance of an account, the total of its payments, and the number of copies of an element that is appended
-twice are sums too. `list_cells` is the entry point, and `_SPLITTERS` has the function for each data type. A
-*final* read is one that the input marks as taken after the system had healed.
-
-A call's outcome is `OK` if it was acknowledged, and `FAIL` if it certainly had no effect. Otherwise, as after
-a timeout, it may have had one, so its writes are kept. An acknowledged call with the result False, such as a
-refused transfer, wrote nothing. A *row* is the index of a call in the history. `typed_key` makes a value
-usable as a dict key that also distinguishes types, such as 1 and True.
+twice are sums too. The writes of an indeterminate call are kept. An acknowledged call with the result False,
+such as a refused transfer, wrote nothing.
 """
 
 from __future__ import annotations
@@ -48,8 +43,6 @@ UNSEEN: Final = object()
 
 
 class Access(NamedTuple):
-    """A read or a write of a cell, by the operation in `row` of the history."""
-
     row: int
     value: Any
     """What was read or written; for a write to a sum, the amount."""
@@ -59,7 +52,7 @@ class Access(NamedTuple):
 
 @dataclass(slots=True)
 class Cell:
-    """The accesses to one cell, in the order of their rows."""
+    """The accesses to one cell, in the order of their history rows."""
 
     key: Any
     initial: Any
@@ -73,7 +66,7 @@ class Cell:
 
 
 class _Step(NamedTuple):
-    """A call that did not fail, or one step of such a transaction."""
+    """A call that did not fail, or one micro-operation of such a transaction."""
 
     row: int
     function: str
@@ -89,8 +82,6 @@ class _NotUnderstoodError(Exception):
 
 
 class Cells(NamedTuple):
-    """The result of `list_cells`."""
-
     cells: list[Cell]
     obstacle: str = ""
     """Why some or all of the data has no cells; empty if all has."""
@@ -107,7 +98,6 @@ def list_cells(history: History, datatype: str) -> Cells:
     A key has none if one of its calls does not fit them. Such a call might explain a missing write, so no
     loss could be proved.
     """
-    # `micro` has the steps of transactions, if there are any.
     split = _SPLITTERS.get(datatype) if history.micro is None else _split_by_functions
     if split is None:
         return Cells([], f"{with_article(datatype)} has no read of all its data")
@@ -138,7 +128,7 @@ def _iter_steps(history: History, *, skips_early_reads: bool) -> Iterator[_Step]
         rows, names = np.arange(len(history)), history.functions
         columns = (history.function, history.key, history.argument, history.result)
     else:
-        # Each step gets the row of its transaction. It has one value: a write's argument, or a read's result.
+        # A micro-operation has one value: a write's argument, or a read's result.
         rows, names = micro.owners(), MICRO_KINDS
         columns = (micro.kind, micro.key, micro.value, micro.value)
     lists = [column.tolist() for column in (rows, history.outcome[rows], history.final[rows], *columns)]
@@ -300,7 +290,6 @@ def _split_payments(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
 
 
 def _start_sum(steps: Sequence[_Step], initial: Any) -> Cell:
-    """Return a sum with the reads among these steps, and no writes yet."""
     reads = [Access(step.row, _require_integer(step.result or 0)) for step in steps if step.function in READS]
     return Cell(steps[0].key, _require_integer(initial or 0), is_sum=True, reads=reads)
 
@@ -341,13 +330,11 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
 
         get                              a read
         put, cas, delete                 a write, unless the result says that the store refused it
-        range (a *listing*)              if it is final, a read of the keys that it covers; else skipped
+        range (a listing)                if it is final, a read of the keys that it covers; else skipped
         watch, or a call with `at`       skipped: it changes no key, and need not show the current values
         a `ttl` or `lease`               does not fit: the key may expire, and so be absent without a loss
         "succeeded": "unknown"           does not fit: the call was acknowledged, but may not have written
         any other function               does not fit
-
-    `at` names an earlier revision of the store. `expand_argument` gives each argument as a map with its key.
     """
     cells: dict[str, Cell] = {}
     listings = []

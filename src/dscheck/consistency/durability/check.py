@@ -2,24 +2,14 @@
 
     ann   w(x, 1), acknowledged
           the server crashes, and restarts
-    bob   r(x) = nil, a *final read*: it is marked as taken after the system had healed
+    bob   r(x) = nil, a final read
 
 The write is lost. Yet the history is serializable, since a level without real time can order bob before ann.
 So a history whose final reads cover all keys must also be `durable`. Unless it was requested, that
 level is listed only if it is violated.
 
-A missing write may only be late. It counts as lost if every final read of its key lacks it, and it is *due*:
-a fault has ended since it began, or the system has had ample time to show it. Otherwise it causes a doubt,
-which makes the verdict undecided, or a warning.
-
-`include_durability` is the entry point for `verify`. Other terms:
-
-* The faults of a run are in `history.events`, and `history.final` is a mask of the rows of the final reads.
-* A *position* is a place in the order of all invocations and completions. `NEVER` is after all of them.
-* A *cell* is an independent part of the state. It is a register, such as a key or whether a set has some
-  element, or it is a *sum*, such as a counter or the balance of an account.
-* A `Loss` stands for writes of one cell that a final read lacks. It `is_everywhere` if all final reads of the
-  cell lack them; there may be one read at each replica.
+A missing write may only be late. It counts as lost if it is due, and every final read of its key lacks it.
+Otherwise it causes a doubt or a warning.
 """
 
 from __future__ import annotations
@@ -70,8 +60,6 @@ _DELIVERY: Final = "at-least-once"
 
 
 class Durability(NamedTuple):
-    """The result of `check_durability`."""
-
     violation: LevelResult | None = None
     doubts: tuple[Doubt, ...] = ()
     warnings: tuple[str, ...] = ()
@@ -233,7 +221,6 @@ def _leave_out(reason: str, remedy: str = "request linearizable") -> tuple[Omiss
 
 
 def _is_total_kept(accounts: Sequence[Cell]) -> bool:
-    """Whether the final balances add up to the initial ones."""
     return not sum(read.value - account.initial for account in accounts for read in account.reads)
 
 
@@ -298,7 +285,7 @@ def _implies_any(levels: Sequence[str], weaker: Sequence[str]) -> bool:
 
 
 def _find_due_position(history: History) -> int:
-    """Return the position before which a write must begin to be due, whatever else is visible.
+    """Return the event position before which a write must begin to be due, whatever else is visible.
 
     That is the end of the last fault, or some time before the first final read, whichever is later.
     """
@@ -313,7 +300,7 @@ def _find_first_final_read(history: History) -> int:
 
 
 def _find_position_before(history: History, row: int, nanoseconds: int) -> int:
-    """Convert the time `nanoseconds` before the start of the operation in `row` to a position.
+    """Return the event position at `nanoseconds` before the start of the operation in `row`.
 
     That is the invocation of the first successful call that had not completed at that time. So every
     acknowledged write that began before the position had completed by then. In a history without times, it is

@@ -1,10 +1,6 @@
-"""Find the acknowledged writes of a *cell* that its final reads lack. A cell is a register or a sum.
+"""Find the acknowledged writes of each cell that its final reads lack.
 
-In `write(1), write(2), a crash, final read -> 1`, the write of 2 is missing. A *final read* is one that is
-marked as taken after the system had healed; each replica may have one. A write is *required* if it has had
-enough time to become visible, and was acknowledged before the first final read of its cell began.
-
-`invoked` and `returned` are a call's *positions* among all events. A call that timed out returns at `NEVER`.
+In `write(1), write(2), a crash, final read -> 1`, the write of 2 is missing.
 """
 
 from __future__ import annotations
@@ -43,7 +39,7 @@ class LossFinder:
                 yield cell
 
     def iter_losses(self, due: int, *, includes_unproven: bool = False) -> Iterator[Loss]:
-        """Yield a loss for each cell that lacks an acknowledged write begun before the position `due`.
+        """Yield a loss for each cell that lacks an acknowledged write begun before the event position `due`.
 
         With `includes_unproven`, also yield those that a reordering of the writes could explain.
         """

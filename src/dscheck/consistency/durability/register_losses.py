@@ -7,9 +7,7 @@ promise that: it may order write(2) before write(1). So an older value proves a 
 never seen to return to an older value outside a fault. Otherwise the loss is *unproven*. A final read of the
 initial value needs no such assumption, since no order puts that value after a write.
 
-Each element of a collection is a register of its own, to which an add writes True and a removal False. A
-*row* is the index of a call. `invoked` and `returned` are its *positions* among all events, and a call that
-timed out returns at `NEVER`. `history.events` are the faults.
+Each element of a collection is a register of its own, to which an add writes True and a removal False.
 """
 
 from __future__ import annotations
@@ -32,7 +30,7 @@ class _Source(NamedTuple):
     """The write that stored a value."""
 
     end: int
-    """The position by which the write had taken effect."""
+    """The event position by which the write had taken effect."""
     row: int
     """-1 for the initial value."""
 
@@ -54,7 +52,7 @@ class _Sourced(NamedTuple):
 
 
 class RegisterLosses:
-    """Compares the final reads of registers with their writes. `orders_writes` is as for `LossFinder`."""
+    """`orders_writes` is as for `LossFinder`."""
 
     def __init__(self, timeline: Timeline, cells: Sequence[Cell], *, orders_writes: bool) -> None:
         self._timeline, self._cells, self._orders_writes = timeline, cells, orders_writes
@@ -134,7 +132,7 @@ class RegisterLosses:
                 return
 
     def _find_sources(self, cell: Cell, writers: Mapping[Hashable, list[int]]) -> dict[Hashable, _Source]:
-        """Return, for each value, its *source*: the last to end of the writes that may have stored it.
+        """Return, for each value, the last to end of the writes that may have stored it.
 
         If even that write had taken effect before some call began, then all writes of the value had. The
         result is empty if the value of some write is unknown, so that no loss is then reported for the cell.
@@ -178,7 +176,6 @@ class RegisterLosses:
         return self._precedes_fault(write.row) and self._follows_real_time
 
     def _precedes_fault(self, row: int) -> bool:
-        """Whether some fault ended after this operation began."""
         return any(event.end > self._timeline.invoked[row] for event in self._timeline.history.events)
 
     @cached_property

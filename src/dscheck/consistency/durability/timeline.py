@@ -1,8 +1,4 @@
-"""What the searches for losses in registers and in sums share: the order of the calls, and their result.
-
-A *row* is the index of a call, and a *position* a place in the order of all invocations and returns. A call
-that timed out returns at `NEVER`. The faults, `history.events`, have positions too.
-"""
+"""What the searches for losses in registers and in sums share: the order of the calls, and their result."""
 
 from __future__ import annotations
 
@@ -14,7 +10,7 @@ from dscheck.histories.history import History
 
 
 class Timeline:
-    """The columns of a history that order its calls, as lists by row."""
+    """The columns of a history that order its calls, as lists by history row."""
 
     def __init__(self, history: History) -> None:
         assert history.final is not None

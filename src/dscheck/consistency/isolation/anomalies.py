@@ -1,31 +1,13 @@
 """Name and describe the anomalies that the engine finds in a dependency graph.
 
-The graph has an edge from one transaction to another that must follow it:
-
-    ww  the target overwrote the source's write
-    wr  the target read the source's write
-    rw  the target overwrote what the source read (an *anti-dependency*)
-
-A "predicate" edge is an anti-dependency too: the target changed a key that the source's predicate read (a
-scan) depends on. Session order and real time add further edges.
-
-A cycle is named after its edges. This one has a wr edge from
-ann to bob and an rw edge back. With exactly one anti-dependency it is a G-single, commonly a "fractured
-read":
+A cycle is named after its edges. This one has a wr edge from ann to bob and an rw edge back. With exactly one
+anti-dependency (an rw or predicate edge) it is a G-single, commonly a "fractured read":
 
     ann: w(x, 1); w(y, 1)
     bob: r(x) = 1; r(y) = nil
 
-A *direct* anomaly needs no cycle, such as a read of an aborted write. `build_cycle_anomaly` and
-`build_direct_anomalies` are the entry points. The formal names are Adya's (1999; with Liskov and O'Neil, ICDE
-2000) and Elle's (VLDB 2020).
-
-A *row* is the index of a transaction in the history, and a *code* is the integer that stands for a key or a
-value there. A `Step` is an edge as the engine reports it, in rows and codes, and the `EdgeExplainer` turns it
-into an `Edge` with a sentence. An `Anomaly` has a formal `name`, a common one (`everyday`), and a `Witness`:
-the transactions that show it.
-
-A *shape* is the class of cycles that the engine searched for when it found a cycle:
+The formal names are Adya's (1999; with Liskov and O'Neil, ICDE 2000) and Elle's (VLDB 2020). The engine
+searches for these shapes:
 
     G0                         only ww edges
     G1c                        ww and wr edges
@@ -65,7 +47,7 @@ from dscheck.specifications.equality import typed_key
 
 
 class DirectFinding(NamedTuple):
-    """An anomaly without a cycle. The key and the values are given by their codes."""
+    """The key and the values are value codes."""
 
     kind: str
     """A key of DIRECT_ANOMALY_NAMES."""
@@ -80,8 +62,6 @@ class DirectFinding(NamedTuple):
 
 
 class Cycle(NamedTuple):
-    """A cycle that the engine has found."""
-
     steps: list[Step]
     is_shortest: bool
     """Whether its class certainly has no shorter one."""
@@ -141,8 +121,8 @@ def _build_direct_anomaly(
     history: History, explainer: EdgeExplainer, finding: DirectFinding, count: int
 ) -> Anomaly:
     kind, key_code, _, _, row, other_row = finding
-    # In a lost update, both transactions read the key before they wrote it. If one of these reads was only a
-    # predicate read that did not return the key (`unmatched_reads`), the anomaly is a phantom.
+    # In a lost update, both transactions read the key before they wrote it. If one of these reads was an
+    # unmatched read, the anomaly is a phantom.
     by_predicate = (
         kind == "lost-update" and {(row, key_code), (other_row, key_code)} & explainer.unmatched_reads
     )
@@ -198,8 +178,7 @@ def _explain_finding(history: History, explainer: EdgeExplainer, finding: Direct
         missing = next(value for value in earlier_appends if value not in read)
         return f"{prefix}, which lacks {format_value(missing)}, although {writer} appended it before {value}."
     # The order is incompatible: with another read, or else with the order of one transaction's appends. In
-    # the first case the other transaction is a reader, although its name is in `writer`. Its *external* reads
-    # are its reads without its own appends at the end.
+    # the first case the other transaction is a reader, although its name is in `writer`.
     for other_read in iter_external_reads(history.operation(other_row), key):
         if any(left != right for left, right in zip(read, other_read, strict=False)):
             other_text = f"{writer} read {format_excerpt(other_read, element)}"
@@ -209,7 +188,7 @@ def _explain_finding(history: History, explainer: EdgeExplainer, finding: Direct
 
 
 def build_cycle_anomaly(explainer: EdgeExplainer, shape: str, cycle: Cycle) -> Anomaly:
-    """Explain a cycle. `shape` is the class of cycles that the engine searched for, such as "G-single"."""
+    """`shape` is the one that the engine searched for."""
     steps, is_shortest, edges_on_cycles, interrupted = cycle
     if interrupted:
         explainer.abort_reason = INTERRUPT_REASON
@@ -257,7 +236,6 @@ def classify_cycle(shape: str, edges: Sequence[Edge]) -> tuple[str, str]:
 
 
 def _find_common_name(shape: str, edges: Sequence[Edge], kinds: list[str]) -> str | None:
-    """Return the common name of a cycle with a familiar pattern of edges, or else None."""
     keys = {typed_key(edge.key) for edge in edges}
     sorted_kinds = sorted(kinds)
     # In a long fork, two readers see two writes in opposite orders, so wr and rw edges alternate. Under the
@@ -283,7 +261,6 @@ def _find_common_name(shape: str, edges: Sequence[Edge], kinds: list[str]) -> st
 
 
 def describe_cycle(explainer: EdgeExplainer, edges: Sequence[Edge]) -> str:
-    """Summarise a cycle. If it has no familiar shape, list its transactions."""
     if len(edges) == 2:
         names = [explainer.format_name(edge.source) for edge in edges]
         return _describe_two_cycle(explainer, edges) or f"{join_with_and(names)} form a dependency cycle."

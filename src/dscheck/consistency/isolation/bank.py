@@ -11,12 +11,7 @@ Equal totals prove no isolation level. But a bank that is linearizable as a sing
 serializable, which implies all others. Any other level is undecided. The invariants `constant-total` and
 `non-negative-balances` can also be requested by themselves.
 
-The history is stored in columns, with a *row* for each operation. `calls(name)` is the mask of one function's
-rows. Arguments and results are integer codes, which `history.values` converts; NIL is the code of no value.
-`history.metadata` has what the input declares, such as the initial balances or their total.
-
-"Account" means a bank account, except in the class `Account` and a result's field `account`. Those list what
-a verdict does not cover.
+"Account" means a bank account here, except in the class `Account` and a result's field `account`.
 """
 
 from __future__ import annotations
@@ -58,16 +53,15 @@ _BASES_WITH_CONSTANT_TOTAL: Final = (
     "snapshot-isolation",
     "parallel-snapshot",
 )
-"""The levels that a wrong total violates. A level's `base` is its name without session or real-time order."""
+"""The levels that a wrong total violates."""
 _ALGORITHM: Final = "totals of all reads (Jepsen's bank workload)"
 _OMITTED_ACCOUNT: Final = "an account that a read omits may be empty, or may not exist"
 _Balances = dict[int, Mapping[Any, Any]]
-"""The balances of each read, by row."""
+"""The balances of each read, by history row."""
 
 
 def is_bank(history: History) -> bool:
-    """Whether the history has transfers, or reads of totals or of balances by account."""
-    if history.micro is not None:  # transactions of micro-operations, which have other checkers
+    if history.micro is not None:
         return False
     functions = {history.functions[number] for number in np.unique(history.function)}
     if functions & {"transfer", "total"} or history.metadata.datatype == "bank":
@@ -80,7 +74,6 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
     """Check the given levels, or by default the bank's invariants and all isolation levels."""
     start = time.process_time()
     balances = _collect_balances(history)
-    # `completed_reads` are the reads that omitted accounts, with those accounts filled in.
     if completed_reads := _fill_omitted_accounts(history, balances):
         balances, history = balances | completed_reads, _replace_results(history, completed_reads)
     nil_reads = _list_nil_reads(history, balances)
@@ -171,7 +164,6 @@ def _check_isolation_levels(
     `reasons` say why the reads may have been misunderstood, as when omitted accounts were filled in. If there
     are any, a failure of linearizability may be due to that, so the last case is undecided for all levels.
     """
-    # `strict` is the result for strict serializability, from which the others follow.
     if wrong_total is None:
         strict = _check_linearizable(history, limits)
         if reasons and strict.verdict is Verdict.VIOLATED:
@@ -266,7 +258,6 @@ def _find_nil_balance(history: History, reads: Mapping[int, Sequence[Any]]) -> A
 
 
 def _collect_balances(history: History) -> _Balances:
-    """Return the balances of each successful read that returned valid ones."""
     rows = _find_ok_reads(history)
     results = {int(row): history.values.value(int(history.result[row])) for row in rows}
     balances = {row: parse_balances(value) for row, value in results.items()}
@@ -319,7 +310,7 @@ def _find_wrong_total(history: History, balances: _Balances) -> Anomaly | None:
             sums[row] = total
     counts = Counter(sums.values())
     initial_total = _compute_initial_total(history)
-    if not counts or (len(counts) == 1 and initial_total in (None, *counts)):  # all totals agree
+    if not counts or (len(counts) == 1 and initial_total in (None, *counts)):
         return None
     # Without a declared total, the most common one is taken as right. That choice only affects the report.
     [(most_common_total, _)] = counts.most_common(1)

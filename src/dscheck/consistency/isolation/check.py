@@ -1,6 +1,6 @@
 """Check the isolation levels of a history of transactions, with the algorithm that suits its workload.
 
-The choice depends on what the history shows of the *version order*, the order of the writes to each key:
+The choice depends on what the history shows of the version order:
 
     ann: append(x, 1)    bob: append(x, 2)    cat: r(x) = [1, 2]    the list shows that ann wrote first
     ann: w(x, 1)         bob: w(x, 2)         cat: r(x) = 2         either may have written first
@@ -9,20 +9,7 @@ With a known order, a level holds if the graph of dependencies between the trans
 cycle, which is fast to check. So the graph of the known part always comes first. If it has no such cycle, but
 the unknown part may matter, a search for a valid version order decides.
 
-Sets and predicate reads are reduced to registers. Bank transfers, histories that mix kinds of objects, and
-the levels that use the database's own timestamps have their own modules.
-
-Terms:
-
-* A *micro-operation* is one read, write or append within a transaction. `micro_kinds` are the kinds in use.
-* A level has a `base`, such as serializable, and an `order` that it must also respect: none, that of each
-  session, or real time. `LEVELS` lists the levels from strong to weak, without the *timestamped* ones, which
-  replay the transactions in the order of the database's timestamps.
-* The *facts* of a history are what the engine needs: the writes, and the writer of each read. A read is
-  *ambiguous* if several transactions wrote the value that it returned.
-* *Findings* are anomalies that need no cycle. *Gaps* are missing information, such as unknown writers. With a
-  gap, a level can be refuted but not proved.
-* The `budget` is the time and memory that remain. `require_remaining` raises an error if it is used up.
+Sets and predicate reads are first reduced to registers.
 """
 
 from __future__ import annotations
@@ -89,8 +76,6 @@ def check(
 
     Unless they `are_requested`, the searches get little time once a level is violated.
 
-    `add_lost_writes` changes no verdict: a violated level also lists the writes that the final reads lack.
-
     Raises:
         DscheckError: A level is unknown, or the history has no supported transactions.
     """
@@ -112,8 +97,6 @@ def _check_levels(
     is_lists = micro_kinds <= LIST_KINDS and (
         APPEND in micro_kinds or has_read_of_kind(reduced.history, LIST)
     )
-    # If every list starts as [7], a read of [7, 1] is checked as [1]. A read that lacks the 7 is an anomaly
-    # by itself, which is kept in `lost_initial`.
     lost_initial: tuple[Anomaly, ...] = ()
     if is_lists:
         validate_list_reads(history)
@@ -144,8 +127,6 @@ def _check_levels(
         with suppress(TimeoutError):
             if allotted := budget.allot():
                 results = mixed_objects.decide_by_serial_order(history, results, Budget(allotted))
-    # This changes only explanations: it adds a note if an anomaly involves a value that an aborted
-    # transaction wrote too.
     failed = FailedWrites(history)
     results = {name: failed.annotate(result) for name, result in results.items()}
     # A partial history lacks some transactions, which may have appended the elements that look wrong.
@@ -183,7 +164,6 @@ def _check_mixed(history: History, levels: Sequence[str], budget: Budget) -> lis
 
 
 def has_usable_timestamps(history: History) -> bool:
-    """Whether the transactions can be replayed in the order of the database's start and commit timestamps."""
     has_stamps = history.begin_stamp is not None and history.commit_stamp is not None
     return has_stamps and get_micro_kinds(history) <= LIST_KINDS | REGISTER_KINDS
 
@@ -191,7 +171,7 @@ def has_usable_timestamps(history: History) -> bool:
 def _check_timestamped(
     history: History, levels: Sequence[str], budget: Budget, lost_initial: Sequence[Anomaly]
 ) -> Iterator[LevelResult]:
-    """Replay the transactions by their timestamps. An anomaly in `lost_initial` violates these levels too."""
+    """An anomaly in `lost_initial` violates these levels too."""
     if not levels:
         return
     for result in timestamps.check_levels(history, levels, budget.require_remaining()):
@@ -225,12 +205,7 @@ def _check_lists(
 def _check_registers(
     reduced: ReducedHistory, levels: Sequence[str], budget: SearchBudget
 ) -> Iterator[LevelResult]:
-    """Check a history of registers.
-
-    A predicate read counts as a read of the keys that it did not match, too: these are its *unmatched reads*.
-    The levels that allow phantoms (`ITEM_BASES`) ignore those reads, so they are checked on `reduced.items`,
-    which omits them. It is None if the history has no predicate reads.
-    """
+    """The levels that allow phantoms (`ITEM_BASES`) are checked without the unmatched reads."""
     if reduced.items is None:
         yield from _check_graph_then_search(reduced, levels, budget)
         return
@@ -244,7 +219,6 @@ def _check_registers(
 def _check_graph_then_search(
     reduced: ReducedHistory, levels: Sequence[str], budget: SearchBudget
 ) -> Iterator[LevelResult]:
-    """Check with the dependency graph of the known version order, then search for the remaining levels."""
     transactions = extract_facts(reduced.history, reduced.positions, is_set=reduced.is_set)
     transactions = replace(
         transactions,
@@ -322,7 +296,7 @@ def check_unordered(transactions: TransactionFacts, name: str, limits: Limits) -
     """Check one level without a complete version order. Skip the search if timestamps prove the level.
 
     The timestamps suggest one version order. If the level holds with it, no other need be found. If not,
-    another order may still satisfy the level. Only the levels in `SEARCHED` need a search at all.
+    another order may still satisfy the level.
     """
     level = LEVELS[name]
     timestamped_level = f"{LEVEL_PREFIXES[level.order]}timestamped-{level.base}"

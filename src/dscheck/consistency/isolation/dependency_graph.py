@@ -1,18 +1,14 @@
 """Check isolation levels by searching for cycles in the graph of dependencies between transactions (Adya).
 
-An edge means that one transaction must precede another, because the other read its write (wr), overwrote its
-write (ww), or overwrote what it read (rw). Here there is an rw edge in each direction:
+Here there is an rw edge in each direction:
 
     ann: r(x) = []; append(y, 1)
     bob: r(y) = []; append(x, 1)
 
-Each level forbids some *patterns*. A pattern is a *shape* of cycle, and the further edges that it may use:
-none, session order, or real time. This cycle has the shape G2-item (write skew), which serializability
-forbids and snapshot isolation allows.
+This cycle has the shape G2-item (write skew), which serializability forbids and snapshot isolation allows.
 
-`DependencyGraph.check_level` has the engine search for each pattern of a level. Levels share many patterns,
-so the results are cached. `anomalies.py` lists the shapes. A level that forbids a shape with real time also
-forbids it with the `WEAKER_ORDERS`: session order, and none.
+The engine searches for each pattern that a level forbids. Levels share many patterns, so the results are
+cached. A level that forbids a shape with real time also forbids it with session order, and without any order.
 """
 
 from __future__ import annotations
@@ -70,20 +66,15 @@ class _Outcome(NamedTuple):
 
 @dataclass(slots=True)
 class DependencyGraph:
-    """The dependency graph of a history, with a cache of the anomalies found in it."""
-
     history: History
     dependencies: _engine.Dependencies
     budget: Budget
     explainer: EdgeExplainer
-    """Puts edges into words. Its `abort_reason` is set once a limit or Ctrl-C has stopped that work."""
     findings: dict[str, Anomaly]
-    """Anomalies that need no cycle, by kind."""
+    """By kind."""
     read_count: int
     """Reads of committed transactions."""
     gaps: tuple[str, ...] = ()
-    """Sentences about missing information, such as reads whose writer is unknown. Edges may then be missing,
-    so a level can be refuted, but not proved."""
     _cache: dict[Pattern, _Outcome] = field(default_factory=dict)
 
     @classmethod
@@ -96,7 +87,6 @@ class DependencyGraph:
         known_anomalies: Sequence[Anomaly] = (),
         gaps: Sequence[str] = (),
     ) -> DependencyGraph:
-        """Create the graph with its cycle-free anomalies and those that the caller has already found."""
         findings = {_FINDING_KINDS.get(anomaly.name, anomaly.name): anomaly for anomaly in known_anomalies}
         direct = map(anomalies.DirectFinding._make, dependencies.findings)
         findings |= anomalies.build_direct_anomalies(history, explainer, direct)
@@ -112,7 +102,6 @@ class DependencyGraph:
         )
 
     def check_level(self, name: str) -> LevelResult:
-        """Return the result of one level: violated if any of its forbidden patterns occurs."""
         start = time.process_time()
         level = LEVELS[name]
         violations: list[Anomaly] = []
@@ -140,7 +129,6 @@ class DependencyGraph:
             algorithm=_ALGORITHM,
             anomalies=tuple(_deduplicate(violations)),
             warnings=tuple(dict.fromkeys([*reasons, *self.warnings])),
-            # Without a read, the level holds trivially, and the result says so.
             vacuous=verdict is Verdict.HOLDS and not self.read_count,
             interrupted=self.explainer.abort_reason == INTERRUPT_REASON,
             seconds=time.process_time() - start,
@@ -229,12 +217,10 @@ class DependencyGraph:
 
     @property
     def partially_ordered_keys(self) -> int:
-        """The number of keys whose version order is incomplete."""
         return _Coverage(*self.dependencies.coverage).partially_ordered_keys
 
     @property
     def covered(self) -> str:
-        """The size of the history, for the report."""
         keys = _Coverage(*self.dependencies.coverage).keys
         count = len(self.dependencies.facts.rows) - 1  # without the initial transaction
         return f"{plural(count, 'transaction')}, {plural(self.read_count, 'read')}, {plural(keys, 'key')}"
@@ -264,12 +250,10 @@ def _describe_gaps(dependencies: _engine.Dependencies, reads: int) -> list[str]:
 
 
 def _repeats_transaction(steps: Sequence[Step]) -> bool:
-    """Whether a closed walk visits a transaction twice."""
     return len({source for source, _, _, _ in steps}) < len(steps)
 
 
 def _deduplicate(candidates: list[Anomaly]) -> list[Anomaly]:
-    """Keep the first of the anomalies that have the same operations and common name."""
     seen: dict[tuple[object, ...], Anomaly] = {}
     for anomaly in candidates:
         seen.setdefault((anomaly.witness.operations, anomaly.everyday), anomaly)

@@ -1,17 +1,15 @@
 """Put the edges of a dependency graph into words, naming both transactions and the values.
 
-The engine reports an edge only as two rows of the history, a kind and a key. `EdgeExplainer` finds the reads
-and writes behind it in the two transactions:
+The engine reports an edge only as two history rows, a kind and a key. `EdgeExplainer` finds the reads and
+writes behind it in the two transactions:
 
     wr         bob read [1] from key x, which includes 1, appended by ann
     ww         cat read [1 2] from key x, so ann appended 1 before bob appended 2
     rw         ann read [] from key x, which lacks 2, appended by bob
     predicate  ann ran a predicate read that did not match key x, which bob changed to 2
 
-In the methods, `first` is the edge's source and `second` its target. A *row* is the index of a transaction in
-the history, and its `micro` is its steps, as (kind, key, value). A key's *code* is the integer by which the
-history stores it. A read of a list returns a tuple, a read of a set a frozenset, and a read of a register the
-value itself. A *predicate read*, or scan, returns the keys whose values match a condition.
+In the methods, `first` is the edge's source and `second` its target. A read of a list returns a tuple, a read
+of a set a frozenset, and a read of a register the value itself.
 """
 
 from __future__ import annotations
@@ -44,8 +42,6 @@ _MAX_ELEMENTS_SHOWN = 8
 
 
 class EdgeExplainer:
-    """Explains the edges that the engine found in a history."""
-
     def __init__(
         self,
         history: History,
@@ -60,10 +56,8 @@ class EdgeExplainer:
             history: The history that the rows refer to.
             evidence: Maps a key code to the row of a read that shows the order of that key's writes, as a
                 long list does, or to -1 if there is none.
-            is_set: Whether the history is about sets. It has then been rewritten so that each element is an
-                object of its own, with the key (set, element).
-            unmatched_reads: The row and key code of each key that a predicate read did not match. They are
-                only kept here, for the code that reports anomalies.
+            is_set: Whether the history was reduced from sets, so that each key is a pair (set, element).
+            unmatched_reads: The row and key code of each. They are only kept here, for `anomalies`.
         """
         self.history = history
         self._evidence = evidence
@@ -73,7 +67,6 @@ class EdgeExplainer:
         """Set once a limit or Ctrl-C interrupts an explanation. Later edges get only a brief one."""
 
     def format_name(self, row: int) -> str:
-        """Return a transaction's process and line."""
         return format_transaction(self.history, row)
 
     def build_edge(self, step: Step) -> Edge:
@@ -179,7 +172,6 @@ class EdgeExplainer:
         return None
 
     def _explain_rw(self, first: Operation, second: Operation, key: Any) -> str:
-        """Explain a rw edge by a read of `first` that lacks a write of `second`, or else in general words."""
         reader, writer = self.format_name(first.row), self.format_name(second.row)
         if self.is_set:
             set_name, element = map(format_value, key)
@@ -223,13 +215,11 @@ class EdgeExplainer:
         micro = self.history.micro
         if micro is not None:
             indices = np.flatnonzero((micro.key == code) & (micro.kind == READ))
-            # `micro` has the steps of all transactions in one array, and `offsets` has each row's first step.
             rows = np.searchsorted(micro.offsets, indices, "right") - 1
             yield from (int(row) for row in rows if self.history.outcome[row] == OK and row != best)
 
 
 def describe_real_time_order(history: History, earlier: int, later: int) -> str:
-    """State that one transaction completed before another began, with the gap if it is 1 ms or more."""
     return_times, invoke_times = history.return_time, history.invoke_time
     gap_seconds = (
         0.0
@@ -244,7 +234,7 @@ def describe_real_time_order(history: History, earlier: int, later: int) -> str:
 
 
 def iter_reads(operation: Operation, key: Any) -> Iterator[tuple[int, Any]]:
-    """Yield the position and value of each read of a key in a transaction."""
+    """Yield the index and value of each read of a key in a transaction."""
     return (
         (index, value)
         for index, (kind, micro_key, value) in enumerate(operation.micro)
@@ -253,7 +243,6 @@ def iter_reads(operation: Operation, key: Any) -> Iterator[tuple[int, Any]]:
 
 
 def iter_writes(operation: Operation, key: Any) -> Iterator[Any]:
-    """Yield the values that a transaction wrote to a key, in order."""
     read_kinds = {MICRO_KINDS[READ], "scan"}
     return (
         value
@@ -276,7 +265,6 @@ def iter_external_reads(operation: Operation, key: Any) -> Iterator[tuple[Any, .
 
 
 def is_same(left: Any, right: Any) -> bool:
-    """Whether two keys or values are equal and have the same type."""
     return type(left) is type(right) and bool(left == right)
 
 
@@ -304,7 +292,6 @@ def format_excerpt(read: Any, value: Any) -> str:
 
 
 def _find_ordered_pair(read: Any, earlier: list[Any], later: list[Any]) -> tuple[Any, Any] | None:
-    """Find an element of `earlier` that precedes an element of `later` in a list read."""
     if not isinstance(read, tuple):
         return None
     earlier_indices = [read.index(value) for value in earlier if value in read]
@@ -314,5 +301,4 @@ def _find_ordered_pair(read: Any, earlier: list[Any], later: list[Any]) -> tuple
 
 
 def has_observed(read: Any, value: Any) -> bool:
-    """Whether a read returned the value, or a collection that contains it."""
     return value in read if isinstance(read, tuple | frozenset) else is_same(read, value)

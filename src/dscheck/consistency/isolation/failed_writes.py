@@ -7,10 +7,6 @@
 The checker assumes that a read saw a committed transaction if it can, so it reports that cat read bob's
 intermediate value (G1b). But cat may have read ann's aborted write (G1a). The level is violated either way,
 so only the explanation changes.
-
-An anomaly's *witness* has the transactions that show it, by their rows in the history, and the edges of its
-dependency cycle if it has one. The steps of all transactions are in the columns of `micro`, where keys and
-values are integer codes. Those of row i are at `offsets[i]:offsets[i + 1]`.
 """
 
 from __future__ import annotations
@@ -38,24 +34,20 @@ _WRITER_DEPENDENT_ANOMALIES: Final = ("G1b", "future read", "lost element", "inc
 
 
 class FailedWrites:
-    """The writes of aborted transactions."""
-
     def __init__(self, history: History) -> None:
         self._history = history
         self._micro = require_micro_operations(history)
         is_write = (self._micro.kind != READ) & (self._micro.kind != SCAN)
         failed = np.repeat(history.outcome == FAIL, np.diff(self._micro.offsets))
         self._indices = np.flatnonzero(is_write & failed)
-        """The indices of these writes among the micro-operations, the steps of all transactions."""
+        """The indices of the aborted transactions' writes in `history.micro`."""
 
     def annotate(self, result: LevelResult) -> LevelResult:
-        """Add a note to each anomaly that may be an aborted read instead. Either violates the level."""
         if not len(self._indices) or not result.anomalies:
             return result
         return replace(result, anomalies=tuple(map(self._annotate_anomaly, result.anomalies)))
 
     def _annotate_anomaly(self, anomaly: Anomaly) -> Anomaly:
-        """Add the notes for both ends of each edge from a read or, without a cycle, for the whole witness."""
         witness = anomaly.witness
         rows_and_keys = [
             (row, edge.key)

@@ -2,15 +2,6 @@
 
 If every list starts as [7], a read of [7, 1] is checked as [1], although messages still show [7, 1]. A read
 that does not begin with 7, such as [1], has lost an element, which is an anomaly by itself.
-
-The checker of sets also uses `encode_initial_elements` and `build_lost_element_anomaly`.
-
-A history stores each value as an integer *code*, which its `Values` table decodes. NIL is the code of nil.
-The list with the code `COMPOUND + i` has `kinds[i] == LIST`, and its elements' codes are
-`items[offsets[i]:offsets[i + 1]]`.
-
-`history.micro` has the *micro-operations*, the single reads and appends of all transactions, in the columns
-`kind`, `key` and `value`. Those of the transaction in row r are at `micro.offsets[r]:micro.offsets[r + 1]`.
 """
 
 from __future__ import annotations
@@ -40,7 +31,6 @@ class AliasedValues(Values):
 
     @classmethod
     def copy_from(cls, values: Values) -> AliasedValues:
-        """Return an extensible copy of the values."""
         return cls(values.atoms, values.kinds[:], values.offsets[:], values.items[:])
 
     def value(self, code: int) -> object:
@@ -75,7 +65,6 @@ def strip_initial_elements(history: History) -> tuple[History, tuple[Anomaly, ..
         return history, ()
     micro = history.micro
     assert micro is not None
-    # For each micro-operation: whether it is a read in a transaction that committed.
     is_ok_read = np.repeat(history.outcome == OK, np.diff(micro.offsets)) & (micro.kind == READ)
     # `codes` has the distinct values read, and `code_indices` the index in it of each read. The lists below
     # are parallel to `codes`.
@@ -100,7 +89,7 @@ def strip_initial_elements(history: History) -> tuple[History, tuple[Anomaly, ..
 def _explain_missing_prefix(
     history: History, initial: tuple[int, ...], indices: npt.NDArray[np.int64]
 ) -> Anomaly:
-    """Return one anomaly for the reads at these micro-operation indices. It quotes the first of them."""
+    """Return one anomaly for the reads at these indices of `history.micro`. It quotes the first of them."""
     micro, value = history.micro, history.values.value
     assert micro is not None
     row = int(np.searchsorted(micro.offsets, indices[0], "right")) - 1
@@ -112,9 +101,6 @@ def _explain_missing_prefix(
 
 
 def build_lost_element_anomaly(row: int, key: Any, sentence: str, count: int) -> Anomaly:
-    """Return the anomaly that the transaction in `row` missed an initial element, as did `count` reads in
-    all.
-    """
     witness = Witness(operations=(row,), sentence=sentence, minimal=True)
     name, everyday = DIRECT_ANOMALY_NAMES["lost"]
     return Anomaly(name=name, everyday=everyday, witness=witness, key=key, count=count)

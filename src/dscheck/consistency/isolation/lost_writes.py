@@ -2,15 +2,11 @@
 
     time  process  transaction
     1-2   ann      append(x, 1)
-    5-6   bob      r(x) = []      marked as a final read: one taken after all faults have ended
+    5-6   bob      r(x) = []      a final read
 
 The dependency graph calls this a stale read. But if no later read has the write either, it is more useful to
 say that it was lost. `add_lost_writes` adds that anomaly to levels that are already violated, so it changes
 no verdict.
-
-A *row* is the index of a transaction in the history, in the order of invocation. `history.micro` has the
-reads and writes (*steps*) of all transactions, as columns. Keys and values are *codes*: integers that stand
-for them. A key holds a register (WRITE), a list (APPEND) or a set (ADD).
 """
 
 from __future__ import annotations
@@ -37,7 +33,7 @@ _VERBS: Final = {WRITE: "wrote", APPEND: "appended", ADD: "added"}
 
 
 class _Step(NamedTuple):
-    """A read or a write within the transaction in `row`. `kind` is READ, WRITE, ..., and `value` a code."""
+    """A micro-operation of the transaction in `row`. `value` is a value code."""
 
     row: int
     kind: int
@@ -53,8 +49,6 @@ class _Loss(NamedTuple):
 
 
 def add_lost_writes(history: History, results: Sequence[LevelResult]) -> list[LevelResult]:
-    """Add the anomaly "lost write", if there is one, to the violated levels that forbid it."""
-
     def is_concerned(result: LevelResult) -> bool:
         return result.verdict is Verdict.VIOLATED and implies(result.level, _WEAKEST_LEVEL, IMPLICATIONS)
 
@@ -80,7 +74,6 @@ def _iter_losses(history: History) -> Iterator[_Loss]:
     micro = history.micro
     if micro is None or history.final is None:
         return
-    # These arrays have an entry for each step of a transaction. `owners` has that transaction's row.
     owners = micro.owners()
     is_read = (micro.kind == READ) & (history.outcome[owners] == OK)
     is_final = is_read & history.final[owners]
@@ -88,8 +81,7 @@ def _iter_losses(history: History) -> Iterator[_Loss]:
         return
     # A late read is one from the first final read of any key on, whether or not it is marked as final.
     is_late = owners >= owners[is_final].min()
-    # A SCAN is a read of several keys. Writes of unknown outcome are included, since a read may have seen
-    # them.
+    # Indeterminate writes are included, since a read may have seen them.
     is_write = (micro.kind != READ) & (micro.kind != SCAN) & (history.outcome[owners] != FAIL)
 
     def group_by_key(mask: npt.NDArray[np.bool_]) -> dict[int, list[_Step]]:
@@ -136,7 +128,6 @@ def _find_missing(history: History, writes: Sequence[_Step], seen: set[int]) -> 
 
 
 def _build_anomaly(history: History, loss: _Loss, count: int) -> Anomaly:
-    """Describe one loss. `count` is the number of all losses, and `everyday` a summary without jargon."""
     key, value = history.values.value(loss.key), history.values.value(loss.write.value)
     sentence = (
         f"{format_transaction(history, loss.write.row)} {_VERBS[loss.write.kind]} {format_value(value)} "

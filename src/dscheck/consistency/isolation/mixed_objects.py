@@ -12,11 +12,6 @@ each key alone is serializable, but bob saw only half of ann's transaction.
 So this module proves a level only by a serial order of all transactions. The search for it treats the whole
 database as one object, and each transaction as one operation. If it finds no order, serializability is
 violated, as it is here, and the weaker levels stay undecided.
-
-`history.micro` has the steps (micro-operations) of all transactions, each with a `kind` and a `key`. APPEND
-changes a list, ADD a set, and WRITE or DELETE a register. READ reads one key, and SCAN all keys that match a
-predicate. `IMPLICATIONS` says which levels imply which. `propagate_verdicts` applies it: a level that holds
-proves the weaker ones, and a violated level refutes the stronger ones.
 """
 
 from __future__ import annotations
@@ -45,7 +40,7 @@ from dscheck.histories.history import ADD, APPEND, DELETE, READ, SCAN, WRITE, Hi
 from dscheck.specifications.register import MultiRegister
 
 _UNIFORM_KINDS: Final = (LIST_KINDS, REGISTER_KINDS | {SCAN, DELETE}, frozenset({READ, ADD}))
-"""The kinds of steps in a history of only lists, only registers, or only sets. Each has its own algorithm."""
+"""The micro-operations of only lists, only registers, or only sets. Each has its own algorithm."""
 _SINGLE_OBJECT_LEVELS: Final = {
     "strict-serializable": "linearizable",
     "strong-session-serializable": "sequentially-consistent",
@@ -75,7 +70,6 @@ def is_mixed(history: History) -> bool:
 def check_levels(
     history: History, levels: Sequence[str], budget: Budget, check: LevelChecker
 ) -> dict[str, LevelResult]:
-    """Check each kind of object for violations, then decide the remaining levels by a serial order."""
     covered = append_undecided_reasons(format_size(history), [_UNDECIDED_REASON])
     results = {
         name: LevelResult(
@@ -109,8 +103,6 @@ def decide_by_serial_order(
         is_undecided = any(
             result.verdict is Verdict.UNDECIDED for name, result in by_level.items() if name in implied
         )
-        # Skip the search if this level and all weaker ones are decided, or if it needs a real-time order that
-        # the history lacks.
         if not is_undecided or (object_level == "linearizable" and not history.ordered_in_time):
             continue
         serial = _search_serial_order(history, level, budget.remaining())
@@ -146,7 +138,6 @@ def _search_serial_order(history: History, level: str, limits: Limits) -> LevelR
 
 def _reword(history: History, anomaly: Anomaly) -> Anomaly:
     """Explain an anomaly with the recorded processes, instead of those that `_remove_sessions` made up."""
-    # `stuck` has the transactions that the search tried in vain to place next.
     stuck = ", ".join(cite(history, row) for row in anomaly.witness.stuck[:_MAX_CITED])
     sentence = (
         "no serial order of these transactions gives their results: the longest valid order "
@@ -156,7 +147,6 @@ def _reword(history: History, anomaly: Anomaly) -> Anomaly:
 
 
 def _warn_undecided(results: Mapping[str, LevelResult], warning: str) -> dict[str, LevelResult]:
-    """Add a warning to each undecided result."""
     return {
         name: replace(result, warnings=(*result.warnings, warning))
         if result.verdict is Verdict.UNDECIDED
@@ -174,8 +164,8 @@ def _remove_sessions(history: History) -> History:
 def _split_by_object_kind(history: History) -> Iterator[History]:
     """Yield the history of only the lists, only the sets, and only the registers.
 
-    Each part has all transactions, but only their steps on keys of that kind. A key's kind is known from the
-    steps that change it. Counters, keys that are changed in several ways, and scans are in no part. If the
+    Each part has all transactions, but only their micro-operations on keys of that kind. A key's kind is
+    known from its updates. Counters, keys that are changed in several ways, and scans are in no part. If the
     history declares an initial value, only the registers are yielded. What is left out here cannot cause a
     false "holds", because the parts serve only to find violations.
     """

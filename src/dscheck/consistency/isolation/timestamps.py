@@ -14,10 +14,6 @@ still explain the history: this one is serializable, with bob first.
 Each of the two levels has two stronger variants. With `strong-session-`, the timestamps must also agree with
 the order of each session (a process of the history). With `strong-` alone, they must agree with real time.
 
-A *row* is the index of a transaction in the history's columns. `history.micro` has the *steps* (reads, writes
-and appends) of all transactions; those of row i are at `offsets[i]:offsets[i + 1]`. Keys and values are
-integer codes, which `history.values` decodes. A missing timestamp is NEVER.
-
 The replay takes O(n log n) time. It follows Chronos ("Online Timestamp-based Transactional Isolation Checking
 of Database Systems", ICDE 2025, arXiv 2504.01477).
 """
@@ -56,7 +52,6 @@ IMPLICATIONS: Final = {
     ),
     "timestamped-snapshot-isolation": ("snapshot-isolation",),
 }
-"""A timestamped level implies the ordinary level, and its own weaker variant."""
 LEVELS: Final = tuple(IMPLICATIONS)
 """The timestamped levels, strongest variant first."""
 
@@ -73,14 +68,12 @@ _ANOMALY_NAMES: Final = {
 
 
 class _TimestampFinding(NamedTuple):
-    """A contradiction that the replay has found."""
-
     kind: str
     """A key of `_ANOMALY_NAMES`."""
     row: int
     """The transaction that shows the contradiction."""
     micro_index: int
-    """The index of the read or write among the steps of all transactions, or -1."""
+    """The index of the read or write in `history.micro`, or -1."""
     other_row: int
     """The other transaction involved, or -1."""
 
@@ -224,7 +217,6 @@ def _has_conflict(history: History, rows: Codes, reads_at_start: bool) -> bool:
 def _build_anomalies(
     history: History, findings: list[_TimestampFinding], counts: dict[str, int]
 ) -> tuple[Anomaly, ...]:
-    """Return one anomaly of each kind, with its first finding as the witness."""
     first: dict[str, _TimestampFinding] = {}
     for finding in findings:
         first.setdefault(finding.kind, finding)

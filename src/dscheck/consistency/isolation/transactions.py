@@ -1,14 +1,4 @@
-"""Inspect the transactions of a history, and copy them into the engine.
-
-A transaction is a row of the history, and its steps are *micro-operations*, such as a READ or an APPEND of
-one key. `history.micro` has the steps of all transactions in columns; those of row i are at
-`offsets[i]:offsets[i + 1]`.
-
-Keys and values are integer *codes*, which `history.values` decodes. NIL is the code of None. A list, set or
-map (a *compound*) has the code COMPOUND + i, which is below ATOM. `values.kinds[i]` says which of the three
-it is, and `values.offsets` and `values.items` hold its content. A transaction is committed if its outcome is
-OK.
-"""
+"""Inspect the transactions of a history, and copy them into the engine."""
 
 from __future__ import annotations
 
@@ -23,13 +13,10 @@ from dscheck.histories.history import APPEND, OK, READ, WRITE, History, MicroOpe
 from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL
 
 LIST_KINDS: Final = frozenset({READ, APPEND})
-"""The micro-operations of a list-append history."""
 REGISTER_KINDS: Final = frozenset({READ, WRITE})
-"""The micro-operations of a register history."""
 
 
 def build_engine_transactions(history: History) -> _engine.Transactions:
-    """Copy the transactions into the engine. Raise DscheckError if there are none."""
     micro = require_micro_operations(history)
     return _engine.Transactions(
         history.process.data,
@@ -48,14 +35,12 @@ def _to_buffer(column: Sequence[int]) -> memoryview:
 
 
 def require_micro_operations(history: History) -> MicroOperations:
-    """Return the micro-operation columns. Raise DscheckError if the history has no transactions."""
     if history.micro is None:
         raise DscheckError(f"{history.name} has no transactions, so isolation levels do not apply to it")
     return history.micro
 
 
 def get_micro_kinds(history: History) -> frozenset[int]:
-    """Return the kinds of micro-operations that occur, such as READ and APPEND."""
     return require_micro_operations(history).kinds
 
 
@@ -66,7 +51,6 @@ def count_reads(history: History) -> int:
 
 
 def validate_list_reads(history: History) -> None:
-    """Raise DscheckError for the first committed read that returned neither a list nor nil."""
     micro = require_micro_operations(history)
     is_committed = np.repeat(history.outcome == OK, np.diff(micro.offsets))
     values = micro.value[(micro.kind == READ) & is_committed]

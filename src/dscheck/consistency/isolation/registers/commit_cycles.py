@@ -1,12 +1,9 @@
 """Turn the engine's proof that a weak level, up to causal consistency, is violated into an anomaly.
 
-The proof is a cycle in the *commit order*, in which the transactions must have committed. A read returns the
-latest write that is visible to it. So if a transaction read B's write although A's write of that key was
-visible to it, A committed before B. That is a "version" edge from A to B. If several transactions wrote the
-value that a read returned, there is a cycle for each *choice of writers*.
-
-A `Link` is an edge, and its `reader` the transaction whose read forces it, or -1. Transaction 0 is the
-initial state. An anomaly has a formal name, such as "G-single", and an `everyday` one, such as "read skew".
+The proof is a cycle in the commit order. A read returns the latest write that is visible to it. So if a
+transaction read B's write although A's write of that key was visible to it, A committed before B. That is a
+"version" edge from A to B. If several transactions wrote the value that a read returned, there is a cycle for
+each choice of writers.
 """
 
 from __future__ import annotations
@@ -35,8 +32,6 @@ _ANOMALY_NAMES = {
 
 
 class CommitEdge(NamedTuple):
-    """An edge of the commit order."""
-
     link: Link
     path: list[Link]
     """For a "version" edge, the path that made the source's write visible to the reader."""

@@ -6,14 +6,8 @@ lead to one.
     ann: r(x) = nil; w(x, 1)
     bob: r(x) = nil; w(x, 2)
 
-If ann wrote first (an edge ww from ann to bob), then bob read a value that ann overwrote (an edge rw back to
-ann). The opposite order gives the opposite cycle. An edge wr means that the target read the source's write.
-
-For a *strong* level, above causal consistency, the proof is a list of such `Case`s, and
-`build_anomaly_from_cases` is the entry point. The weak levels are in `commit_cycles`.
-
-A `Link` is an edge, and the `LinkExplainer` puts it into words. A "session" or "real-time" edge has the `key`
--1. An anomaly has a formal name, such as "G-single", and a common (`everyday`) name, such as "read skew".
+If ann wrote first (a ww edge from ann to bob), then bob read a value that ann overwrote (an rw edge back to
+ann). The opposite order gives the opposite cycle. For a strong level, the proof is a list of such `Case`s.
 """
 
 from __future__ import annotations
@@ -55,7 +49,6 @@ class Case(NamedTuple):
 
 
 def list_cases(report: _engine.StrongLevelReport) -> list[Case]:
-    """Return the proof of a strong level's violation."""
     return [
         Case(writers, orders, [(order, to_links(opposite)) for order, opposite in lemmas], to_links(cycle))
         for writers, orders, lemmas, cycle in report.cases
@@ -115,7 +108,7 @@ def classify_cycle(explainer: LinkExplainer, cycle: Sequence[Link]) -> tuple[str
         several, two of them adjacent   G2-item
 
     The header's example is a special case: two transactions that conflict on one key, without a wr edge, are
-    a lost update. A "predicate" edge comes from a read by a condition instead of a key, and makes a phantom.
+    a lost update. A predicate edge makes a phantom.
     """
     kinds = [link.kind for link in cycle]
     has_predicate = any(explainer.classify(link) == "predicate" for link in cycle)
@@ -129,7 +122,6 @@ def classify_cycle(explainer: LinkExplainer, cycle: Sequence[Link]) -> tuple[str
     elif rw_count == 1:
         name, everyday = "G-single", "stale read" if suffix and len(cycle) == 2 else "read skew"
     elif all(kinds[index] != "rw" or kinds[index - 1] != "rw" for index in range(len(kinds))):
-        # No two rw edges are adjacent.
         name, everyday = "G-nonadjacent", "long fork" if rw_count == 2 else "forks"
     else:
         name, everyday = "G2-item", "write skew"
@@ -148,10 +140,9 @@ def choose_mildest_name(
     example, read skew violates snapshot isolation and serializability, but write skew only the latter. So of
     these two, write skew is chosen. If no candidate is the mildest, the result is CONTRADICTION.
 
-    The candidates are `names`, and those from *excluded writers*: transactions that wrote a value too, but
-    were ruled out as a read's source because they ran after it, or were overwritten before it. Such a writer
-    may still have been the real source. The read would then be one of the future in the first case, where
-    `excluded_by` is the reader itself, and a stale read in the second.
+    The candidates are `names`, and those from `ExcludedWriters`, since such a writer may still have been the
+    real source. If it ran after the read, that would be a read of the future. If it was overwritten before,
+    it would be a stale read.
     """
     candidates = dict.fromkeys(names)
     for excluded in map(ExcludedWriters._make, report.excluded_writers):

@@ -1,18 +1,10 @@
 """Put into words the edges of the engine's proofs about registers, whose order of writes is unknown.
 
-The engine numbers the transactions from 1, with 0 for the initial state, and the keys from 0. `LinkExplainer`
-looks up their rows and values in the history. For example, `Link(1, 2, "wr", 0)` becomes:
+For example, `Link(1, 2, "wr", 0)` becomes:
 
     bob (line 2) read 5 from key x, which ann (line 1) wrote.
 
-A *row* is the index of a transaction in the history; the initial state has the row -1. The history stores
-keys and values as integer *codes*, which `history.values` decodes. `TransactionFacts` has the row of each
-transaction number, and the code of each key number. Two kinds of history were reduced to registers for the
-engine, and are put back into their own words here:
-
-* If `is_set`, each key is a pair of a set and an element, and a write adds that element to the set.
-* A predicate read became a read of each key that it could have returned. `unmatched_reads` has the row and
-  the key code of those that it did not return.
+Sets and scans were reduced to registers for the engine, and are described here as they were recorded.
 """
 
 from __future__ import annotations
@@ -39,14 +31,10 @@ class Link(NamedTuple):
     source: int
     target: int
     kind: str
-    """Why the source precedes the target.
+    """One of "wr", "ww", "rw", "session", "real-time" and "version".
 
-    - "wr": the target read the source's write.
-    - "ww": the target overwrote the source's write.
-    - "rw": the target overwrote what the source read.
-    - "version": `reader` read the target's write, although the source's write of that key was visible to it.
-      A reader gets the latest write that is visible to it, so the target's write is the later one.
-    - "session", "real-time": that order has the source first.
+    For a version edge, `reader` read the target's write, although the source's write of that key was visible
+    to it. A reader gets the latest write that is visible to it, so the target's write is the later one.
     """
     key: int
     """-1 for a session or real-time edge."""
@@ -74,7 +62,6 @@ class LinkExplainer:
         self._facts = facts
 
     def format_name(self, number: int) -> str:
-        """Return a transaction's process and line."""
         if number == 0:
             return "the initial state"
         return format_transaction(self._facts.history, self.get_row(number))
@@ -83,7 +70,7 @@ class LinkExplainer:
         return self._facts.rows[number]
 
     def get_key(self, number: int) -> Any:
-        """Return the key with this number; None for -1."""
+        """None for the number -1."""
         return None if number < 0 else self._facts.history.values.value(self._facts.keys[number])
 
     def classify(self, link: Link) -> str:
@@ -101,7 +88,6 @@ class LinkExplainer:
         return Edge(*rows, kind, sentence, self.get_key(key))
 
     def explain(self, link: Link) -> str:
-        """Explain why the source precedes the target."""
         source, target, _, key, reader = link
         kind = self.classify(link)
         earlier = self.format_name(source)
@@ -247,8 +233,6 @@ class LinkExplainer:
         row = self.get_row(number)
         if row < 0 or history.micro is None:
             return format_value(history.metadata.initial)
-        # `micro` has the steps of all transactions, and `offsets` the range of each row. The kinds from WRITE
-        # on are those that change their key.
         begin, end = (int(index) for index in history.micro.offsets[row : row + 2])
         for index in range(end - 1, begin - 1, -1):
             if history.micro.kind[index] >= WRITE and history.micro.key[index] == self._facts.keys[key]:

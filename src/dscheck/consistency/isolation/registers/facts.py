@@ -1,18 +1,10 @@
-"""Extract the *facts* of register transactions: which keys each one wrote, and whose writes it read.
+"""Extract the facts of register transactions: which keys each one wrote, and whose writes it read.
 
     ann: w(x, 5)     transaction 1 writes key 0
     bob: r(x) = 5    transaction 2 reads key 0 from transaction 1
 
-The isolation checks work on these facts, and need no values. The engine extracts them. On the way it finds
-the reads that no committed write explains, such as a read of an aborted write. This module turns those
-*findings* into anomalies.
-
-A *row* is the index of a transaction in the history. `history.micro` has the *steps*, or micro-operations, of
-all transactions; those of row i are at `offsets[i]:offsets[i + 1]`. Keys and values are integer *codes*,
-which `history.values` decodes.
-
-Histories with sets or predicate reads (*scans*) are first reduced to registers. Each element of a set becomes
-a register, and a scan becomes a read of each key that it could have returned.
+The isolation checks work on these facts, and need no values. While the engine extracts them, it finds the
+reads that no committed write explains. This module turns those findings into anomalies.
 """
 
 from __future__ import annotations
@@ -66,18 +58,14 @@ class _Finding(NamedTuple):
     """A key of `_FINDINGS`."""
     row: int
     micro_index: int
-    """The index of the read among the micro-operations, the steps of all transactions."""
+    """The index of the read in `history.micro`."""
     writer_row: int
     """-1 if there is no writer."""
 
 
 @dataclass(frozen=True, slots=True)
 class TransactionFacts:
-    """A history with numbered transactions.
-
-    Transaction 0 is an imaginary one that writes the initial values. The others follow in the order of their
-    invocations.
-    """
+    """A history with the engine's numbers for its transactions and keys."""
 
     history: History
     facts: Facts
@@ -86,14 +74,10 @@ class TransactionFacts:
     read_count: int
     """Reads of committed transactions."""
     findings: tuple[Anomaly, ...] = ()
-    """Anomalies that need no cycle. They violate read committed and all stronger levels."""
+    """They violate read committed and all stronger levels."""
     unmatched_reads: frozenset[tuple[int, int]] = frozenset()
-    """The row and key code of each read that stands for a key which a scan did not return."""
+    """The history row and key code of each."""
     gaps: tuple[str, ...] = ()
-    """Missing information, such as unknown writers.
-
-    If there is any, a level can be refuted but not proved.
-    """
     rows: Sequence[int] = field(default=())
     """The history row of each transaction; -1 for the initial one."""
     is_set: bool = False
@@ -101,12 +85,10 @@ class TransactionFacts:
 
     @property
     def has_ambiguous_reads(self) -> bool:
-        """Whether some read returned a value that several transactions wrote to its key."""
         return bool(self.facts.open)
 
     @property
     def covered(self) -> str:
-        """The size of the history, for the report."""
         count, keys = len(self.rows) - 1, len(self.keys)
         return f"{plural(count, 'transaction')}, {plural(self.read_count, 'read')}, {plural(keys, 'key')}"
 
@@ -117,8 +99,8 @@ def extract_facts(
     """Extract the facts of register transactions. Raise DscheckError for any other history.
 
     Args:
-        positions: for each step of a transaction, the recorded step that it was derived from. Steps with
-            equal positions, such as the reads that stand for one scan, are unordered. By default all differ.
+        positions: for each micro-operation, the index of the recorded one that it was derived from. Those
+            with equal indices, such as the reads of one scan, are unordered. By default all differ.
         is_set: whether each register represents one element of a set.
     """
     micro = history.micro
@@ -170,7 +152,6 @@ def _describe_gaps(registers: Registers) -> list[str]:
 def _build_direct_anomalies(
     history: History, registers: Registers, counts: dict[str, int], is_set: bool
 ) -> list[Anomaly]:
-    """Return one anomaly of each kind, with the first read that shows it."""
     first: dict[str, _Finding] = {}
     for finding in map(_Finding._make, registers.findings):
         first.setdefault(finding.kind, finding)
@@ -190,7 +171,6 @@ def _build_direct_anomalies(
             description = _SET_TEMPLATES[kind].format(
                 element=format_value(element), set=format_value(key), writer=writer_name
             )
-        # The hint names a written value that differs only in its type, such as "1" for 1.
         hint = explain_look_alike(history, value) if kind == "garbage" and not is_set else ""
         sentence = f"{format_transaction(history, row)} {description}{f': {hint}' if hint else ''}."
         # These reads would be correct if the key had started with the value. The suggestion is not made for
@@ -203,7 +183,6 @@ def _build_direct_anomalies(
 
 
 def _format_previous_write(history: History, row: int, index: int) -> str:
-    """Format the value that a transaction last wrote to a key before its read at `index`."""
     micro = history.micro
     assert micro is not None
     for earlier in reversed(range(int(micro.offsets[row]), index)):
@@ -220,7 +199,6 @@ def _suggest_initial_value(history: History, value: object) -> tuple[str, ...]:
     micro = history.micro
     assert micro is not None
     is_read = (micro.kind == READ) & np.repeat(history.outcome == OK, np.diff(micro.offsets))
-    # INFERRED_INITIAL means that the checker has already chosen the initial values itself.
     is_settled = history.metadata.initial is not None or INFERRED_INITIAL in history.hints
     if is_settled or (micro.value[is_read] == NIL).any():
         return ()

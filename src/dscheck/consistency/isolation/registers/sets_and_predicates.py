@@ -6,26 +6,21 @@ exact. If the elements of s are a and b:
     add(s, a)     becomes  w((s, a), 1)
     r(s) = {a}    becomes  r((s, a)) = 1; r((s, b)) = nil
 
-A predicate read, or *scan*, returns the keys that match, with their values. It also shows that every other
-key had a version that does not match (Adya 1999, section 4.4.2). If the keys are x and y:
+A predicate read, or scan, returns the keys that match, with their values. It also shows that every other key
+had a version that does not match (Adya 1999, section 4.4.2). If the keys are x and y:
 
     scan(*) = {x: 1}    becomes  r(x) = 1; r(y) = nil
 
-The second is an *unmatched read*, and overwriting its version is a phantom. The scan does not return the
-value of that version, but it is known to be the initial value in two cases:
+The second is an unmatched read, and overwriting its version is a phantom. The scan does not return the value
+of that version, but it is known to be the initial value in two cases:
 
 * The predicate is `*` (ALL) and keys start as nil. Every other value would have matched.
 * Other scans with the same predicate have returned each value that is written to the key, except for the
   initial one. So every other value would have matched here too.
 
-In any other case the read is left out. That is a *gap*: a level can then be refuted, but not proved. For
-example, let y be written with 2 and 3, and let `scan(even)` not return y. No scan shows that 3 matches, so
-this one may have seen either the initial value or 3.
-
-A *row* is the index of a transaction, and a *micro-operation* is one of its steps. `history.micro` has all
-steps as columns, with those of row i at `offsets[i]:offsets[i + 1]`. A scan has its predicate in place of a
-key. Keys and values are integer *codes*: NIL is nil, and the codes from COMPOUND up to ATOM, exclusive, are
-lists, sets and maps. The items of a map are its keys and values in turn.
+In any other case the read is left out, which is a gap. For example, let y be written with 2 and 3, and let
+`scan(even)` not return y. No scan shows that 3 matches, so this one may have seen either the initial value or
+3.
 """
 
 from __future__ import annotations
@@ -64,7 +59,7 @@ from dscheck.specifications.specification import format_literal
 
 IntArray = npt.NDArray[np.int64]
 _MicroOperation = tuple[int, int, int, int]
-"""One step of a transaction: the index of the recorded step, the kind, the key's code and the value's."""
+"""The index of the recorded micro-operation, the kind, the key's code and the value's."""
 _SCAN_KINDS: Final = frozenset({READ, WRITE, SCAN})
 _MAX_MICRO_OPERATIONS: Final = 50_000_000
 
@@ -79,8 +74,6 @@ class _LostElement(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ReducedHistory:
-    """A history reduced to register transactions."""
-
     history: History
     positions: IntArray | None = None
     """The index of the recorded micro-operation that each one comes from; None if they are one to one.
@@ -88,11 +81,10 @@ class ReducedHistory:
     The reads that come from one recorded read or scan have the same index, and no order among themselves.
     """
     unmatched_reads: tuple[tuple[int, int], ...] = ()
-    """The row and key code of each implicit read of a key that a predicate did not match."""
+    """The history row and key code of each."""
     items: ReducedHistory | None = None
     """The history without the unmatched reads, for the levels that allow phantoms; None without scans."""
     gaps: tuple[str, ...] = ()
-    """Descriptions of what is unknown, and prevents a proof."""
     is_set: bool = False
     """Whether each key is a pair of a set and an element."""
     findings: tuple[Anomaly, ...] = ()
@@ -111,7 +103,6 @@ def reduce_to_registers(history: History) -> ReducedHistory:
 
 
 def _replace_deletes(history: History) -> History:
-    """Replace each delete with a write of nil."""
     micro = require_micro_operations(history)
     deletes = micro.kind == DELETE
     kind = np.where(deletes, WRITE, micro.kind).astype(np.uint8)
@@ -275,7 +266,6 @@ def _collect_matching_values(history: History) -> dict[tuple[int, int], set[int]
 
 
 def _iter_micro_operations(history: History, row: int, allowed: Set[int]) -> Iterator[_MicroOperation]:
-    """Yield a transaction's micro-operations. Raise DscheckError for a kind that is not allowed."""
     micro = history.micro
     assert micro is not None
     for index in range(int(micro.offsets[row]), int(micro.offsets[row + 1])):
@@ -287,7 +277,7 @@ def _iter_micro_operations(history: History, row: int, allowed: Set[int]) -> Ite
 
 
 def _decode_map(history: History, row: int, code: int) -> dict[int, int]:
-    """Return the key and value codes of a scan's result. Raise DscheckError if it is not a map."""
+    """Return the key and value codes of a scan's result."""
     index = code - COMPOUND
     if code != NIL and not (COMPOUND <= code < ATOM and history.values.kinds[index] == MAP):
         raise history.error_at(

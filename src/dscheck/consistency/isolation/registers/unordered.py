@@ -1,4 +1,4 @@
-"""Check isolation levels when the *version order*, the order of the writes to each key, is unknown.
+"""Check isolation levels when the version order is unknown.
 
 A level holds if some version order leaves no forbidden cycle of dependencies. Here cat needs ann's write of x
 to be the later one, and bob's write of y. No order of the two transactions gives both:
@@ -9,21 +9,11 @@ to be the later one, and bob's write of y. No order of the two transactions give
 
 The engine has two algorithms, both complete if they have enough time:
 
-* Levels up to causal consistency need only *saturation*: add every order that the reads force, and test for a
-  cycle. That takes near-linear time (AWDIT: Møldrup and Pavlogiannis, PLDI 2025; the axioms are those of
-  Biswas and Enea, OOPSLA 2019).
-* Stronger levels are NP-complete. The forced orders are derived first, and a conflict-driven search chooses
-  the others (polygraphs: Papadimitriou 1979; Cobra, OSDI 2020; PolySI, VLDB 2023; Viper, EuroSys 2023).
-
-A `Level` is a `base`, such as "serializable", and an `order` that the transactions must respect too: none,
-that of each session, or real time. `TransactionFacts` has the history reduced to who wrote and read what:
-
-* `facts` is the input for the engine. Its `open` lists the reads of values that several transactions wrote.
-* `findings` are the anomalies that need no cycle, such as a read of an aborted write.
-* `gaps` say what information is missing. With a gap, a level can be refuted, but not proved.
-
-The engine's proof of a violation consists of *cases*. Each assumes writers for the ambiguous reads, or orders
-of writes, and has the cycle that then follows.
+* Weak levels need only saturation: add every order that the reads force, and test for a cycle. That takes
+  near-linear time (AWDIT: Møldrup and Pavlogiannis, PLDI 2025; the axioms are those of Biswas and Enea,
+  OOPSLA 2019).
+* Strong levels are NP-complete. The forced orders are derived first, and a conflict-driven search chooses the
+  others (polygraphs: Papadimitriou 1979; Cobra, OSDI 2020; PolySI, VLDB 2023; Viper, EuroSys 2023).
 """
 
 from __future__ import annotations
@@ -59,7 +49,6 @@ from dscheck.histories.history import History
 NEAR_LINEAR: Final = ("causal", "read-atomic", "monotonic-atomic-view", "read-committed", "read-uncommitted")
 """Levels that need no search over version orders, strongest first."""
 SEARCHED: Final = ("serializable", "repeatable-read", "snapshot-isolation", "prefix", "parallel-snapshot")
-"""Levels that need a search over version orders."""
 ENGINE_ORDERS: Final = {Order.NONE: "nothing", Order.SESSION: "sessions", Order.REAL_TIME: "time"}
 """The names by which the engine's two searches take an order."""
 
@@ -72,7 +61,6 @@ _ALGORITHMS = {
 }
 _MAX_KEYS_LISTED = 3
 _MINIMIZE_SECONDS = 5.0
-"""Time for minimising a witness."""
 
 
 class _SearchResult(NamedTuple):
@@ -130,17 +118,13 @@ def _check_level(transactions: TransactionFacts, name: str, limits: Limits) -> L
 
 
 def _select_direct_anomalies(transactions: TransactionFacts, level: str) -> tuple[Anomaly, ...]:
-    """Return the cycle-free anomalies that violate the level.
-
-    Read uncommitted allows all of them except a garbage read, which returns a value that was never written.
-    """
+    """Read uncommitted allows all findings except a read of a value that was never written."""
     if level == "read-uncommitted":
         return tuple(anomaly for anomaly in transactions.findings if anomaly.name == "garbage read")
     return transactions.findings
 
 
 def _saturate(transactions: TransactionFacts, level: Level, limits: Limits) -> _SearchResult:
-    """Check a level up to causal consistency."""
     report = _engine.check_weak_level(
         transactions.facts,
         level.base,
@@ -179,7 +163,6 @@ def _limit_minimize_seconds(limits: Limits) -> float:
 
 
 def _search(transactions: TransactionFacts, level: Level, limits: Limits) -> _SearchResult:
-    """Check a level above causal consistency."""
     # Without predicates, repeatable read equals serializability.
     base = "serializable" if level.base == "repeatable-read" else level.base
     report = _engine.check_strong_level(
