@@ -1,13 +1,31 @@
 """Linearizability and sequential consistency, for any data type with a sequential specification.
 
-`check` is the entry point. A history passes through these modules:
+    check                the entry point, for all three levels
+    transactions         turns each transaction into one operation
+    prelude              adds operations that set unknown initial values
+    initial_candidates   finds the possible initial values, for each data type
+    positions            orders the events with equal timestamps
+    realtime             checks linearizability
+    sequential           checks the two levels that ignore real time
+    near_linear/         decides the keys that suit a fast algorithm of their data type
+    search               runs the engine's general search, on all other keys
+    transition_table     runs the specification for that search, and caches its transitions
+    whole_store          prepares a versioned store for that search
+    witness              finds a few operations that prove a violation
+    support              adds the updates that explain their results
+    explanations         puts the violation into words
+    recording_mistakes   suggests a cause
+    falsifiability       decides whether a pass tested anything
 
-1. `transactions` turns each transaction into one operation. If the initial values are unknown, `prelude` adds
-   operations that set them to the `initial_candidates`.
-2. `realtime` checks linearizability, after `positions` has ordered the events with equal timestamps.
-   `sequential` checks the two levels that ignore real time.
-3. For linearizability, `near_linear/` decides the keys that suit a fast algorithm of their data type. All
-   else goes to the engine's `search`, which runs the specification through a `transition_table`.
-4. For a violation, `witness` finds a few operations that prove it, `support` adds the updates that explain
-   their results, `explanations` puts it into words, and `recording_mistakes` suggests a cause.
+Terms:
+
+- The *general search* tries the orders of the operations. It works for any data type, but can take time
+  exponential in the number of concurrent operations.
+- An *object* is a part of the history that is checked separately: one key, or everything if the specification
+  has no keys. The general search numbers its objects from 0.
+- The *stuck* operation is the first that the search cannot linearize.
+- An *optional* operation either happened as recorded, or not at all. Witnesses are minimised by making
+  operations optional.
+- A *prelude* is a set of operations that is put before the history to set the initial values.
+- A *back-to-back pair* is a completion, and the next invocation of its process at the same instant.
 """

@@ -13,13 +13,8 @@ It is sequentially consistent, because that level may put bob's read first:
     1-2   ann      write(1)
     3-4   bob      read() -> nil
 
-In all three levels, an indeterminate operation (one whose outcome is unknown) may take effect at any time
-after its invocation, or never, even if its process went on to other operations.
-
-`check` first *interprets* the history: it decides what its functions, keys and results mean. A *reading* is a
-copy of the history in which some results have another meaning. The searches themselves are in `realtime`, for
-the first level, and in `sequential`. Both use a `TransitionTable`, which caches the results of the
-specification's `step`, and is kept here from one check to the next.
+In all three levels, an indeterminate operation may take effect at any time after its invocation, or never,
+even if its process went on to other operations.
 """
 
 from __future__ import annotations
@@ -87,7 +82,6 @@ def check(
 
 
 def check_interpreted(interpretation: Interpretation, level: str, limits: Limits) -> list[LevelResult]:
-    """As `check`, for a history whose functions, keys and results `interpretation.passes` has decided."""
     history, warnings = interpretation.history, interpretation.warnings
     specification = interpretation.decisions.specification or build_specification(history)
     if limits.memory is not None and limits.memory < 0:
@@ -99,18 +93,14 @@ def check_interpreted(interpretation: Interpretation, level: str, limits: Limits
             "coherent applies to each key, but the keys of a versioned-kv are not independent: "
             "request sequentially-consistent"
         )
-    # For a specification of transactions, each whole transaction becomes one operation.
     if "txn" in specification.functions:
         history = convert_to_operations(history)
-    # A *position* is the rank of an invocation or a completion among all events. No two may be equal.
     positions.validate_positions(history)
-    # `data_type` has the special checks of a built-in specification. A user's subclass gets none of them.
+    # A user's subclass of a built-in specification gets none of that type's special checks.
     budget, data_type = Budget(limits), get_exact_type(specification)
     is_initial_unknown = interpretation.decisions.is_initial_unknown
 
     def run(reading: History) -> LevelResult:
-        """Check the history, or a copy in which some results have another meaning."""
-        # A data type may have a checker of its own for this level.
         own_result = data_type.check_order(
             reading, specification, level, budget, is_initial_unknown=is_initial_unknown
         )
@@ -130,7 +120,6 @@ def check_interpreted(interpretation: Interpretation, level: str, limits: Limits
     def search(reading: History) -> LevelResult:
         if not is_initial_unknown:
             return _run_checker(reading, specification, level, budget.remaining())
-        # The *prelude* is a set of writes before the history, one for each candidate for an initial value.
         # For the other levels, the caller must search for the initial values itself.
         assert level == "linearizable", "other levels need a search for the initial values"
         return prelude.check(
@@ -171,7 +160,6 @@ def _run_checker(history: History, specification: Specification, level: str, lim
 
 
 def evict_table(specification: Specification) -> None:
-    """Free the cached transition table of a specification."""
     _cache.tables.pop(id(specification), None)
 
 

@@ -1,18 +1,7 @@
-"""Put violations of linearizability into words.
+"""Put violations of linearizability into words. Nothing here affects a verdict.
 
-* `find_stale_read` recognises the most common violation without a search: "bob read 1 (line 3) after ann had
-  overwritten it with 2 (line 2), and 1 was not written again".
-* `explain_stuck` explains any other. The *stuck* operation is the first that the search cannot linearize.
-
-Nothing here affects a verdict. A `Witness` is a few operations that show a violation, with a sentence.
-
-A history is a table of numpy columns, and an operation is given by its *row*. `history.operation` decodes it.
-
-* `outcome` is OK, FAIL (it had no effect), or indeterminate.
-* `invoked` and `returned` are *positions* in the order of all events. An indeterminate call returns at NEVER.
-* `key`, `argument` and `result` are integer *codes* of values. Those from COMPOUND up to ATOM stand for
-  lists, sets and maps, and `item_codes` gives their parts.
-* A `cas` has the argument (old, new), and the result False if the register did not hold `old`.
+The most common violation, a stale read, is recognised without a search: "bob read 1 (line 3) after ann had
+overwritten it with 2 (line 2), and 1 was not written again". Any other is explained from the stuck operation.
 """
 
 from __future__ import annotations
@@ -163,7 +152,6 @@ def _format_overwrite(history: History, row: int) -> str:
 
 
 def is_initial(history: History, value: Any) -> bool:
-    """Whether this is the history's declared initial value."""
     initial = history.metadata.initial
     return initial is not None and same(initial, value)
 
@@ -173,7 +161,7 @@ def _by_invocation(history: History) -> Callable[[int], int]:
 
 
 def _find_writes_between(history: History, row: int, begin: int) -> list[int]:
-    """Return the OK writes of the row's key that lie wholly between `begin` and the row, latest first."""
+    """Return the OK writes of the row's key between the event position `begin` and the row, latest first."""
     may_write = [number for number, name in enumerate(history.functions) if name in _REGISTER_WRITES]
     mask = (history.outcome == OK) & (history.key == history.key[row]) & (history.invoked > begin)
     mask &= (history.returned < history.invoked[row]) & np.isin(history.function, may_write)
@@ -227,7 +215,6 @@ def find_writers(history: History, row: int, value: Any) -> list[int]:
 
 
 def select_cas_writers(history: History, rows: npt.NDArray[np.int64], code: int) -> list[int]:
-    """Return the compare-and-sets among `rows` that may have written the value with this code."""
     is_mismatched = (history.outcome[rows] == OK) & (history.result[rows] == history.values.code(False))
     cas_rows = rows[(history.function[rows] == history.functions.index("cas")) & ~is_mismatched]
     pairs = [int(pair) for pair in np.unique(history.argument[cas_rows]) if COMPOUND <= pair < ATOM]
@@ -237,7 +224,6 @@ def select_cas_writers(history: History, rows: npt.NDArray[np.int64], code: int)
 
 
 def _explain_by_states(history: History, stuck: int, states: Sequence[str]) -> str:
-    """Explain an impossible operation by the states that the object can be in."""
     if not states:
         return f"{cite(history, stuck)} is impossible in every order of the operations up to its completion"
     claim = f"{cite(history, stuck, states[0])} is impossible: at its completion"

@@ -1,4 +1,4 @@
-"""Decide whether a history of objects is *falsifiable*: whether other results could have violated it.
+"""Decide whether a history of objects is falsifiable: whether other results could have violated it.
 
     write(1), write(2)          a write is possible in every state, and returns nothing
     generate() -> 7             one id cannot be a duplicate

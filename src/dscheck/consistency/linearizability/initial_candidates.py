@@ -1,12 +1,7 @@
 """Find the possible initial values of registers, sets and counters, as calls that set them.
 
-If a register begins with `read() -> 7`, and nothing wrote 7, the *prelude* `write(7)` is put before the
-history. Only few values are possible: once a key has been overwritten or read, its initial value cannot
-matter any more. The `likely` prelude sets the values that the history forces, and the `complete` one all
-candidates, concurrently. A `CallGroup` has concurrent calls.
-
-Keys and values are given by their integer *codes*, but an `Operation` has the decoded values. `invoked` and
-`returned` are *positions* among all events. After a timeout, `returned` is NEVER, or None in an `Operation`.
+If a register begins with `read() -> 7`, and nothing wrote 7, its prelude is `write(7)`. Only few values are
+possible: once a key has been overwritten or read, its initial value cannot matter any more.
 """
 
 from __future__ import annotations
@@ -42,7 +37,6 @@ _START: Final = "start"
 
 def find_for_registers(history: History, specification: Specification) -> Preludes:
     likely, complete = Prelude(), Prelude()
-    # `blind` lists the functions that overwrite the state, such as `write` or `put`.
     _add_registers(history, specification.blind[0], likely, complete)
     complete.evidence = likely.evidence
     return Preludes(likely, complete, specification)
@@ -62,7 +56,7 @@ def find_for_counters(history: History) -> Preludes:
 
 
 def _iter_early(history: History, is_settling: Rows) -> Iterator[tuple[int, int, list[Operation]]]:
-    """Yield each key, its horizon, and the operations that matter for its initial value.
+    """Yield each key's code, its horizon, and the operations that matter for its initial value.
 
     `is_settling` marks the rows that overwrite or reveal a key's value. The *horizon* of a key is the
     position at which the first of them completes. An operation is *early* if it began before the horizon, and
@@ -233,7 +227,6 @@ def _add_sets(history: History, likely: Prelude, complete: Prelude) -> None:
                 if was_present:
                     sightings[element].append(operation)
         for element, observers in sorted(sightings.items()):
-            # An early observer may have seen the initial state. It must have, if it completed before any add.
             early = [
                 operation for operation in observers if operation.invoked < first_ends.get(element, horizon)
             ]
@@ -301,6 +294,5 @@ def _add_counters(history: History, prelude: Prelude) -> None:
 
 
 def _get_amount(operation: Operation) -> Any:
-    """Return the signed amount by which an update changes a counter."""
     amount = to_number(operation.argument) if is_number(operation.argument) else 1
     return -amount if operation.function == "dec" else amount

@@ -1,24 +1,18 @@
 """The order of events: its validation, and the orders that equal timestamps allow.
 
-The *position* of an invocation or a completion is its rank among all events of the history. At equal
-timestamps, invocations come first, so operations that touch count as concurrent. Between processes that is
-right, but the order within a process is known:
+At equal timestamps, a history's event positions put invocations first, so operations that touch count as
+concurrent. Between processes that is right, but the order within a process is known:
 
     time  process  operation
     1-5   ann      write(1)
     5-9   ann      read() -> nil     by its position concurrent with the write, but in fact after it
 
-Such a completion and the next invocation of its process are a *pair*. `find_back_to_back` finds the pairs,
-and `BackToBack.enumerate_orderings` changes the positions so that each pair's completion comes first.
+So the positions are changed to put the completion of each such back-to-back pair first.
 
 If bob also has a pair at time 5, it is unknown whether it came before or after ann's. A history is
 linearizable if it is for some order of the pairs of each instant. This loses nothing: any linearization that
 respects program order also respects some order of the pairs, namely that of their first operations. Usually
 no instant has more than one pair, and there is a single order.
-
-A *row* is the index of an operation. `history.invoked` and `history.returned` have the positions by row, and
-`invoke_time` and `return_time` have the timestamps. An operation is `OK` if it succeeded, and `FAIL` if it
-had no effect. Otherwise its outcome is unknown, and the position of its completion is `NEVER`.
 """
 
 from __future__ import annotations
@@ -71,7 +65,7 @@ def validate_positions(history: History) -> None:
 
 @dataclass(frozen=True, slots=True)
 class BackToBack:
-    """The pairs of a history: a completion, and the next invocation of its process at the same instant."""
+    """The back-to-back pairs of a history."""
 
     history: History
     first: _Indices
@@ -92,7 +86,6 @@ class BackToBack:
 
     @property
     def has_one_order(self) -> bool:
-        """Whether no instant has more than one pair."""
         return self._count_orders() == 1
 
     @property
@@ -192,7 +185,6 @@ def break_ties(history: History, *ranks: _Indices) -> History:
 def find_back_to_back(history: History) -> BackToBack | None:
     """Find the operations that touch or overlap the previous one of their process; None if there are none."""
     rows = np.flatnonzero(history.outcome != FAIL)
-    # Sort by process, and within a process by invocation.
     rows = rows[np.lexsort((history.invoked[rows], history.process[rows]))]
     # By index into `rows`: the index of the last successful operation up to there, or -1.
     index_if_ok = np.where(history.outcome[rows] == OK, np.arange(len(rows)), -1)
@@ -218,7 +210,6 @@ def find_back_to_back(history: History) -> BackToBack | None:
 
 
 def _agrees_with_timestamps(history: History) -> bool:
-    """Whether the history has timestamps, and its positions are in their order."""
     if history.invoke_time is None or history.return_time is None:
         return False
     times = np.concatenate([history.invoke_time, history.return_time])
@@ -237,7 +228,6 @@ def sort_events(history: History) -> _Indices:
 
 
 def require_real_time(history: History) -> None:
-    """Raise DscheckError if the history records only the order within each process."""
     if not history.ordered_in_time:
         raise DscheckError(
             f"{history.name} ({history.format}) does not record real-time order, so linearizability "

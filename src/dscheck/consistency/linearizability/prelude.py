@@ -4,15 +4,11 @@
     1-2   ann      read() -> 7
     3-4   bob      write(1)
 
-Nothing wrote 7, so it must be the initial value. The history is therefore checked with a `write(7)` before
-it. Such added operations are the *prelude*.
+Nothing wrote 7, so it must be the initial value. The history is therefore checked with the prelude
+`write(7)`.
 
 If several initial values are possible, the prelude writes all candidates concurrently, so that any of them
 can come last. The history is linearizable from some initial value if and only if it is with that prelude.
-
-`check` is the entry point. Each data type passes it a function of `initial_candidates`. Keys and values are
-given by their integer *codes*, and a *row* is the index of an operation. `invoked` and `returned` are
-*positions* in the order of all events; an operation that timed out returns at NEVER.
 """
 
 from __future__ import annotations
@@ -42,7 +38,7 @@ class AddedCall(NamedTuple):
 
 
 class CallGroup(NamedTuple):
-    """Concurrent calls on one key."""
+    """Concurrent calls on one key. Keys and arguments are value codes."""
 
     key: int
     calls: list[AddedCall]
@@ -50,8 +46,6 @@ class CallGroup(NamedTuple):
 
 @dataclass(slots=True)
 class Prelude:
-    """The operations that set the initial values."""
-
     groups: list[CallGroup] = field(default_factory=list)
     """The groups run one after another."""
     evidence: dict[int, int] = field(default_factory=dict)
@@ -65,8 +59,6 @@ class Prelude:
 
 
 class Preludes(NamedTuple):
-    """The preludes to try for one history."""
-
     likely: Prelude
     """With only the values that the history forces, and UNSEEN where some value may be needed."""
     complete: Prelude
@@ -131,8 +123,7 @@ def _run_after(
     result, added = run(extended, specification), len(extended) - len(history)
     anomalies = tuple(_remove_prelude(anomaly, added, history, prelude) for anomaly in result.anomalies)
     count = int((history.outcome != FAIL).sum())
-    # `covered` is the report's text on what was checked. Its count of operations must not include the
-    # prelude.
+    # The count of operations in the report must not include the prelude.
     covered = result.covered.replace(f"{count + added:,} operations", plural(count, "operation"), 1)
     return replace(result, anomalies=anomalies, covered=covered)
 
@@ -164,7 +155,7 @@ def _prepend(prelude: Prelude, history: History) -> History:
     }
     # NEVER must stay NEVER, and must not overflow.
     shifted_returned = np.where(history.returned == NEVER, NEVER - shift, history.returned) + shift
-    # `watched` is an optional column with details of recorded Python calls. It is dropped, not extended.
+    # The optional column `watched` is dropped, not extended.
     columns = list_columns(
         replace(history, invoked=history.invoked + shift, returned=shifted_returned, watched=None)
     )
@@ -175,11 +166,7 @@ def _prepend(prelude: Prelude, history: History) -> History:
 
 
 def _remove_prelude(anomaly: Anomaly, added: int, history: History, prelude: Prelude) -> Anomaly:
-    """Drop the `added` first rows from a witness, and add the row that shows the key's initial value.
-
-    A witness is a small set of operations that proves the violation. Its fields `operations`, `order`,
-    `stuck` and `impossible` hold rows, and `along` has the state after each row of `order`.
-    """
+    """Drop the `added` first rows from a witness, and add the row that shows the key's initial value."""
 
     def renumber(rows: Sequence[int]) -> tuple[int, ...]:
         return tuple(row - added for row in rows if row >= added)
@@ -208,5 +195,4 @@ def mark_inferred(history: History) -> History:
 
 
 def conclude(witness: Witness) -> Witness:
-    """Add the note that the violation does not depend on the chosen initial values."""
     return replace(witness, details=(*witness.details, "no other initial values make the level hold"))

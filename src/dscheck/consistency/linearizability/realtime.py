@@ -9,16 +9,9 @@ swapped, it would not be:
     2-3   bob      read() -> nil
     5-6   bob      read() -> 1
 
-`check` first runs the data type's near-linear algorithm, if it has one. The general search takes the keys
-that this leaves undecided. Both compare the *positions* of events, their ranks in one total order, instead of
-timestamps. Where equal timestamps allow several such orders, one linearizable order is enough.
-
-Terms:
-
-* A *row* is the index of an operation, and a key's *code* is the integer that stands for it. The general
-  search numbers its own keys from 0: `search.operations.keys` has the code for each *number*.
-* The `TransitionTable` has the data type's sequential specification, and caches its steps.
-* A *witness* is a small set of operations that shows a violation, with its explanation.
+The data type's near-linear algorithm runs first, if it has one. The general search takes the keys that this
+leaves undecided. Both compare event positions, not timestamps. Where equal timestamps allow several orders of
+the events, one linearizable order is enough.
 """
 
 from __future__ import annotations
@@ -61,8 +54,6 @@ _TIES: Final = "several processes invoked an operation at the instant their prev
 
 
 class _Violation(NamedTuple):
-    """A key that is not linearizable."""
-
     key: int
     """The code of the key."""
     cause: KeyResult | int
@@ -79,11 +70,8 @@ class _Progress(NamedTuple):
 
 
 def check(history: History, table: TransitionTable, limits: Limits) -> LevelResult:
-    """Check that every object of the history is linearizable."""
     positions.require_real_time(history)
     budget = Budget(limits)
-    # A *pair* is a completion, and the next invocation of the same process with the same timestamp.
-    # `pairs.first` has the completed operation of each.
     pairs = positions.find_back_to_back(history)
     if pairs is None or not len(pairs.first):
         return _check_by_positions(history, table, budget)
@@ -93,16 +81,11 @@ def check(history: History, table: TransitionTable, limits: Limits) -> LevelResu
 def _check_tie_orders(
     history: History, pairs: positions.BackToBack, table: TransitionTable, budget: Budget
 ) -> LevelResult:
-    """Check a history in which processes invoke an operation at the instant when their last one completes.
+    """Check a history with back-to-back pairs, in each order of them.
 
-    The recorded positions put invocations before completions with the same timestamp, so two such operations
-    seem to overlap. But a process completes one operation before it invokes the next. Each *ordering* is a
-    copy of the history whose positions respect that.
-
-    If several processes have a pair at one instant, there are several orderings. Suppose that at time 5, ann
-    completes a1 and invokes a2, and bob completes b1 and invokes b2. If ann's pair came first, a1 precedes
-    b2. If bob's came first, b1 precedes a2. The history holds if it does in some ordering, and is violated if
-    it is in all. If there are too many, `enumerate_orderings` yields only two, and `is_enumerable` is false.
+    Suppose that at time 5, ann completes a1 and invokes a2, and bob completes b1 and invokes b2. If ann's
+    pair came first, a1 precedes b2. If bob's came first, b1 precedes a2. The history holds if it does in some
+    order, and is violated if it is in all.
     """
     orderings = pairs.enumerate_orderings()
     result = _check_by_positions(next(orderings), table, budget)
@@ -131,7 +114,6 @@ def _check_tie_orders(
 
 
 def _check_by_positions(history: History, table: TransitionTable, budget: Budget) -> LevelResult:
-    """Check linearizability with the order of events that the positions give."""
     decided = _run_near_linear(history, table, budget.remaining())
     is_out_of_time = False
     try:
@@ -246,7 +228,6 @@ def _build_witness(
     cause: KeyResult | int,
     budget: Budget,
 ) -> Witness:
-    """Explain a violation, given as a near-linear result or as the row at which the search got stuck."""
     if isinstance(cause, KeyResult):
         evidence = near_linear_witness.build_witness(history, table, key, cause, budget)
     else:
@@ -257,8 +238,8 @@ def _build_witness(
     advice = recording_mistakes.suggest_cause(history, name, evidence.operations) or suggest_reentrant_lock(
         history, name, evidence.operations
     )
-    # The advice names a likely cause. If a write that was recorded as failed could explain the result, the
-    # witness shows that write too, and so is not minimal.
+    # If a write that was recorded as failed could explain the result, the witness shows that write too, and
+    # so is not minimal.
     if advice and (failed := recording_mistakes.find_failed_writer(history, evidence.operations)) is not None:
         rows = sorted({*evidence.operations, failed}, key=lambda row: int(history.invoked[row]))
         evidence = replace(evidence, operations=tuple(rows), minimal=False)
@@ -285,7 +266,6 @@ def _describe_coverage(
     report: LinearizationReport | None,
     is_out_of_time: bool,
 ) -> str:
-    """Describe how much was checked, and where the search stopped if it did."""
     count = plural(int((history.outcome != FAIL).sum()), "operation")
     total = count if key_count == 1 else f"{plural(key_count, 'key')}, {count}"
     if is_out_of_time:

@@ -1,10 +1,6 @@
 """Suggest a mistake in the recording that may cause a violation. Nothing here affects a verdict.
 
 In `write(1) failed, read() -> 1`, the write may have timed out, and so should not be recorded as failed.
-
-A *row* is the index of an operation. Values are stored as integer *codes*; those from COMPOUND up to ATOM
-stand for lists, sets and maps. A transaction (`txn`) has its steps as the argument, such as
-(("r", "x", None), ("w", "y", 1)). Its result has one value for each read or scan.
 """
 
 from __future__ import annotations
@@ -78,8 +74,6 @@ def suggest_initial_value(history: History, datatype: str, rows: Sequence[int]) 
 
 
 def add_initial_value_advice(history: History, datatype: str, result: LevelResult) -> LevelResult:
-    """Add the advice of `suggest_initial_value` to each witness to which it applies."""
-
     def add_advice(anomaly: Anomaly) -> Anomaly:
         details = (
             *anomaly.witness.details,

@@ -1,16 +1,7 @@
 """Run the engine's general search for an order of operations that a specification allows.
 
-The search works for any data type, but can take time exponential in the number of concurrent operations:
-
     search = HistorySearch.prepare(history, TransitionTable(Register()))
     search.linearize(limits).violated    # [(0, 1)] if, on object 0, row 1 cannot be linearized
-
-An *object* is a part of the history that is checked separately: one key, or everything if the specification
-has no keys. Objects are numbered from 0, and `search.operations.keys` has the key of each. A *row* is the
-index of an operation in the history.
-
-The engine works on numbers. A `TransitionTable` numbers the states and calls of a specification, and caches
-the steps that Python has computed. Its `steps` is the engine's side of that cache, and runs the searches.
 
 To find out which operations a violation needs, a caller can search again with some of them made optional or
 omitted; see the argument `weak`.
@@ -33,26 +24,23 @@ from dscheck.specifications.specification import UNKNOWN, Call, Specification
 from dscheck.specifications.versioned_kv import VersionedKeyValue
 
 Rows = npt.NDArray[np.int64]
-"""Row numbers, in ascending order."""
+"""History rows, in ascending order."""
 
 REQUIRED: Final = 0
 """An entry of `weak`: the operation counts as recorded. The numbers are the engine's."""
 OPTIONAL: Final = 1
-"""The operation either happened as recorded, or not at all."""
 OMITTED: Final = 2
-"""The operation is left out."""
 UNLIMITED: Final = Limits()
 
 
 def is_pure(history: History, specification: Specification, row: int) -> bool:
-    """Whether the specification declares this operation read-only."""
     operation = history.operation(row)
     result = operation.result if operation.outcome == "ok" else UNKNOWN
     return specification.is_pure(Call(operation.function, operation.argument, result, operation.process))
 
 
 def pair_arguments_with_processes(history: History) -> Codes:
-    """Return the code of (process, argument) for each row. A *code* is an integer that stands for a value.
+    """Return the value code of (process, argument) for each row.
 
     The engine treats operations with equal function, argument and result as the same call. If a
     specification depends on the caller, the pair replaces the argument, which keeps the callers apart.
@@ -72,9 +60,6 @@ class HistorySearch:
     history: History
     operations: Operations
     calls: EncodedCalls
-    """For each *class* of operations (those with equal function, argument and result): the number of its call
-    in `table`, and whether it only reads the state or overwrites it.
-    """
     initial: list[int]
     """The numbers of the initial states in `table`."""
     full_table: TransitionTable
@@ -99,7 +84,7 @@ class HistorySearch:
     @classmethod
     def prepare_rows(cls, history: History, rows: Rows, full_table: TransitionTable) -> HistorySearch:
         """Encode only these rows. The search numbers them from 0."""
-        # The search needs neither times nor `micro`, the steps of transactions, so they are not copied.
+        # The search needs neither times nor micro-operations, so they are not copied.
         plain = replace(history, micro=None, invoke_time=None, return_time=None)
         return cls.prepare(select_rows(plain, rows), full_table)
 
@@ -140,9 +125,9 @@ class HistorySearch:
         """Check whether each object is linearizable.
 
         Args:
-            objects: the numbers of the objects to check; all by default.
-            weak: by row, REQUIRED, OPTIONAL or OMITTED; all are required by default.
-            until: the last position (rank among all invocations and completions) whose event counts.
+            objects: the numbers of the objects to check; all by default. `operations.keys` has their keys.
+            weak: by history row, REQUIRED, OPTIONAL or OMITTED; all are required by default.
+            until: the last event position that counts.
         """
         return self.table.steps.linearize(
             self.operations,

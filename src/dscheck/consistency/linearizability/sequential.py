@@ -11,11 +11,6 @@ write comes first, the other process must read it.
 
 `check` tries the cheap steps first: linearizability, which proves both levels; then each key alone, which can
 refute both; and only then all keys together.
-
-The `TransitionTable` has the steps of the data type's specification, and numbers its states. Each search
-returns a report. Its `stop` is "done", or else names the limit or interrupt that ended it. If it is "done",
-`possible` says whether there is a valid order. `order` is the longest valid order found, and `states` has the
-state of each key after that order. Operations are given by their rows in the history.
 """
 
 from __future__ import annotations
@@ -48,7 +43,6 @@ _SEARCH: Final = "depth-first search over the progress of each process"
 
 
 def check(history: History, table: TransitionTable, level: str, limits: Limits) -> LevelResult:
-    """Search for an order that respects program order: over all keys, or per key if `level` is coherent."""
     budget = Budget(limits)
     stop = "done"
     if history.ordered_in_time:
@@ -66,7 +60,6 @@ def check(history: History, table: TransitionTable, level: str, limits: Limits) 
     except OutOfTimeError:
         progress = "the time limit was reached before the search began"
         return _build_result(level, Verdict.UNDECIDED, history, budget, _SEARCH, progress)
-    # The search numbers the keys from 0, and calls them objects.
     objects = list(range(len(search.operations.keys)))
     undecided: list[int] = []
     violations: list[tuple[int, SequentialReport]] = []
@@ -134,11 +127,8 @@ def _build_result(
 def _build_anomaly(
     search: HistorySearch, level: str, objects: Sequence[int], report: SequentialReport, budget: Budget
 ) -> Anomaly:
-    """Explain why the operations on these objects have no order, by a minimal subset that has none.
-
-    `report.stuck` has the next operation of each process after the longest valid order. If time runs out,
-    the subset may not be minimal.
-    """
+    """Explain why the operations on these objects have no order, by a subset that has none. It is minimal
+    unless time runs out."""
     history = search.history
     seconds = budget.remaining(_WITNESS_SECONDS).seconds or 0.0
     started = budget.elapsed()
@@ -148,8 +138,8 @@ def _build_anomaly(
         seconds_left = started + seconds - budget.elapsed()
         if seconds_left <= 0:
             return None
-        # `weak` has an entry for each row. The other rows are made optional and not removed: removing a write
-        # would make its reads look like a violation.
+        # The other rows are made optional and not removed: removing a write would make its reads look like a
+        # violation.
         weak = np.full(len(history), OPTIONAL, np.uint8)
         weak[list(rows)] = REQUIRED
         result = search.find_sequential_order(
@@ -190,10 +180,7 @@ def _format_state(search: HistorySearch, number: int, state: int) -> str:
 
 
 def _list_candidates(search: HistorySearch, objects: Sequence[int], report: SequentialReport) -> list[int]:
-    """Return the successful operations: the stuck ones, then the others from latest to earliest.
-
-    A `keyed` specification has a separate object for each key, so only the keys of `objects` are relevant.
-    """
+    """Return the objects' successful operations: the stuck ones, then the others from latest to earliest."""
     history = search.history
     mask = history.outcome == OK
     if search.table.specification.keyed:

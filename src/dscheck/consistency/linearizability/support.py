@@ -1,7 +1,6 @@
 """Add to a minimal witness the updates that explain its results, and find out which result is wrong.
 
-A witness is a set of operations that proves a violation. Here the two reads are a minimal one, because 1
-cannot have been written between them:
+Here the two reads are a minimal witness, because 1 cannot have been written between them:
 
     time  process  operation
     1-2   ann      write(1)
@@ -12,13 +11,11 @@ cannot have been written between them:
 Shown alone, both reads look wrong, because nothing shown wrote 1 or 2. So `add_support` adds the writes,
 whatever their outcome. They are the *support* of the witness.
 
-The search gets *stuck* at the second read: that is the first operation that it cannot linearize. But either
-read would be right without the other, so `mark_impossible` marks neither. It would mark a read of 3.
+The search gets stuck at the second read. But either read would be right without the other, so
+`mark_impossible` marks neither. It would mark a read of 3.
 
-An operation is given by its *row* in the history. It is *shown* if it is in the witness, *completed* if it
-succeeded (OK), and an *update* unless it is read-only (`is_pure`). A set of operations is *explained* if it
-can be linearized with the help of any of the shown operations and the support. `table` is the data type's
-specification, with a cache of its transitions for the search.
+Below, an operation is shown if it is in the witness, and completed if it succeeded. A set of operations is
+explained if it can be linearized with the help of any of the shown operations and the support.
 """
 
 from __future__ import annotations
@@ -164,7 +161,6 @@ class _SupportSearch:
         self._probes += 1
         if self._probes > _MAX_PROBES or self._budget.is_expired:
             return None
-        # For each row, `weak` says whether the search must linearize it, may do so, or ignores it.
         weak = np.full(len(self._rows), OMITTED, np.uint8)
         weak[np.searchsorted(self._rows, [*self._shown, *self._support, *added])] = OPTIONAL
         weak[np.searchsorted(self._rows, required)] = REQUIRED

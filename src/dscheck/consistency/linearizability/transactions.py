@@ -5,14 +5,6 @@ transaction `r(x) = 1; w(y, 2)` becomes a call of `txn`:
 
     argument  (("r", "x", None), ("w", "y", 2))
     result    (1,)
-
-A `History` has its operations in columns, with a *row* for each. Keys and values are integer *codes* there:
-`values.code` encodes a value, and `values.value` decodes it. `history.micro` has the *steps* of all
-transactions, or is None if there are no transactions. Those of row i are at `offsets[i]:offsets[i + 1]`.
-
-A step reads, writes or deletes a key, appends to a list, adds to a set, or increments a counter. A *scan* has
-a predicate in place of its key, and a map of the matching keys as its value. The predicate `ALL` matches
-every key.
 """
 
 from __future__ import annotations
@@ -42,15 +34,11 @@ from dscheck.specifications.equality import sort_canonically
 from dscheck.specifications.register import empty_value
 
 _Step = tuple[str, Any, Any]
-"""Kind, key and value."""
+"""A micro-operation: kind, key and value."""
 
 
 def convert_to_operations(history: History) -> History:
-    """Turn each transaction into one `txn` operation.
-
-    Its argument lists the (kind, key, value) steps, and its result the values read. Raises DscheckError if
-    `find_obstacle` reports a problem.
-    """
+    """Raises DscheckError if `find_obstacle` reports a problem."""
     micro = history.micro
     if micro is None:
         return history
@@ -85,7 +73,7 @@ def find_obstacle(history: History) -> str:
 
 
 class _StepNormaliser:
-    """Decodes the steps of transactions, so that equal states of an object are equal values.
+    """Decodes micro-operations, so that equal states of an object are equal values.
 
     For example, an empty list may be recorded as nil or as `[]`, and a set in any order.
     """
@@ -110,7 +98,8 @@ class _StepNormaliser:
         self._code = history.values.code
 
     def decode_steps(self, row: int) -> Iterator[_Step]:
-        """Yield a transaction's steps. A delete becomes a write, and a scan loses its empty entries.
+        """Yield a transaction's micro-operations. A delete becomes a write, and a scan loses its empty
+        entries.
 
         An absent key and a key with an empty value are thus the same state.
         """

@@ -9,13 +9,9 @@ states. For a register:
     1 (3)    1 (read -> 3)   [1]
     0 (nil)  1 (read -> 3)   []            the specification refuses this
 
-The search is faster if it knows a call's *effect*: that it only reads, or that it overwrites the state.
-Users' specifications declare these too. A wrong declaration could give a wrong verdict, so theirs are checked
-on every transition that is computed.
-
-A `Call` has a function, an argument and a result, which is UNKNOWN if the operation is indeterminate. `step`
-returns the next state, `OneOf` several states, or REFUSED if the call cannot have that result there. A
-history stores each value as a *code*, an integer that `history.values` decodes.
+The search is faster if it knows a call's effect: that it only reads, or that it overwrites the state. Users'
+specifications declare these too. A wrong declaration could give a wrong verdict, so theirs are checked on
+every transition that is computed.
 """
 
 from __future__ import annotations
@@ -107,7 +103,6 @@ class TransitionTable:
         return TransitionTable(restricted) if is_new else self
 
     def compute_initial_states(self) -> list[int]:
-        """Return the numbers of the initial states."""
         state = self._run("initial")
         self._may_be_none |= state is None
         return [self.intern_state(state)]
@@ -116,7 +111,6 @@ class TransitionTable:
         return self._states[number]
 
     def describe(self, number: int) -> str:
-        """Format a state for the user."""
         return str(self._run("describe", self.get_state(number)))
 
     def intern_state(self, state: Hashable) -> int:
@@ -187,7 +181,6 @@ class TransitionTable:
         return EncodedCalls(numbers, bytes(self._effects[number] for number in numbers))
 
     def _add_call(self, call: Call) -> int:
-        """Store a new call, and return its number."""
         self._calls.append(call)
         self._effects.append(self._get_effect(call))
         number = len(self._calls) - 1
@@ -243,7 +236,6 @@ class TransitionTable:
         return BLIND if self._run("is_blind", call) else 0
 
     def _check_effect(self, state: int, number: int, successors: list[int]) -> None:
-        """Raise SpecificationError if a transition contradicts the call's declared effect."""
         call_text, state_text = _format_call(self._calls[number]), f"in the state {self._states[state]!r}"
         claim = f"{self._name} declares that {call_text}"
         if self._effects[number] == PURE and successors not in ([], [state]):
@@ -258,10 +250,7 @@ class TransitionTable:
                 )
 
     def _run(self, method: str, *args: Any) -> Any:
-        """Call a method of the specification.
-
-        Any exception, even SystemExit, is reported with its location.
-        """
+        """Call a method of the specification. Report any exception, even SystemExit, with its location."""
         try:
             return self._methods[method](*args)
         except (DscheckError, KeyboardInterrupt):
@@ -300,10 +289,8 @@ def _format_call(call: Call) -> str:
 def _make_key(values: Values, code: int) -> Hashable:
     """Return a key that identifies a value across histories, and is faster to build than the value.
 
-    The codes have three ranges. Nil and small integers are below COMPOUND, and have the same code in every
-    history. Lists, sets and maps come next, and get a key of their kind and their items. All other values,
-    such as strings, are *atoms*, from ATOM on. The last two ranges are indices into tables of one history.
-    `typed_key` distinguishes values that Python finds equal, such as 1 and True.
+    A value code below COMPOUND is the same in every history. The others are indices into one history's
+    tables.
     """
     if code < COMPOUND:
         return code

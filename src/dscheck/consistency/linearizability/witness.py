@@ -3,12 +3,11 @@
     time  process  operation
     1-2   ann      write(3)
     3-4   bob      read() -> 3
-    5-6   bob      read() -> nil     the search is *stuck* here: it cannot linearize this operation
+    5-6   bob      read() -> nil     the search is stuck here
 
 Operations cannot simply be removed to find a small witness: without the write, the read of 3 would be wrong
-even in a correct history. So an operation that the witness does not need becomes *optional*: it either
-happened as recorded, or not at all. Here the write and the last read are a violation whether or not the read
-of 3 happened.
+even in a correct history. So an operation that the witness does not need becomes optional. Here the write and
+the last read are a violation whether or not the read of 3 happened.
 
 This is sound, because any linearization of the recorded history is also one of the weakened history. For the
 same reason, making more operations optional never creates a violation, which is what `common.minimization`
@@ -16,11 +15,6 @@ requires.
 
 The witness also gets the longest prefix of the history that is linearizable, and the states possible after
 it.
-
-An operation is given by its *row* in the history. An *object* is a part of the history that is checked
-separately: one key, or everything if the data type has no keys. `search.table` caches the transitions of the
-data type, and may merge states that this history cannot distinguish. `search.full_table` merges none, so its
-states are the ones to show to the user.
 """
 
 from __future__ import annotations
@@ -59,8 +53,6 @@ def build_witness(search: HistorySearch, object_: int, stuck: int, budget: Budge
     summary = _find_prefix(
         search, object_, budget, max(halfway - budget.elapsed(), _PROBE_TIME_SHARE * seconds)
     )
-    # `mark_impossible` notes whether the stuck operation is wrong whatever the others returned. `add_support`
-    # adds the updates that explain the witness's results, such as the write of a value that it reads.
     witness = mark_impossible(history, table, rows, _add_prefix(search, stuck, witness, summary), budget)
     if not witness.sentence:
         witness = explanations.explain_stuck(history, witness, summary.states)
@@ -83,7 +75,7 @@ def _minimise(search: HistorySearch, object_: int, stuck: int, budget: Budget, s
         seconds_left = started + seconds / 2 - budget.elapsed()
         if seconds_left <= 0:
             return None
-        # The weakened history, by row. `required_updates` is empty, except in the retry below.
+        # `required_updates` is empty, except in the retry below.
         weak = np.full(len(history), OPTIONAL, np.uint8)
         weak[required_updates] = REQUIRED
         weak[list(rows)] = REQUIRED
@@ -134,13 +126,11 @@ def _add_prefix(search: HistorySearch, stuck: int, witness: Witness, summary: _P
 
 
 def format_states(search: HistorySearch, prefix: Prefix | None) -> tuple[str, ...]:
-    """Format up to `_MAX_LISTED_STATES` of the states that are possible after a prefix."""
     numbers = () if prefix is None else prefix.states[:_MAX_LISTED_STATES]
     return tuple(search.table.describe(number) for number in numbers)
 
 
 def _list_rows(search: HistorySearch, object_: int) -> Rows:
-    """Return the object's operations that did not fail."""
     mask = search.history.outcome != FAIL
     if search.table.specification.keyed:
         mask &= search.history.key == search.operations.keys[object_]

@@ -1,24 +1,8 @@
 """The settings of an out-of-core check, fixed once so that all partitions are interpreted alike.
 
-A *partition* has the operations of a few keys. One with only `read` and `write` would look like a register,
-although the whole history has `delete` too. So the data type is decided on a *sample*, which has each
-function with each of its outcomes. `PartitionPlan.from_sample` also refuses a history whose verdict
-partitions could change, such as that of a bank, whose keys are not independent.
-
-A key that is too large for one partition is *cut* at a write that overlaps no other call, and that replaces
-the whole value: what came before it cannot matter afterwards.
-
-Terms:
-
-* To *interpret* a history is to decide its data type, its function names and the like. The `Decisions` of the
-  sample are reused for each partition. An `Interpretation` has the history as it was `recorded`, and the
-  normalised `history` that checkers get.
-* *Watched* calls were recorded by wrapping a Python client. They keep their further arguments: *options* such
-  as `ttl`, and `extras` that a built-in data type would misread, such as the index in `pop(0)`.
-* `is_own` says whether the user wrote the specification.
-* A *workload* is one of Maelstrom's standard tests. It implies the levels to check, unless the user gives
-  `consistency`. Partitions can decide only linearizability.
-* `hints` are notes that travel with a history from the reader to the checker.
+A partition with only `read` and `write` would look like a register, although the whole history has `delete`
+too. So the data type is decided on the sample. A history is refused if partitioning could change its verdict,
+as with a bank, whose keys are not independent.
 """
 
 from __future__ import annotations
@@ -57,8 +41,6 @@ ALL_ARGUMENTS: Final = "the specification may take all arguments of the watched 
 
 @dataclass(frozen=True, slots=True)
 class PartitionPlan:
-    """How each partition of one history is checked."""
-
     metadata: PartitionMetadata
     decisions: Decisions
     specification: Specification
@@ -75,7 +57,6 @@ class PartitionPlan:
     @classmethod
     def from_sample(cls, partitioned: PartitionedHistory, request: Request) -> PartitionPlan:
         """Interpret the sample. Raises DscheckError if the history cannot be checked in partitions."""
-        # A name with `.py` refers to a user's specification in a file. Load it.
         if isinstance(request.model, str) and ".py" in request.model:
             request = replace(request, model=by_name(request.model))
         interpretation = interpret(partitioned.sample, request)
@@ -111,16 +92,11 @@ class PartitionPlan:
         )
 
     def restore(self, partition: Partition) -> tuple[History, npt.NDArray[np.int64]]:
-        """Return a partition as it was recorded, and the lines of its *back-to-back* calls.
-
-        Those are the calls that begin at the instant at which the previous call of their process ends.
-        """
+        """Return a partition as it was recorded, and the lines of its back-to-back calls."""
         history, back_to_back = self.metadata.restore(partition.records)
-        # A partition that `continues` a key begins at a cut. `alternatives` are other readings of ambiguous
-        # input, each with a `change` that rewrites the history. One without `doubts` is tried after a
-        # violation, to see whether it explains that. But its change could undo the write at the cut, and then
-        # the earlier partition would matter. So the change is removed, which means that anything may have
-        # happened on its keys.
+        # An alternative reading without doubts is tried after a violation, to see whether it explains that.
+        # But its `change` could undo the write at the cut, and then the earlier partition would matter. So
+        # the change is removed, which means that anything may have happened on its keys.
         if partition.continues:
             history = replace(
                 history,
@@ -143,7 +119,6 @@ class PartitionPlan:
 
 
 def refuse(history: History, problem: str, fix: str) -> HistoryError:
-    """Return the error for a history that cannot be checked in partitions."""
     return HistoryError(f"cannot be checked in partitions, as {problem}", file=history.name, fix=fix)
 
 

@@ -3,16 +3,6 @@
 With `--disk DIR`, a history of 1,000 keys may become 4 partitions of about 250 keys, of which one at a time
 is in memory. It is violated if any partition is, and holds if all do. The report shows the first violation,
 and sums the counts of all partitions.
-
-A key that is too large for one partition is cut into several, each of which `continues` the previous one.
-`verify_out_of_core` is the entry point. The only level that it checks, `LEVEL`, is linearizability, which
-holds for a history if it holds for each key. Other terms:
-
-* The *sample* has a few operations of each kind, and stays in memory. The *plan* has the `decisions` that
-  were made on it, such as the data type, so that all partitions are interpreted alike.
-* An *account* lists what a check guessed, left out (its *omissions*) or could not test.
-* A check is *vacuous* if its operations were too few to test anything.
-* The `witness` of a partition's result is the partition itself, if it has a violation.
 """
 
 from __future__ import annotations
@@ -137,7 +127,6 @@ def _recount(omission: Omission, count: int) -> Omission:
 
 @contextmanager
 def _temporary_directory(parent: Path) -> Iterator[Path]:
-    """Create a directory in `parent` that is deleted on exit."""
     try:
         parent.mkdir(parents=True, exist_ok=True)
         with TemporaryDirectory(prefix="dscheck-", dir=parent) as folder:
@@ -151,8 +140,6 @@ def _temporary_directory(parent: Path) -> Iterator[Path]:
 
 @dataclass(slots=True)
 class _Aggregator:
-    """Collects the results of the partitions."""
-
     partitioned: PartitionedHistory
     plan: PartitionPlan
     results: list[PartitionResult] = field(default_factory=list)
@@ -169,8 +156,6 @@ class _Aggregator:
 
         def generate_tasks() -> Iterator[PartitionTask]:
             nonlocal submitted
-            # A large key is cut before a write that overwrites its value and overlaps no other call.
-            # `list_cut_functions` names the functions that overwrite, and those that only read.
             for partition in self.partitioned.partitions(
                 *choose_partition_sizes(partition_memory), *self.plan.list_cut_functions()
             ):
@@ -198,8 +183,7 @@ class _Aggregator:
     def build_verification(self, seconds: float) -> Verification:
         """Merge the results. The history shown is the first violated partition, or else the sample."""
         result = replace(self._merge_results(), seconds=seconds)
-        # A clock that is too coarse to order any operations makes a pass doubtful. `Resolution` has the
-        # counts that show this, and `qualify` adds the doubt or a warning.
+        # A clock that is too coarse to order any operations makes a pass doubtful.
         if self.plan.decisions.needs_order:
             result = sum((partition.resolution for partition in self.results), Resolution()).qualify(result)
         results = (result, *self._report_availability())
@@ -259,7 +243,6 @@ class _Aggregator:
         return outcomes
 
     def _merge_results(self) -> LevelResult:
-        """Return the whole history's result for linearizability."""
         results, reasons = [result.level_result for result in self.results], self._list_undecided_reasons()
         keys, violated = self._count_keys()
         outcomes = self._count_outcomes()

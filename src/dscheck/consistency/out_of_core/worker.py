@@ -1,17 +1,15 @@
-"""The check of one partition: a pure function of a task that can be sent to another machine.
+"""Check one partition, as a pure function of a task that can be sent to another machine.
 
-A *partition* has the operations of a few keys, or a stretch of the operations of one large key. Such a key
-is *cut* before a write that overlaps nothing and replaces the whole value, so that earlier operations cannot
-matter afterwards. The partition before the cut `is_continued`, and the one after it `continues`.
+The partition is checked as a whole history would be in memory, also under each alternative reading. Three
+things differ:
 
-The *plan* has the decisions that all partitions share, such as the data type. `check_partition` applies them,
-and checks linearizability. Where the input is ambiguous, it repeats the check for each *alternative reading*,
-as `verify` does in memory, so that no guess decides the verdict. It also takes measurements, which the caller
-adds up to decide whether the whole history tested anything, and whether its clock is fine enough.
-
-One case needs care. Suppose ann's call on x ends at time 5, and her next call, on y, begins at 5, while bob
-does the same from y to x. Each key alone can order these *back-to-back* calls as it likes, but the two orders
-may contradict each other. So a pass is confirmed under one order that all partitions share.
+* Whether the history tested anything, and whether its clock is fine enough, cannot be decided from one
+  partition. So the result has counts, which the caller adds up.
+* A partition that begins at a cut lacks the earlier writes of its key, so its anomalies are reworded.
+* Back-to-back calls can connect keys. Suppose that ann's call on x ends at time 5, and her next call, on y,
+  begins at 5, while bob does the same from y to x. Each key alone can order these calls as it likes, but the
+  two orders may contradict each other. So a pass is confirmed under one order that all partitions share, that
+  of the lines.
 """
 
 from __future__ import annotations
@@ -57,8 +55,6 @@ _TIES: Final = (
 
 
 class PartitionTask(NamedTuple):
-    """Everything needed to check one partition."""
-
     plan: PartitionPlan
     partition: Partition
     limits: Limits
@@ -71,17 +67,14 @@ class PartitionResult(NamedTuple):
     outcomes: dict[str, int]
     """The number of operations, by outcome."""
     activity: Activity
-    """The counts that show whether anything was tested, such as the number of successful operations."""
     resolution: Resolution
-    """How well the clock orders the operations."""
     continues: bool
-    """Whether the previous partition has the same key."""
     witness: Partition | None
     """The partition, to which the anomalies' rows refer; None if there are no anomalies."""
 
 
 def check_partition(task: PartitionTask) -> PartitionResult:
-    """Check that a partition is linearizable. Raises DscheckError as `verify` does."""
+    """Raises DscheckError as `verify` does."""
     with use_formatter(task.format_option):
         return _check(task)
 
@@ -91,7 +84,7 @@ def _check(task: PartitionTask) -> PartitionResult:
     recorded, back_to_back_lines = plan.restore(partition)
     _check_agreement(plan, recorded)
     interpretation = plan.decisions.apply_to(recorded)
-    # This has the rows that are checked, but the keys and values of the input, as reports show them.
+    # This has the history rows that are checked, but the keys and values of the input, as reports show them.
     history = interpretation.recorded
 
     def check(variant: Interpretation) -> list[LevelResult]:
@@ -131,9 +124,9 @@ def _check(task: PartitionTask) -> PartitionResult:
 def _check_agreement(plan: PartitionPlan, recorded: History) -> None:
     """Raise HistoryError if the partition shows that a check in memory would read the history otherwise.
 
-    The plan was made from a sample, which may have missed two things. The history may be of one of
-    Maelstrom's standard tests (a *workload*), for which `verify` checks other levels. Or the specification
-    may be the user's own, and may expect the options of a call, such as `ttl`, as a part of its argument.
+    The plan was made from the sample, which may have missed two things. The history may be of one of
+    Maelstrom's workloads, for which `verify` checks other levels. Or a user's specification may expect the
+    options of a call, such as `ttl`, as a part of its argument.
     """
     if plan.may_have_workload and (workload := infer_workload(recorded)):
         raise refuse(
@@ -161,8 +154,6 @@ def _break_ties_by_line(
     3. The invocations of `early_lines`. Such a line has a call from time 5 to 9, say, although a later line
        has a call of the same process from 5 to 5. The longer call must still begin last.
     """
-    # `break_ties` sorts the events of each instant by two arrays of ranks, of which the last takes priority.
-    # Each array has the ranks of all invocations, followed by those of all completions.
     is_instantaneous = back_to_back & (history.invoke_time == history.return_time)
     late = np.concatenate([back_to_back, is_instantaneous])
     is_early = np.isin(history.line, plan.metadata.early_lines)

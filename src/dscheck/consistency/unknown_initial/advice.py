@@ -2,9 +2,6 @@
 
 A log that begins with `read() -> 7` is not linearizable, since nothing wrote 7. But the write may have come
 before the log. So `add_advice` adds a sentence with the option to that witness. The verdict stays.
-
-A *witness* is the set of operations that shows a violation, given by their rows in the history. The
-`Interpretation` is the history with the `decisions` on how to check it, such as its data type.
 """
 
 from __future__ import annotations
@@ -50,9 +47,7 @@ def add_advice(interpretation: Interpretation, results: list[LevelResult]) -> li
 def _find_observers(interpretation: Interpretation, rows: list[int]) -> set[int]:
     """Return the rows of operations that observe a value which no earlier operation can have produced.
 
-    Only the keys of `rows` need to be examined. For single objects, `prelude.find_evidence` gives the row
-    that determines each key's initial value. Transactions (`history.micro`), histories without a
-    specification, and registers without a real-time order use `_find_readers` instead.
+    Only the keys of `rows` need to be examined.
     """
     history, specification = interpretation.history, interpretation.decisions.specification
     if history.micro is None and specification is not None:
@@ -69,9 +64,7 @@ def _find_observers(interpretation: Interpretation, rows: list[int]) -> set[int]
 def _find_readers(history: History) -> set[int]:
     """Return the rows of all reads of the keys that seem to have had a value before the history.
 
-    `Lists.likely` has the keys whose list probably began with some elements. `Registers.forced` has, by key,
-    a value that was read although no operation tried to write it. NIL is no such evidence, since it is the
-    default initial value.
+    NIL is no such evidence, since it is the default initial value.
     """
     seen = list_observed(history)
     if history.micro is not None and APPEND in history.micro.kinds:

@@ -4,11 +4,7 @@
 
 Lists only grow, so the initial list is a prefix of every read: here, of [1, 2]. It must also contain each
 element that the log never appends, so it is exactly [1, 2]. If the log appended 2, both [1] and [1, 2] would
-be candidates. `search.py` tries them. Keys, lists and elements are given by their integer codes.
-
-`history.micro` has the steps of all transactions, as the columns `kind`, `key` and `value`. Its `offsets`
-delimit the steps of each transaction. `invoked` and `returned` are positions in the order of all events, and
-NEVER is later than all of them. NIL is the code for no value, which here is the empty list.
+be candidates. NIL stands for the empty list.
 """
 
 from __future__ import annotations
@@ -64,11 +60,7 @@ class Lists:
                 self.likely[key] = self._encode(prefix[:likely_size])
 
     def list_choices(self, part: History, key: int) -> list[int]:
-        """Return the possible initial values of a key: each has the elements that were never appended.
-
-        `part` is the part of the history that is being checked. The proposer for registers, which has the
-        same methods, needs it.
-        """
+        """Return the possible initial values of a key: each has the elements that were never appended."""
         del part
         prefix = self._prefixes.get(key, ())
         return [self._encode(prefix[:size]) for size in range(self._shortest.get(key, 0), len(prefix) + 1)]
@@ -85,7 +77,7 @@ class Lists:
         sizes = {key: len(self.list_items(code)) for key, code in chosen.items()}
         values, column = AliasedValues.copy_from(history.values), micro.value.copy()
         stripped: dict[tuple[int, int], int] = {}  # the code of a list without its first `size` elements
-        # Only the reads of successful transactions have results. `repeat` gives each step its outcome.
+        # Only the reads of successful transactions have results.
         is_read = (micro.kind == READ) & np.repeat(history.outcome == OK, np.diff(micro.offsets))
         for index in np.flatnonzero(is_read & np.isin(micro.key, list(sizes))).tolist():
             code, size = int(column[index]), sizes[int(micro.key[index])]
@@ -100,7 +92,6 @@ class Lists:
 
     def list_items(self, code: int) -> Sequence[int]:
         """Return the codes of a list's elements; none for any other value."""
-        # The codes from COMPOUND up to ATOM are those of collections.
         return self._values.item_codes(code) if COMPOUND <= code < ATOM else ()
 
     def _encode(self, items: Sequence[int]) -> int:

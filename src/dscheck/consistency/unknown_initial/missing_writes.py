@@ -8,16 +8,11 @@ A call that was in progress when the log began may be missing from it, but take 
 
 No initial value explains all reads, but the missing write does. The same can happen at the end of the log. A
 missing call is assumed to be by a process of the log, and no longer than the longest recorded call. That
-limits it to a *margin* at each end. Also, at a level without real time, reads may return several versions
-from before the log.
+limits it to a margin at each end. Also, at a level without real time, reads may return several versions from
+before the log.
 
 After a violation, the history is checked again with unknown outcomes for the calls that such writes could
-affect. If it then passes, the verdict is undecided. Such a second interpretation of a log is called an
-*alternative reading*.
-
-An `Interpretation` is a history with the `decisions` on how to check it. Keys and values are integer codes,
-and NIL is "no value". `list_observed` and `list_written` give the (row, key, value) of each value that a call
-saw, and of each that a call tried to write.
+affect. If it then passes, the verdict is undecided.
 """
 
 from __future__ import annotations

@@ -3,22 +3,10 @@
     r(x) = 7    w(x, 1)    r(x) = 1    r(y) = 9
 
 Only a value that some operation observes can matter. Here nothing writes 7 or 9, so x must have started with
-7, and y with 9. Where every observed value is also written, `_Rank` orders the candidates, which `search.py`
-tries.
+7, and y with 9. Where every observed value is also written, `_Rank` orders the candidates.
 
-The checkers take one initial value for all keys. So on each key, the chosen value is renamed to the
-placeholder UNSEEN, which is then the initial value of all: `r(x) = UNSEEN ... r(y) = UNSEEN`.
-
-Terms:
-
-* Keys and values are given by their integer *codes*, which `history.values` converts. NIL is that of nil.
-* A *row* is the index of an operation. Its outcome is OK, FAIL (it had no effect), or indeterminate.
-* A *swap* is a compare-and-set, with the argument (old, new). If it succeeds, it has observed `old`.
-* `history.micro` has the *steps*, the reads and writes, of all transactions. Those of row i are at
-  `offsets[i]:offsets[i + 1]`.
-* `history.calls(...)` is a mask of the rows with these functions. OVERWRITES names the writes that replace
-  the whole value. They include `delete`, which writes nil.
-* NEVER is the greatest 64-bit integer.
+On each key, the chosen value is renamed to the placeholder UNSEEN, which is then the initial value of all:
+`r(x) = UNSEEN ... r(y) = UNSEEN`. Identifiers call a compare-and-set a swap.
 """
 
 from __future__ import annotations
@@ -111,7 +99,6 @@ class Registers:
         values = np.array([*(chosen[key] for key in keys[:-1].tolist()), NEVER], np.int64)
 
         def rename(key: Codes, value: Codes, mask: npt.NDArray[np.bool_] | bool = True) -> Codes:
-            """Replace each value with UNSEEN where it is the chosen one of its key, and `mask` is set."""
             index = np.searchsorted(keys, key)
             return np.where(mask & (keys[index] == key) & (values[index] == value), self._unseen, value)
 
@@ -145,7 +132,6 @@ class Registers:
 
 
 def _rank_as_initial(history: History, seen: Accesses) -> npt.NDArray[np.int64]:
-    """Return the `_Rank` of each observed value."""
     written = list_written(history)
     both = seen.join(written)
     # A version is a pair of a key and a value.
@@ -201,7 +187,7 @@ def list_written(history: History) -> Accesses:
 
 
 def _with_steps(history: History, accesses: Accesses, *, is_read: bool) -> Accesses:
-    """Add the steps of transactions: with `is_read` the reads of successful ones, otherwise all writes."""
+    """Add the micro-operations: with `is_read` the reads of successful transactions, otherwise all writes."""
     if (micro := history.micro) is None:
         return accesses
     rows = np.repeat(np.arange(len(history)), np.diff(micro.offsets))
@@ -210,7 +196,7 @@ def _with_steps(history: History, accesses: Accesses, *, is_read: bool) -> Acces
 
 
 def _mark_stepless(history: History) -> npt.NDArray[np.bool_]:
-    """Return a mask of the plain operations: those that have no steps."""
+    """Return a mask of the operations without micro-operations."""
     return np.ones(len(history), np.bool_) if history.micro is None else np.diff(history.micro.offsets) == 0
 
 
@@ -221,7 +207,6 @@ def _get_results(history: History) -> Codes:
 
 def _list_swaps(history: History) -> tuple[Codes, Codes, Codes]:
     """Return the rows of the well-formed compare-and-sets, and their old and new values."""
-    # The codes from COMPOUND up to ATOM are those of lists, sets and maps, which have items.
     rows = np.flatnonzero(history.calls(CAS) & (history.argument >= COMPOUND) & (history.argument < ATOM))
     swaps = ((row, *history.values.item_codes(int(history.argument[row]))) for row in rows.tolist())
     well_formed = [swap for swap in swaps if len(swap) == 3]  # (row, old, new)

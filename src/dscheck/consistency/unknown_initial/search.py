@@ -3,29 +3,15 @@
     ann   r(x) = 1
     ann   w(x, 1)
 
-In a log that begins in mid-run, this is no read from the future: x may have started with 1. `check`, the
-entry point, first tries the likeliest value of each key. If the level is then violated, it repeats these
-steps:
+In a log that begins in mid-run, this is no read from the future: x may have started with 1. `check` first
+tries the likeliest value of each key. If the level is then violated, it repeats these rounds:
 
-1. Reduce the violation to a *part* of the history: a few keys, and few of their reads.
+1. Reduce the violation to a part of the history: a few keys, and few of their reads.
 2. Check the part with every choice of initial values for its keys. Leaving out keys or reads never causes a
    violation. So if the part is violated for all choices, the history is too.
 3. Otherwise, check the whole history again with the choice that suits the part.
 
-If that takes too many checks, the level is undecided. Keys and values are given by their integer codes.
-
-Further terms:
-
-* A *level* is a consistency model, and a *family* is a group of levels with one checker. An `Interpretation`
-  is a history together with the decisions about it, such as its data type.
-* The *candidates* (`Registers` or `Lists`) propose the initial values. `likely` is the first choice, and
-  `list_choices` gives all values of a key that make a difference to a part.
-* The checkers take one initial value for all keys. So `candidates.apply` rewrites the history to start from
-  `candidates.initial`. For registers, it renames each key's chosen value to the placeholder UNSEEN.
-* A *witness* is the set of operations, and of dependency edges between them, that shows a violation.
-* A *row* is the index of an operation. `history.micro` has the reads and writes (*steps*) of all
-  transactions, or is None without transactions. Those of row i are at `offsets[i]:offsets[i + 1]`.
-* A value is *observed* if a read returned it, or a compare-and-set may have found it.
+If that takes too many checks, the level is undecided.
 """
 
 from __future__ import annotations
@@ -99,7 +85,6 @@ def propose(interpretation: Interpretation, family: Family) -> Registers | Lists
     if family not in (Family.OBJECTS, Family.TRANSACTIONS, Family.SESSIONS):
         return None
     if history.micro is None:
-        # `can_rename` is false if the renaming to UNSEEN would change the meaning of some operation.
         if not get_data_type(interpretation.decisions.datatype).is_register or not can_rename(history):
             return None
     elif APPEND in history.micro.kinds or interpretation.decisions.datatype == "list-append":
@@ -109,20 +94,16 @@ def propose(interpretation: Interpretation, family: Family) -> Registers | Lists
 
 @dataclass(frozen=True, slots=True)
 class _Search:
-    """The search on one history. `run` checks it once its initial values are known."""
-
     interpretation: Interpretation
     candidates: Registers | Lists
     run: Check
 
     def check(self, history: History, chosen: _Choice, levels: Sequence[str]) -> list[LevelResult]:
         """Check the history, or a part of it, with the chosen initial values."""
-        # The mark keeps the checker from advising the user to declare an initial value.
         known = mark_inferred(self.candidates.apply(history, chosen))
         specification = self.interpretation.decisions.specification
         if specification is not None:
             specification = type(specification)(initial=self.candidates.initial)  # type: ignore[call-arg]
-        # `history` is what the checker gets, and `recorded` is what its witnesses show.
         interpretation = replace(self.interpretation, history=known, recorded=known)
         return self.run(interpretation.decide(specification=specification, initial=None), levels)
 
@@ -224,7 +205,6 @@ class _Search:
         details = (
             (*witness.details, f"the initial value is taken to be {starts}") if starts else witness.details
         )
-        # `conclude` adds the note that no other initial values make the level hold.
         return replace(anomaly, witness=conclude(replace(witness, details=details)))
 
 
@@ -237,7 +217,7 @@ def _list_rows(anomaly: Anomaly) -> np.ndarray:
 def _list_keys(history: History) -> set[int]:
     if history.micro is None:
         return set(history.key.tolist())
-    # A row without steps is an operation outside any transaction, and has a key of its own.
+    # A history row without micro-operations is outside any transaction, and has a key of its own.
     return {*history.micro.key.tolist(), *history.key[np.diff(history.micro.offsets) == 0].tolist()}
 
 
@@ -252,7 +232,8 @@ def _select_part(history: History, keys: Collection[int], values: Collection[int
         )
         steps = micro.select(np.isin(micro.key, list(keys)) & ((micro.kind != READ) | is_seen))
         had_steps, has_steps_left = np.diff(micro.offsets) > 0, np.diff(steps.offsets) > 0
-        # A transaction stays if one of its steps does. For any other row, the decision above stands.
+        # A transaction stays if one of its micro-operations does. For any other row, the decision above
+        # stands.
         kept = np.where(had_steps, has_steps_left, kept)
         history = replace(history, micro=steps)
     return renumber_positions(select_rows(history, kept))

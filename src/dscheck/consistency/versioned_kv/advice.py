@@ -31,7 +31,6 @@ def has_store_arguments(history: History) -> bool:
 
 
 def add_model_advice(history: History, results: list[LevelResult]) -> list[LevelResult]:
-    """Add the advice to each witness of a `kv` that has such arguments."""
     if not (any(result.anomalies for result in results) and has_store_arguments(history)):
         return results
     advice = (

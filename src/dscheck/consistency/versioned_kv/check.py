@@ -4,21 +4,9 @@
     bob   put(k, {value: b, if_absent: true}) -> succeeded
 
 No order explains this, since the second `put` would find the key present. The search for an order is in the
-engine: `StoreHistory` compiles the calls, and its `check` returns an outcome, and for a violation the
-*conflicts* that ended the longest orders. This module prepares the times, and turns all that into a
-`LevelResult`.
+engine's `StoreHistory`. This module prepares the times, and makes a `LevelResult` of the outcome.
 
-A `versioned-kv` is a store such as etcd or S3. A key may expire after a time to live (*ttl*), or with a
-*lease*, a timer that several keys share. A *watch* delivers changes as events. `VersionedKeyValue` has the
-user's options:
-
-* `tolerance` and `late` are the seconds by which an expiry may come early and late.
-* `versions` is the rule for versions, which the engine infers if it is not given. Under the rules "revisions"
-  and "consecutive", a version is a *revision*, a store-wide counter of changes.
-
-With `is_initial_unknown`, the store may have had keys and revisions before the log began. The result's
-*account* lists the guesses and assumptions behind the verdict. A check is *vacuous* if it could not have
-failed.
+With `is_initial_unknown`, the store may have had keys and store revisions before the log began.
 """
 
 from __future__ import annotations
@@ -116,9 +104,6 @@ def _order_times(history: History) -> tuple[History, float]:
 
     A recorder's threads read the clock before they append an event, so times can be a little out of order.
     Each time is raised to the greatest one before it: 10, 14, 12, 15 become 10, 14, 14, 15.
-
-    `invoked` and `returned` are the positions of an operation's two events. `NEVER` stands for a missing
-    return.
     """
     if history.invoke_time is None or history.return_time is None:
         return history, 0.0
@@ -136,7 +121,6 @@ def _order_times(history: History) -> tuple[History, float]:
 def _compile(
     history: History, store: VersionedKeyValue, budget: Budget, *, is_initial_unknown: bool
 ) -> StoreHistory:
-    """Translate the calls for the engine. Raises HistoryError for a malformed one."""
     try:
         compiled = StoreHistory(
             history,
@@ -148,7 +132,7 @@ def _compile(
             memory=budget.memory,
         )
     except InvalidCallError as error:
-        # `code` is the number of the offending value, if there is one.
+        # `code` is the value code of the offending value, if there is one.
         row, problem, code = error.args
         if code is not None:
             problem += f" {shorten_input(format_literal(history.values.value(code)))}"
@@ -205,7 +189,6 @@ def _describe_expiry(store: VersionedKeyValue) -> str:
 def _warn_of_untested_parts(
     history: History, store: VersionedKeyValue, compiled: StoreHistory, events: int
 ) -> tuple[str, ...]:
-    """Return warnings about expiry, watches and functions that the history did not really test."""
     warnings = []
     if compiled.longest_ttl and compiled.longest_ttl <= store.tolerance and not isinf(store.tolerance):
         option = format_option("model", f"versioned-kv:tolerance={compiled.longest_ttl / 10:g}")

@@ -8,11 +8,6 @@ it also holds under the stricter rules that may be meant; otherwise it is undeci
 
     tags        a version never stands for two values of a key
     revisions   versions rise with each write to the store
-
-An `Interpretation` has the history as it was read (`source`), the `decisions` on how to understand it, and
-the resulting `history`. An `AlternativeReading` has a function that derives another interpretation from it,
-and a *doubt*: an `Omission` that makes a pass undecided unless that interpretation passes too. The columns of
-a history hold *codes*, integers that stand for values, and NIL is the code of a missing value.
 """
 
 from __future__ import annotations
@@ -98,7 +93,6 @@ def _with_zero_as_absent(interpretation: Interpretation) -> list[Interpretation]
 
 
 def _with_versions(rule: str, interpretation: Interpretation) -> list[Interpretation]:
-    """Return the interpretation with this rule for versions."""
     store = copy(interpretation.decisions.specification)
     assert isinstance(store, VersionedKeyValue)
     store.versions = rule
@@ -125,7 +119,6 @@ def _has_distinct_versions(interpretation: Interpretation) -> bool:
     keys, versions = keys[is_written], history.values.select_field(results[is_written], "version")
     if (versions == NIL).any() or (keys == NIL).any() or (history.outcome[puts] != OK).any():
         return False
-    # `number_groups` numbers the distinct (key, version) pairs from 0.
     distinct_count = number_groups(keys, versions).max(initial=-1) + 1
     return bool(distinct_count == len(keys))
 

@@ -1,25 +1,10 @@
 """Put the engine's conflicts into words: why no operation can follow the longest valid order.
 
-The history is that of a store such as etcd. Each write makes a *revision*, a number that rises across all
-keys. A key expires after its *ttl* (time to live), or with the *lease* that it is attached to. *Compaction*
-discards old revisions. The engine searches for a linearization, and if there is none, it returns a conflict
-for each call that could have come next.
-
-A `StoreConflict` has a `kind`, which selects one of the `_TEMPLATES`, and the parts of that sentence:
+If there is no linearization, the engine returns a `StoreConflict` for each call that could have come next.
+Its `kind` selects one of the `_TEMPLATES`, and its other fields are the parts of that sentence. Here bob's
+put is the `subject`, ann's the `other` call, key k the `cell`, and "exists" the `field`:
 
     bob's put (line 2) succeeded, but its condition is false: key k exists since ann's put (line 1)
-
-    subject   the call that is impossible: bob's put
-    other     the call that it contradicts: ann's put
-    writer    for a stale read, the call that wrote the stale value
-    cell      what they disagree on: ("key", its code), or a lease, or the compaction
-    field     the part of the cell that is wrong, such as "exists" or "version"
-    code      what that field really held, or a revision; for "exists", 1 or 0; None if it is unknown
-
-Values are given by their *codes*, the integers by which a history stores them; a small integer is its own
-code. A call is given as its *origin*: its row in the history, and a flag that is true if not the call is
-meant, but the later expiry that it set. None stands for the initial state. `build_anomaly` is the entry
-point.
 """
 
 from __future__ import annotations
@@ -245,8 +230,6 @@ _TEMPLATES: Final = {
 
 
 class _Wording:
-    """Builds the sentence for one conflict."""
-
     def __init__(self, history: History, conflict: StoreConflict) -> None:
         self._history, self._conflict = history, conflict
 

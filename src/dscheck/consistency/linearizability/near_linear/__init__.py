@@ -3,11 +3,17 @@
 They avoid a search because the results show much of the order. For example, if no value is written twice,
 each read identifies its write. A key that does not meet such a condition is left to the general search.
 
-`dispatch` runs the `Algorithm` (defined in `datatype`) that a data type declares:
+    datatype         the interface: `Algorithm`, and the `KeyResult` that it gives for each key
+    dispatch         runs the algorithm that a data type declares
+    engine           calls the algorithms in Rust, which these three configure:
+      registers
+      collections
+      sets_and_locks
+    logs, payments, unique_ids   the algorithms in Python
+    witness          reduces a violation to a few operations
 
-* `engine` calls the algorithms in Rust. `registers`, `collections` and `sets_and_locks` configure them, and
-  put their findings into words.
-* `logs`, `payments` and `unique_ids` are algorithms in Python.
-
-`witness` then reduces a violation to a few operations.
+The engine works on numbers. It gets the *function role* of each function: for a queue, `enqueue` PUTS,
+`dequeue` TAKES and `peek` OBSERVES. It reports a violated `Rule`, or an `Obstacle` to deciding a key, and
+cites some history rows. An `_explain_*` function makes a sentence of them. Unless its docstring lists the
+rows, they are in the order of its variables.
 """

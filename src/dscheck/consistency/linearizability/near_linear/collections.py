@@ -8,13 +8,7 @@ example, this queue violates OVERTAKEN, since 2 left it while the older 1 was st
     3-4   ann      enqueue(2)
     5-6   bob      dequeue() -> 2
 
-Each `_explain_*` function gets the rows that the engine cites for a rule, or for an `Obstacle`: a reason why
-it cannot decide a key. A *put* adds an element, a *take* removes one, and an *observer* is a take or a peek
-that returned it.
-
-A *row* is the index of an operation in the history, and a *key* names one collection. Unless its docstring
-lists the rows, a function cites them in the order of its variables. An *indeterminate* operation has an
-unknown outcome, for example after a timeout.
+A put adds an element, a take removes one, and an observer is a take or a peek that returned it.
 """
 
 from __future__ import annotations
@@ -171,12 +165,8 @@ def _build_rules(engine_name: str, put: str, take: str, *observers: str) -> Data
 
 
 QUEUE = _build_rules("queue", "enqueue", "dequeue", "peek")
-"""First in, first out. In all these types, a removal or peek that returns nil found the collection empty."""
+"""In all these types, a removal or peek that returns nil found the collection empty."""
 UNORDERED_QUEUE = _build_rules("bag", "enqueue", "dequeue")
-"""A dequeue may remove any element."""
 STACK = _build_rules("stack", "push", "pop", "peek")
-"""Last in, first out."""
 GREATEST_FIRST = _build_rules("greatest", "insert", "poll", "peek")
-"""A priority queue that returns the greatest integer first."""
 LEAST_FIRST = _build_rules("least", "insert", "poll", "peek")
-"""A priority queue that returns the least integer first."""

@@ -1,17 +1,7 @@
 """The interface of the near-linear algorithms: `Algorithm`, and the `KeyResult` that it gives for each key.
 
-Such an algorithm checks the linearizability of one data type in O(n log n) time, but only under conditions
-such as unique values. Each *key* is a separate object, such as one queue. Keys that the algorithm cannot
-decide go to the *general search*, which tries the orders of the operations. A *row* is the index of an
-operation in the history.
-
 An algorithm in Python is a function that `PerKeyAlgorithm` wraps. One in the engine is described by
-`DatatypeRules`, because the engine works on numbers only:
-
-* It gets the *role* of each function. For a queue, `enqueue` PUTS, `dequeue` TAKES and `peek` OBSERVES.
-* It reports a violation as a `Rule` and some rows. If two dequeues returned the same element, that is
-  TAKEN_TWICE with their two rows.
-* It reports an `Obstacle` if it cannot decide a key, such as a value that was enqueued twice.
+`DatatypeRules`.
 """
 
 from __future__ import annotations
@@ -91,13 +81,10 @@ class DatatypeRules:
     """How the engine checks one data type, and how its findings are explained."""
 
     engine_name: str
-    """The name of the engine's algorithm."""
     roles: Mapping[str, int]
     """By function name: OBSERVES, PUTS, TAKES, SWAPS or SCANS."""
     rules: Mapping[int, Explainer]
-    """The explanation of each violation, by its `Rule`."""
     obstacles: Mapping[int, Explainer]
-    """The explanation of each reason why the algorithm does not apply, by its `Obstacle`."""
     has_boolean_results: bool = False
     """Whether the results True and False mean success and failure."""
 
@@ -105,7 +92,6 @@ class DatatypeRules:
         return self.rules[rule](history, rows)
 
     def explain_obstacle(self, history: History, number: int, rows: Sequence[int]) -> str:
-        """Return why the algorithm does not apply."""
         if number == Obstacle.UNSUPPORTED_CALL:
             supported = ", ".join(self.roles)
             return f"{cite(history, rows[0])} is not one of {supported}, or has a malformed argument"
@@ -116,26 +102,23 @@ class DatatypeRules:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class KeyResult:
-    """The result of a near-linear check for one key."""
-
     key: Any
     operations: int
     """The number of its operations that did not fail."""
     verdict: Verdict | None
     """HOLDS or VIOLATED; None if the algorithm does not apply and the general search is needed."""
     witness: Witness | None = None
-    """If violated: the operations that show it, and a sentence that explains it."""
+    """Set if the key is violated."""
     position: int | None = None
-    """If violated: the completion that establishes the violation, as its rank among all invocations and
-    completions. None if it is unknown."""
+    """If violated: the event position of the completion that establishes the violation; None if unknown."""
     cited_rows: tuple[int, ...] = ()
     """If violated: the rows that the witness's sentence cites."""
     reason: str = ""
-    """If the algorithm does not apply: the reason."""
+    """Why the algorithm does not apply, if it does not."""
 
 
 class Algorithm(ABC):
-    """A near-linear check of linearizability. The general search takes the keys that it does not decide."""
+    """A near-linear check of linearizability."""
 
     def applies_to(self, history: History, specification: Specification) -> bool:
         """Whether the algorithm would give the same verdicts as the specification on this history."""
@@ -167,16 +150,15 @@ class PerKeyAlgorithm(Algorithm):
     """An algorithm in Python that checks one key at a time. It ignores `seconds` and `reasons`."""
 
     find_violation: Callable[[History, Sequence[int]], Violation | None]
-    """Gets the rows of one key, without the failed operations, which had no effect. It returns None if they
-    are linearizable, and may raise NotApplicableError."""
+    """Gets the history rows of one key in order of invocation, without the failed operations. It returns None
+    if they are linearizable, and may raise NotApplicableError."""
 
     def check_keys(
         self, history: History, rows: Codes | None, *, seconds: float | None, reasons: bool
     ) -> list[KeyResult]:
         selected = np.arange(len(history)) if rows is None else np.sort(rows)
         selected = selected[history.outcome[selected] != FAIL]
-        # Group the rows by key. `keys` has the sorted integer codes of the keys, and `rows_by_key` is
-        # parallel.
+        # `keys` has the sorted codes of the keys, and `rows_by_key` is parallel.
         keys, first_index = np.unique(history.key[selected], return_index=True)
         order = np.argsort(history.key[selected], kind="stable")
         rows_by_key = np.split(selected[order], np.searchsorted(history.key[selected][order], keys)[1:])

@@ -12,7 +12,6 @@ from dscheck.histories.values import Codes
 
 
 def list_supported() -> list[str]:
-    """Return the data types that have a near-linear algorithm."""
     return list_data_types(lambda data_type: data_type.near_linear is not None)
 
 
@@ -24,15 +23,9 @@ def check_keys(
     seconds: float | None = None,
     reasons: bool = True,
 ) -> list[KeyResult]:
-    """Check each key in O(n log n) time for n operations; return the results in order of first appearance.
+    """Check each key in O(n log n) time for n operations. The arguments are those of `Algorithm.check_keys`.
 
-    Args:
-        rows: the operations to check (int64, in any order); all by default.
-        seconds: the time limit. Keys that were not reached by then are reported as not applicable.
-        reasons: whether to explain why the algorithm does not apply to a key.
-
-    Raises:
-        DscheckError: the data type has no such algorithm, or the event positions are invalid.
+    Raises DscheckError if the data type has no such algorithm, or if the event positions are invalid.
     """
     algorithm = get_data_type(datatype).near_linear
     if algorithm is None:

@@ -1,17 +1,11 @@
 """Run one of the engine's near-linear algorithms on all keys of a history, and decode its results.
 
 The engine has algorithms for registers (Gibbons and Korach, "Testing shared memories", SIAM J. Comput. 26,
-1997), queues, stacks, priority queues, bags, sets and locks. A data type's `DatatypeRules` select one, say
-what each function does (its *role*), and turn the engine's numbers into sentences.
+1997), queues, stacks, priority queues, bags, sets and locks.
 
 The engine's collections start empty. So a queue with the initial contents [1, 2] is checked with two further
-rows, which enqueue them before the history begins. These rows are appended after the *recorded* ones, and are
-left out of the results.
-
-A *key* is one object, such as one queue, and a *row* is the index of an operation in the history. The engine
-gets each value as its *code*, an integer that is equal for equal values. The codes from COMPOUND up to ATOM
-stand for lists, sets and maps: `values.kinds[code - COMPOUND]` says which, and `values.items` and
-`values.offsets` hold their contents. Two roles occur here: PUTS adds an element, and SCANS reads a whole set.
+history rows, which enqueue them before the history begins. These rows are appended after the recorded ones,
+and are left out of the results.
 """
 
 from __future__ import annotations
@@ -74,13 +68,6 @@ class EngineAlgorithm(Algorithm):
     def check_keys(
         self, history: History, rows: Codes | None, *, seconds: float | None, reasons: bool
     ) -> list[KeyResult]:
-        """Return the result of each key. Its verdict is None if the algorithm cannot decide that key.
-
-        Args:
-            rows: the operations to check; None for all.
-            seconds: the time limit, if any.
-            reasons: whether to explain in words why a key was not decided.
-        """
         rules = self.select_rules(history)
         recorded_rows = len(history)
         # A register needs no further rows, since the engine takes its initial value as an argument.
@@ -119,7 +106,7 @@ class EngineAlgorithm(Algorithm):
 def _decode_result(
     history: History, recorded_rows: int, rules: DatatypeRules, raw: _EngineResult, reasons: bool
 ) -> KeyResult:
-    """Decode the engine's result for one key. Rows from `recorded_rows` on stand for the initial contents."""
+    """Rows from `recorded_rows` on stand for the initial contents."""
     operations = raw.operation_count - int((history.key[recorded_rows:] == raw.key).sum())
     name = history.values.value(raw.key)
     if raw.verdict == _ACCEPTED:
@@ -133,7 +120,6 @@ def _decode_result(
         sentence=rules.explain_violation(history, raw.reason, raw.cited_rows),
         minimal=raw.is_minimal,
     )
-    # The rank, among all events, of the completion that establishes the violation.
     position = int(history.returned[raw.violating_row]) if is_recorded else None
     return KeyResult(
         key=name,

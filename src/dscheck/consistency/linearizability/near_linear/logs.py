@@ -12,11 +12,6 @@ record that was neither acknowledged nor polled is ignored: a linearization with
 
 A `send` appends its argument and returns the offset, and a `poll` returns [offset, value] pairs. An `assign`
 lets a consumer start at another position. A `commit` is accepted, but constrains nothing here.
-
-Operations are given by their *rows* in the history, in order of invocation and without the failed ones. The
-outcome is OK or INFO. An INFO operation is *indeterminate*: it may take effect at any time after its
-invocation, or never, and its `returned` is later than every event. Values are stored as integer *codes*. A
-`Violation` is a pair of the offending rows and a sentence.
 """
 
 from __future__ import annotations
@@ -42,7 +37,6 @@ class _PolledRecord(NamedTuple):
 
 
 def find_violation(history: History, rows: Sequence[int]) -> Violation | None:
-    """Return a violation among these operations on one log. Raises NotApplicableError if it cannot decide."""
     return _PartitionChecker(history, rows).find_violation()
 
 
@@ -86,7 +80,6 @@ class _PartitionChecker:
     def _get_items(self, code: int) -> Sequence[int] | None:
         """Return the item codes of a list; None if the value is not a list."""
         values = self._history.values
-        # The codes from COMPOUND up to ATOM are those of containers, and `kinds` has the type of each.
         is_list = COMPOUND <= code < ATOM and values.kinds[code - COMPOUND] == LIST
         return values.item_codes(code) if is_list else None
 

@@ -8,13 +8,12 @@ payments. Here the retry was charged again:
     3-4   ann      pay([a, 10])
     5-6   bob      read() -> 20      the sum must be 10
 
-Each call of `pay` is a *request*, and the requests with one id belong to one *payment*. A request that
-returns False is *refused*. Any other is *accepted*, and it is also *confirmed* if it completed, and did not
-time out. A confirmed request returns nil, True, or a *receipt*, which must be the same for the whole payment.
+Each call of `pay` is a request, and the requests with one id belong to one payment. A request that returns
+False is refused. Any other is accepted, and it is also confirmed unless it is indeterminate. A confirmed
+request returns nil, True, or a receipt, which must be the same for the whole payment.
 
 The first accepted request to take effect makes the payment. So the payment is made by the time that any
 confirmed request completes. A refused request must have come before the payment, or have another amount.
-Times are *positions* in the order of all invocations and completions, and NEVER is after all of them.
 
 A read that overlaps no payment must return the sum of those before it. If a read overlaps one, the history is
 left to the general search for a linearization.
@@ -42,13 +41,6 @@ from dscheck.specifications.numbers import (
 
 
 def find_violation(history: History, rows: Sequence[int]) -> Violation | None:
-    """Return a violation among these operations on one account: the rows that show it, and a sentence.
-
-    `rows` are in the order of their invocations, and include no failed operation. The history holds each
-    argument and result as an integer code, which `history.values` converts from and to the value.
-
-    Raises NotApplicableError if it cannot decide.
-    """
     requests, reads = defaultdict[int, list[int]](list), list[int]()
     for row in rows:
         function, argument = history.functions[history.function[row]], int(history.argument[row])
@@ -78,11 +70,10 @@ class _Payment:
         self._accepted = [row for row in rows if history.result[row] != refusal]
         """The requests that may have made the payment."""
         self._confirmed = [row for row in self._accepted if history.outcome[row] == OK]
-        """The accepted requests that completed."""
         self.earliest = min((int(history.invoked[row]) for row in self._accepted), default=NEVER)
-        """The position before which the payment cannot have been made."""
+        """The event position before which the payment cannot have been made."""
         self.latest = min((int(history.returned[row]) for row in self._confirmed), default=NEVER)
-        """The position by which the payment had certainly been made."""
+        """The event position by which it had certainly been made."""
 
     def _parse_amount(self, row: int) -> Number:
         return to_number(self._history.values.value(int(self._history.argument[row]))[1])

@@ -12,18 +12,12 @@ between them is the value's *zone*. If the completion comes first, the register 
 throughout: here 1, from time 2 to 5. Otherwise it must hold the value at some point of the zone: here 2,
 between time 3 and 4. That zone is nested in the other, so the history is not linearizable.
 
-Each `_explain_*` function gets the rows that the engine cites for a violation (a `Rule`), or for a key that
-it cannot decide (an `Obstacle`). A zone is cited as two rows: its first completion and its last invocation.
+Compare-and-sets form chains: write(1), the reads of 1, cas(1, 2), the reads of 2, and so on. These must take
+effect in this order, with no other write among them. So a whole chain has one zone, even though the value
+changes within it.
 
-A *row* is the index of an operation in the history. The initial value has no write, so the engine cites a row
-past the end of the history for it. A *key* names one register.
-
-Compare-and-sets form *chains*: write(1), the reads of 1, cas(1, 2), the reads of 2, and so on. These must
-take effect in this order, with no other write among them. So a whole chain has one zone, even though the
-value changes within it.
-
-At the end of the file, `roles` says what each function does: it OBSERVES the value, PUTS a new one, or SWAPS
-it if it is the expected one.
+The engine cites a zone as two history rows: its first completion and its last invocation. The initial value
+has no write, so a row past the end of the history stands for it.
 """
 
 from __future__ import annotations
@@ -54,7 +48,6 @@ def _explain_read_before_write(history: History, rows: Sequence[int]) -> str:
 
 
 def _format_zone(history: History, first: int, last: int) -> str:
-    """Format the period in which the register must hold a value. A row past the end is the initial value."""
     begin = f"the completion of {cite(history, first)}" if first < len(history) else "the beginning"
     return f"from {begin} to the invocation of {cite(history, last)}"
 
@@ -149,7 +142,6 @@ REGISTER = DatatypeRules(
     rules=_RULES,
     obstacles=_OBSTACLES,
 )
-"""Reads and writes."""
 
 CAS_REGISTER = DatatypeRules(
     engine_name="register",
@@ -158,7 +150,6 @@ CAS_REGISTER = DatatypeRules(
     obstacles=_OBSTACLES,
     has_boolean_results=True,
 )
-"""Reads, writes, and compare-and-sets with an argument (old, new); the result False means unequal."""
 
 KEY_VALUE = DatatypeRules(
     engine_name="register",
@@ -167,4 +158,4 @@ KEY_VALUE = DatatypeRules(
     obstacles=_OBSTACLES,
     has_boolean_results=True,
 )
-"""Gets, puts and compare-and-sets. Keys with appends or deletes are left to the general search."""
+"""Keys with appends or deletes are left to the general search."""

@@ -11,11 +11,6 @@ because it needs a free lock, and no release can come before it:
 
 The engine treats a lock as one element, which is present while the lock is held. A rule is named after the
 state that the operation met: PRESENT if it needed the element absent, and ABSENT if it needed it present.
-
-Each `_explain_*` function gets the rows (indices of operations) that the engine cites for a violation, a
-`Rule`, or for a set that it cannot decide, an `Obstacle`. `roles` says what each function does: it PUTS an
-element, TAKES one, OBSERVES whether one is present, or SCANS the whole set. `has_boolean_results` says that
-True and False mean success and failure.
 """
 
 from __future__ import annotations

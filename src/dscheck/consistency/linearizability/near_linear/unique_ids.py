@@ -7,12 +7,10 @@ operations. The history is linearizable if that order respects real time. This o
     1-2   ann      next() -> 8
     3-4   bob      next() -> 5
 
-A sequence may have gaps. Its *update*, `next`, returns a number greater than all earlier results, and its
+A sequence may have gaps. Its update, `next`, returns a number greater than all earlier results, and its
 `read` returns one that is not less. Its initial value is the last number that was issued before the history.
 
-Each *key* is a separate generator, and a *row* is the index of an operation in the history. Results are
-stored as *codes*, integers that are equal for equal values. Only successful operations with a result are
-compared, since the others cannot contradict anything.
+Only successful operations with a result are compared, since the others cannot contradict anything.
 """
 
 from __future__ import annotations
@@ -41,10 +39,6 @@ class _Conflict(NamedTuple):
 
 
 def check(history: History, rows: Codes | None = None, *, is_sequence: bool) -> list[KeyResult]:
-    """Check each key among `rows` (None for all), and return the results in order of first appearance.
-
-    A verdict of None leaves the key to the general search.
-    """
     selected = np.arange(len(history)) if rows is None else rows
     selected = selected[history.outcome[selected] != FAIL]
     with_result = selected[(history.outcome[selected] == OK) & (history.result[selected] != NIL)]
@@ -71,10 +65,7 @@ def check(history: History, rows: Codes | None = None, *, is_sequence: bool) -> 
 
 
 def _find_duplicate(history: History, rows: Codes, results: Codes) -> _Conflict | None:
-    """Find the two operations with the same result whose second completes first.
-
-    `results` is parallel to `rows`.
-    """
+    """Find the two operations with equal `results` whose second completes first."""
     order = np.lexsort((history.returned[rows], results))
     rows, results = rows[order], results[order]
     # The indices whose result equals the next one.
@@ -171,8 +162,6 @@ def _build_result(history: History, key: Any, operations: int, conflict: _Confli
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class IdAlgorithm(Algorithm):
-    """Checks that results are distinct; those of a sequence must also increase."""
-
     is_sequence: bool
 
     def check_keys(

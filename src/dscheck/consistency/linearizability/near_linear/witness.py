@@ -1,9 +1,5 @@
 """Reduce a violation that a near-linear algorithm found to a few operations that prove it.
 
-A *near-linear algorithm* checks the linearizability of one data type quickly. The *general search* tries the
-orders of the operations, and works for any type. A *witness* is the operations that prove a violation, with a
-sentence that explains it. It is *minimal* if it needs each of them.
-
 A violation concerns only a few values. If a queue returned 2 before the older 1, the proof needs only the
 enqueues and dequeues of 1 and 2, however long the history is. These *related* operations are few enough for
 the general search.
@@ -15,12 +11,8 @@ that remains is one of the recorded history too:
    enqueue and the dequeue of 3. The other values still leave in the order in which they came. Likewise, if a
    register's writes and reads of 3 are deleted, each read of 2 still follows its write of 2. `_minimise`
    keeps all operations of a lock or of a collection with initial elements, for which this argument fails.
-2. More and more of the related operations are made *optional*, which means that they may or may not have
-   happened, for as long as the violation remains. A valid order stays valid, since it may still include them.
-
-Operations are given by their *rows* in the history. Their outcome is OK, FAIL (no effect) or INFO
-(indeterminate). Keys and values are integer *codes*: NIL is that of nil, and those from COMPOUND up to ATOM
-are lists, sets and maps. `table` caches the transitions of the data type's `specification` for the search.
+2. More and more of the related operations are made optional, for as long as the violation remains. A valid
+   order stays valid, since it may still include them.
 """
 
 from __future__ import annotations
@@ -63,13 +55,9 @@ def build_witness(
 ) -> Witness:
     """Return the witness to show for one key, given the algorithm's `result` with its preliminary witness.
 
-    1. For a register, a read of an overwritten value is the simplest proof, and is used if there is one.
-       Otherwise the preliminary witness is minimised, and gets the writes of the values that it shows.
-    2. `add_support` adds the updates that explain the results shown, so that these do not look wrong by
-       themselves. A `PerKeyAlgorithm`, one that is written in Python, needs neither that nor minimising: it
-       cites operations that conflict whatever else happened.
-    3. The longest linearizable prefix is added, if that is cheap. The search is *stuck* at the operation that
-       cannot follow it. `mark_impossible` marks that one if it is wrong whatever the others returned.
+    For a register, a read of an overwritten value is the simplest proof, and is used if there is one. A
+    `PerKeyAlgorithm` needs neither minimising nor support: it cites operations that conflict whatever else
+    happened.
     """
     assert result.witness is not None
     rows = np.flatnonzero((history.key == key) & (history.outcome != FAIL))
@@ -102,7 +90,7 @@ def _minimise(
     """Return the witness with as few operations as can be found quickly. `rows` are all those of its key."""
     name, initial_contents = table.specification.name, table.specification.beginning
     data_type = get_data_type(name)
-    if isinstance(data_type.near_linear, PerKeyAlgorithm):  # its rows conflict whatever else happened
+    if isinstance(data_type.near_linear, PerKeyAlgorithm):
         return witness
     # In two cases, no operation can be left out as unrelated. A lock has no values by which to select them.
     # And a collection would keep its initial elements if the operations that removed them were left out.
@@ -176,11 +164,9 @@ def add_writers(
 def _add_prefix(
     history: History, table: TransitionTable, rows: Rows, witness: Witness, budget: Budget
 ) -> Witness:
-    """Add the longest linearizable prefix to a witness, if it is found quickly."""
     if len(rows) > _MAX_PREFIX_OPERATIONS:
         return witness
     search = HistorySearch.prepare_rows(history, rows, table)
-    # The search numbers its keys (objects) from 0, and `rows` have only one.
     prefix = search.find_longest_prefix(budget.remaining(_PREFIX_SECONDS), object_=0)
     if prefix is None or prefix.stuck is None:
         return witness
@@ -239,7 +225,6 @@ def _flatten_values(history: History, codes: Rows) -> set[int]:
 def _add_containers(history: History, values: set[int]) -> Rows:
     """Return these codes and those of the lists and sets that contain one of them."""
     codes = np.fromiter(values, np.int64)
-    # `items` has the elements of all lists and sets, one after another, and `offsets` the start of each.
     item_indices = np.flatnonzero(np.isin(np.frombuffer(history.values.items, np.int64), codes))
     owners = np.searchsorted(np.frombuffer(history.values.offsets, np.int64), item_indices, "right") - 1
     return np.union1d(codes, COMPOUND + owners)
