@@ -37,10 +37,7 @@ def parse_share(level: str) -> Fraction:
 
 
 def check_availability(history: History, level: str) -> Finding:
-    """Find the functions that never succeeded, or else too small a share of successful operations.
-
-    `level` is `available`, with or without a share. The result has no anomalies if the level holds.
-    """
+    """Find the functions that never succeeded, or else too small a share of successful operations."""
     is_ok = history.outcome == OK
     anomalies = []
     for name in history.functions:
@@ -59,6 +56,5 @@ def check_availability(history: History, level: str) -> Finding:
 
 
 def _report(rows: np.ndarray, sentence: str) -> Anomaly:
-    """Return an anomaly that shows the first of these operations. It has no informal (`everyday`) name."""
     witness = Witness(operations=tuple(rows[:_MAX_WITNESS_OPERATIONS].tolist()), sentence=sentence)
     return Anomaly(name="unavailable", everyday="", witness=witness)

@@ -7,13 +7,8 @@
     session-ordered  the offsets of a log increase in each process's sends, and in its polls
     available        every function succeeds at least once; with `available:0.9`, so do 90 % of all calls
 
-A *final read* is one that is marked as taken after the system had healed, or else a process's last call after
-all updates. A *log* is like Kafka's: a *send* appends a record at the next *offset*, and a *poll* returns
-records with their offsets.
-
-This module only dispatches. The caller chooses the `check_` function for the history's data type, and passes
-the names of the levels. The algorithms are in other modules. Each returns a `Finding`, which has the
-anomalies or a reason for being undecided, and `_check_each` makes a `LevelResult` of it.
+The caller chooses the `check_` function for the history's data type. The algorithms for logs, such as
+Kafka's, are in `deliveries`.
 """
 
 from __future__ import annotations
@@ -138,7 +133,6 @@ def _check_each(
 
 
 def _group_by_key(history: History) -> list[list[int]]:
-    """Return the rows of each key."""
     rows: dict[int, list[int]] = {}
     for row, key in enumerate(history.key.tolist()):
         rows.setdefault(key, []).append(row)

@@ -2,14 +2,8 @@
 
     add(1), add(2), add(4) timed out, add(8) failed
 
-The acknowledged updates count, the failed one does not, and the *indeterminate* one may. So a final read must
+The acknowledged updates count, the failed one does not, and the indeterminate one may. So a final read must
 return 3 or 7.
-
-The *final reads* are those that the history marks as such. Without marks, a final read is the last operation
-of its process, and begins after all acknowledged updates have completed and all others have begun.
-
-Operations are given by their rows in the history. An indeterminate update never completes, so its `returned`
-is later than every event.
 """
 
 from __future__ import annotations
@@ -51,7 +45,6 @@ class _Totals:
 
     @property
     def bounds(self) -> tuple[int, int]:
-        """The least and the greatest possible value."""
         return (
             self.acknowledged + sum(amount for amount in self.optional if amount < 0),
             self.acknowledged + sum(amount for amount in self.optional if amount > 0),

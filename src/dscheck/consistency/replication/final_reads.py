@@ -1,10 +1,10 @@
-"""Select the *final reads*: those that must reflect all updates, and so show whether replicas converged.
+"""Select the final reads: those that must reflect all updates, and so show whether replicas converged.
 
     ann   add(1), read()
     bob   read(),          read()
 
 Unless the input marks them, the final reads are here the last read of each process, since both begin after
-the add has completed. Operations are given by their rows in the history.
+the add has completed.
 """
 
 from __future__ import annotations
@@ -18,7 +18,6 @@ NO_FINAL_READ: Final = "no process ended with a successful read after the last u
 
 
 def list_marked(history: History, rows: list[int]) -> list[int]:
-    """Return those of the rows that are marked as final reads."""
     return [] if history.final is None else [row for row in rows if history.final[row]]
 
 

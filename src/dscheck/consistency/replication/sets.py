@@ -2,19 +2,14 @@
 
     add(1), add(2), then bob: read() -> [2], and then ann: read() -> [1, 2]
 
-These are the *final reads*: the last read of each process, if it began after all adds. An input may instead
-*mark* some reads as final. The history above is
+Both reads are final. This history is
 
 * not `convergent`, because bob's final read lacks 1;
 * `lossless`, because the very last read has both elements;
 * not `prefix-closed`, because bob has 2 without 1, which was acknowledged before the add of 2 began.
 
-The three `check_` functions decide these levels, in that order. The first two require a read to have the
-elements that were *known* when it began: their add was acknowledged, or a read had returned them.
-
-Operations are given by their *rows* in the history, which are in the order of invocation. `history.invoked`
-and `history.returned` give the rank of these events among all events. An add's outcome is OK (acknowledged),
-FAIL (no effect), or unknown. Values are integer *codes*, which `history.values` decodes.
+The first two levels require a read to have the elements that were known when it began: their add was
+acknowledged, or a read had returned them.
 """
 
 from __future__ import annotations
@@ -39,7 +34,6 @@ class _Occurrence(NamedTuple):
 
     name: str
     everyday: str
-    """The name in plain words."""
     sentence: str
     rows: tuple[int, ...]
 
@@ -66,11 +60,10 @@ class GrowOnlySet:
         """The successful adds, in the order of their completion."""
 
     def get_elements(self, read: int) -> set[int]:
-        """Return what a read returned. Raises DscheckError if that is neither a collection nor nil."""
+        """Return the value codes in a read's result. Raises DscheckError unless it is a collection or nil."""
         code, values = int(self.history.result[read]), self.history.values
         if code == NIL:
             return set()
-        # The codes from COMPOUND up to ATOM are those of lists, sets and maps.
         if not COMPOUND <= code < ATOM or values.kinds[code - COMPOUND] == MAP:
             raise DscheckError(
                 f"{self.history.name} has a read of {format_value(values.value(code))} at "

@@ -1,7 +1,6 @@
-"""Split a history of registers or lists into *accesses*: single reads and writes of one key.
+"""Split a history of registers or lists into accesses.
 
-The checks of weak consistency work on accesses, sorted by session (that is, by process) and then in the
-session's order. An access is identified by its index in that order. `extract_accesses` returns them as
+The accesses are sorted by session, and then in the session's order. `extract_accesses` returns them as
 columns:
 
     row  operation                        access  session  write  key  value
@@ -11,17 +10,11 @@ columns:
 
 * A compare-and-set is a read immediately followed by a write. If the comparison fails, it only shows that the
   value differed from the expected one.
-* Each step of a transaction is a separate access: atomicity is left to the isolation levels.
+* Each micro-operation is a separate access: atomicity is left to the isolation levels.
 * Failed operations are omitted.
-* An indeterminate write, such as one that timed out, is extracted with a flag. The engine keeps it only if
-  it was read, which is the least constraining possibility.
+* An indeterminate write is extracted with a flag. The engine keeps it only if it was read, which is the least
+  constraining possibility.
 * A read of a list counts as a read of its last element. The list also shows the order of the appends.
-
-A history has a *row* for each operation, whose outcome is OK, FAIL or INFO (indeterminate). The steps of all
-transactions are in `history.micro`, and those of row i are at `offsets[i]:offsets[i + 1]`. Processes, keys
-and values are integer *codes*, of which NIL stands for nil. Lists, sets and maps are *compound* values. The
-one with index i has the code `COMPOUND + i`, the kind `values.kinds[i]`, and the item codes
-`values.items[values.offsets[i] : values.offsets[i + 1]]`.
 """
 
 from __future__ import annotations
@@ -56,7 +49,6 @@ DIFFERS: Final = 16
 """The read of a compare-and-set whose comparison failed."""
 
 
-# The *source* of a read is the access that wrote its value. There are two special sources.
 INITIAL_SOURCE: Final = -1
 """The source of a read of the initial value."""
 NOT_A_READ: Final = -2
@@ -82,29 +74,24 @@ class Sources(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class SessionAccesses:
-    """The accesses of a history, grouped by session."""
-
     history: History
     columns: dict[str, npt.NDArray[np.generic]]
     """The engine's input. These columns have one entry per access:
 
         session         the number of its session
-        before          the previous access in session order, or NO_ACCESS
+        before          the previous access in session order, or NO_ACCESS, which is greater than every index
         write           1 for a write, 0 for a read
         flags           a combination of PENDING, SHADOWED, ...
-        key, value      codes, which `history.values` decodes
+        key, value      value codes
         list            for a read of a list, its index among the history's compound values; otherwise -1
-        row             the row of its operation in the history
-        begin, end      the positions of that operation's invocation and completion among all events
+        row             its history row
+        begin, end      the event positions of that operation's invocation and completion
         started, ended  their timestamps, or the positions if there are none
 
     Two more, `earlier` and `later`, list the pairs of writes that the database's timestamps order.
     """
     processes: IntArray
-    """The process code of each session.
-
-    Each indeterminate operation after which its process continued has its own session, at the end.
-    """
+    """The value code of each session's process. The extra sessions of `session_order` come last."""
     initial: int
     """The code of every key's initial value."""
     failed_comparisons: int
@@ -119,8 +106,6 @@ class SessionAccesses:
 
 
 class _Accesses(NamedTuple):
-    """Columns with an entry for each access."""
-
     row: IntArray
     step: IntArray
     """Orders the accesses within a row."""
@@ -158,7 +143,6 @@ class _AccessBatches:
 
 
 def extract_accesses(history: History) -> SessionAccesses:
-    """Extract the accesses. Raise DscheckError unless the history is of registers or lists."""
     _validate_functions(history)
     # The checks assume that lists start empty. If they start as [1], a read of [1, 2] becomes one of [2].
     history = strip_initial_elements(history) if _has_appends(history) else history
@@ -262,7 +246,6 @@ def _add_compare_and_sets(history: History, batches: _AccessBatches) -> tuple[in
 
 
 def _split_cas_arguments(history: History, rows: IntArray) -> tuple[IntArray, IntArray]:
-    """Return the expected and the new value of each compare-and-set."""
     values, codes = history.values, history.argument[rows]
     # The index of each argument among the compound values. It is out of range if the argument is not one.
     lists = codes - COMPOUND
@@ -276,7 +259,7 @@ def _split_cas_arguments(history: History, rows: IntArray) -> tuple[IntArray, In
 
 
 def _add_micro_operations(history: History, batches: _AccessBatches) -> None:
-    """Add the steps of transactions: the reads of committed ones, and the writes of all that did not fail."""
+    """Add the reads of committed transactions, and the writes of all that did not fail."""
     micro = history.micro
     if micro is None:
         return

@@ -3,9 +3,6 @@
 For example, if two processes both wrote 1, it is unknown which write a read of 1 saw, and the check of
 `causal-consistency` may be undecided. The search for a linearization does not need to know. If it finds one,
 every level that linearizability implies holds too.
-
-A `BoundedLevel` is the name of a level, with the bounds of `bounded-staleness`: how many `versions` (k) and
-how much `time` (t) a read may be behind. `implications` says which levels imply which.
 """
 
 from __future__ import annotations
@@ -55,9 +52,8 @@ def decide_remaining(
 def _mark_implied(level: BoundedLevel, result: LevelResult, stronger: str) -> LevelResult:
     """Return the result as holding because a stronger level holds.
 
-    For bounded staleness, the result's measures `enough_k` and `enough_t` are bounds under which the history
-    is known to pass. A linearizable history passes with the least ones, k = 1 and t = 0. If another level is
-    the reason, then the history is known to pass with this level's own bounds.
+    A linearizable history passes with the least bounds on staleness, k = 1 and t = 0. If another level is the
+    reason, then the history is known to pass with this level's own bounds.
     """
     measures = dict(result.measures)
     if level.name == "bounded-staleness":
@@ -70,7 +66,6 @@ def _mark_implied(level: BoundedLevel, result: LevelResult, stronger: str) -> Le
 
 def _is_linearizable(history: History, limits: Limits) -> bool:
     """Whether a non-transactional history is proved linearizable within a short time."""
-    # Linearizability needs the real-time order. `micro` has the steps of transactions, if there are any.
     if not history.ordered_in_time or history.micro is not None:
         return False
     seconds = (
@@ -79,8 +74,8 @@ def _is_linearizable(history: History, limits: Limits) -> bool:
         else min(limits.seconds, _MAX_LINEARIZABILITY_SECONDS)
     )
     try:
-        validate_positions(history)  # the invocations and completions must be in one strict order
-        table = get_table(build_specification(history))  # a cache of the data type's transitions
+        validate_positions(history)
+        table = get_table(build_specification(history))
         holds, _ = realtime.is_linearizable(history, table, Limits(seconds=seconds, memory=limits.memory))
     except (DscheckError, HistoryError):
         return False

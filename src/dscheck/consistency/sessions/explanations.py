@@ -1,19 +1,4 @@
-"""Describe the reads and writes of registers, for the explanations of anomalies.
-
-An *access* is one read or write of one key, given by its index in the columns of `SessionAccesses`.
-`AccessExplainer.describe` turns it into words, such as "process 3 wrote 1 to key x (line 5)".
-
-A *session* is the sequence of one process's accesses. The accesses are sorted by session, and then in the
-session's order. These columns are used here:
-
-    row         the index of the access's operation in the history; a compare-and-set has two accesses
-    key, value  integer codes, which `history.values` decodes; a read of a list has its last element
-    list        negative unless the access is a read of a list
-    before      the previous access in session order, or NO_ACCESS, which is greater than every index
-    flags       CHAINED: the write of a compare-and-set
-                DIFFERS: the read of a compare-and-set that did not find the expected `value`
-                PENDING: a write that is *indeterminate*, which means that its outcome is unknown
-"""
+"""Describe accesses for the explanations of anomalies, as in "process 3 wrote 1 to key x (line 5)"."""
 
 from __future__ import annotations
 
@@ -35,7 +20,6 @@ _MAX_LINES_LISTED: Final = 4
 
 
 def describe_cycle_of_rows(history: History, rows: Iterable[int]) -> str:
-    """State that these operations form a cycle. Name their lines if there are few."""
     locations = [format_location(history, row) for row in dict.fromkeys(rows)]
     if len(locations) == 1:
         return f"the operation at {locations[0]} would have to precede itself"
@@ -46,8 +30,6 @@ def describe_cycle_of_rows(history: History, rows: Iterable[int]) -> str:
 
 @dataclass(frozen=True, slots=True)
 class AccessExplainer:
-    """Describes the accesses of one history."""
-
     accesses: SessionAccesses
     seen_by: Mapping[int, int] = field(default_factory=dict)
     """By the row of an indeterminate operation, a read (an access) that shows that it took effect."""
@@ -71,12 +53,10 @@ class AccessExplainer:
         return format_value(self.accesses.history.values.value(int(self.accesses.columns["value"][access])))
 
     def format_process(self, access: int) -> str:
-        """Return the process of an access: `process 3`."""
         session = int(self.accesses.columns["session"][access])
         return self.format_session(session)
 
     def format_session(self, session: int) -> str:
-        """Return the process of a session: `process 3`."""
         name = format_value(self.accesses.history.values.value(int(self.accesses.processes[session])))
         return f"process {name}" if name.isdigit() else name
 
@@ -103,7 +83,6 @@ class AccessExplainer:
         return f"{self.format_process(access)} {self.format_action(access)}"
 
     def describe_cycle(self, accesses: Iterable[int]) -> str:
-        """State that the operations of these accesses form a cycle."""
         return describe_cycle_of_rows(self.accesses.history, map(self.get_row, accesses))
 
     def build_witness(
@@ -115,11 +94,10 @@ class AccessExplainer:
         details: tuple[str, ...] = (),
         minimal: bool = False,
     ) -> Witness:
-        """Build a witness, the operations that show an anomaly, from these accesses.
+        """Build a witness from these accesses.
 
         An indeterminate write proves nothing by itself, so the read that saw it is added. That read may be
-        part of another indeterminate operation, so this repeats. `minimal` states that the witness has no
-        unnecessary operation.
+        part of another indeterminate operation, so this repeats.
         """
         rows = {self.get_row(access) for access in accesses}
         stack = list(rows)
@@ -132,20 +110,7 @@ class AccessExplainer:
         )
 
     def is_session_ordered(self, earlier: int, later: int) -> bool:
-        """Return whether one access precedes another in session order.
-
-        An indeterminate operation follows the earlier operations of its process. But it may take effect at
-        any later time, so it precedes none. If its process went on, it therefore has a session of its own:
-
-            ann: write(x, 1), write(x, 2) with unknown outcome, read(x)
-
-            access  session  before
-            0       0        NO_ACCESS    write(x, 1)
-            1       0        0            read(x)
-            2       1        0            write(x, 2)
-
-        Access 0 precedes 1 and 2, but 1 and 2 are unordered.
-        """
+        """Return whether one access precedes another in session order, as `session_order` defines it."""
         session, before = self.accesses.columns["session"], self.accesses.columns["before"]
         if session[earlier] == session[later]:
             return earlier < later

@@ -1,9 +1,8 @@
 """Compute the start and end times by which staleness is measured, finer than the timestamps if necessary.
 
 Clocks are coarse, so many events share a timestamp. Their order may be known all the same, from the lines of
-the file, or because they belong to one process. The history then has that order in its *positions*, which
-number all invocations and completions: `invoked` and `returned` are positions, and `invoke_time` and
-`return_time` are timestamps. To keep the order in the times, each nanosecond is split into *ticks*:
+the file, or because they belong to one process. The history then has that order in its event positions. To
+keep it in the times, each nanosecond is split into ticks:
 
     operation  nanoseconds  ticks (2 per nanosecond)
     write(1)   0 to 5       0 to 10
@@ -27,8 +26,6 @@ _MAX_TICKS = 2**62
 
 @dataclass(frozen=True)
 class AccessTimes:
-    """The start and end of each access: one read or write of one key."""
-
     columns: dict[str, npt.NDArray[np.generic]]
     """`begin` and `end` are event positions; `started` and `ended` are times in ticks."""
     ticks_per_ns: int
@@ -71,8 +68,7 @@ def _subdivide_nanoseconds(
     """
     count = len(history)
     times = np.concatenate([invoke_times, return_times])
-    # The events by position, without the completions that never came. Row r's invocation is r, and its
-    # completion `count + r`. The arrays below are parallel to this one.
+    # The arrays below are parallel to `order`.
     order = sort_events(history)
     sorted_times, is_invocation = times[order], order < count
     time_steps = np.diff(sorted_times)

@@ -1,8 +1,8 @@
-"""Divide the reads and writes of a history, its *accesses*, into sessions, and order each session.
+"""Divide the accesses of a history into sessions, and order each session.
 
-Each process has one *ordinary* session, in which each operation precedes the next. An operation that timed
-out need not precede the later ones of its process. So if there are later ones that did not fail, it gets an
-*extra* session of its own. If ann writes 1, times out on writing 2, and then reads:
+Each process has one ordinary session, in which each operation precedes the next. An indeterminate operation
+follows the earlier ones of its process, but need not precede the later ones. So if there are later ones that
+did not fail, it gets an extra session of its own. If ann writes 1, times out on writing 2, and then reads:
 
     access  operation            session    predecessor
     0       write(1)             0          NO_ACCESS

@@ -12,14 +12,10 @@ k=1 and t=0 are linearizability of reads and writes. This history needs k=2, or 
     3-4        ann      write(2)
     7-8        bob      read() -> 1
 
-The engine computes, for each key, a lower and an upper bound on the least k and t that hold. They are equal
-unless there are too many orders of overlapping writes to try. The result reports them as the measures
-`least_k` and `enough_k`, and `least_t` and `enough_t`. If the level has both k and t, a single order must
-satisfy both.
-
-The level is violated if the `lower` bound exceeds the staleness that the level has `allowed`, holds if the
-`upper` bound does not, and is otherwise undecided. `stale_reads` explains a violation. An *access* is one
-read or write of one key, and times are in nanoseconds.
+The engine computes, for each key, a lower and an upper bound on the least k and t (in nanoseconds) that hold.
+They are equal unless there are too many orders of overlapping writes to try. The level is violated if the
+lower bound exceeds what it allows, holds if the upper bound does not, and is otherwise undecided. If the
+level has both k and t, a single order must satisfy both.
 """
 
 from __future__ import annotations
@@ -120,7 +116,6 @@ def _check_both_bounds(
 
 
 def clear_upper_bounds(measures: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the measures with every upper bound (`enough_*`) set to None."""
     return {name: None if name.startswith("enough") else value for name, value in measures.items()}
 
 
@@ -180,5 +175,4 @@ def _explain_undecided(
 
 
 def _has_cas_writes(explainer: AccessExplainer) -> bool:
-    """Return whether some access is the write of a compare-and-set, which the flag CHAINED marks."""
     return bool((np.asarray(explainer.accesses.columns["flags"], np.int64) & CHAINED).any())

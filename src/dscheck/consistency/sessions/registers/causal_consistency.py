@@ -1,24 +1,23 @@
-"""Check PRAM and the three variants of causal consistency, by searching for *bad patterns*.
+"""Check PRAM and the three variants of causal consistency, by searching for bad patterns.
 
     causal-consistency   CC: each read is explained by some order of its causal past
     causal-convergence   CCv: CC, and all reads agree on one order of the writes
     causal-memory        CM: CC, and one order of each session's past explains all its reads
     pram                 each session's reads fit an order of all writes that respects every session order
 
-The *causal past* of an operation is what leads to it through session order and through reads of writes. A
-level holds if none of a few patterns occurs. For example, bob's last read here is a WriteCOInitRead: it
-returns the initial value, although a write of x is in its causal past.
+The causal past of an operation is what leads to it through session order and through reads of writes. A level
+holds if none of a few patterns occurs. For example, bob's last read here is a WriteCOInitRead: it returns the
+initial value, although a write of x is in its causal past.
 
     ann: write(x, 1); write(y, 1)
     bob: read(y) -> 1; read(x) -> nil
 
-The engine returns a pattern as a path or cycle of *accesses* (single reads and writes, given by their index),
-and this module explains it. All four levels are decided exactly if the write of each read is known.
-Compare-and-sets and lists show the order of some writes, which all levels but CC must respect.
+The engine returns a pattern as a path or cycle of accesses, and this module explains it. All four levels are
+decided exactly if the source of each read is known. All but CC must respect the recorded version order.
 
-A *session* is the sequence of one client's operations. Its *view*, for CM and PRAM, is the order of writes
-that its reads imply: if it reads w2 while w1 of the same key is visible to it, w1 must precede w2. Adding
-such orders until no more follow is *saturation*. The costs below are for n accesses in k sessions.
+For CM and PRAM, the view of a session is the order of writes that its reads imply: if it reads w2 while w1 of
+the same key is visible to it, w1 must precede w2. Saturation adds such orders until no more follow. The costs
+below are for n accesses in k sessions.
 
 (Bouajjani, Enea, Guerraoui, Hamza: On verifying causal consistency, POPL 2017; PRAM: Lipton and Sandberg
 1988; causal memory: Ahamad, Neiger, Burns, Kohli, Hutto 1995.)
@@ -57,7 +56,7 @@ _COMMON_NAMES: Final = {
 
 
 class _Step(NamedTuple):
-    """Two ordered accesses."""
+    """An edge of a pattern: two ordered accesses."""
 
     earlier: int
     later: int
@@ -68,11 +67,7 @@ class _Step(NamedTuple):
 def check_level(
     engine_accesses: _engine.Accesses, explainer: AccessExplainer, level: BoundedLevel, limits: Limits
 ) -> Finding:
-    """Report the first bad pattern found, if any.
-
-    `engine_accesses` is the engine's copy of the accesses, and `explainer` puts them into words. `stop` names
-    the limit that ended the search, if one did.
-    """
+    """Report the first bad pattern found, if any."""
     pattern, stop = engine_accesses.pattern(level.name, seconds=limits.seconds, memory=limits.memory)
     if stop:
         return Finding(stop=stop)

@@ -2,11 +2,7 @@
 
     check(history, ["monotonic-reads", "bounded-staleness:k=2", "cosmos-session"])
 
-This parses each name into a `BoundedLevel`, selects its algorithm, and runs the cheapest first. A *preset*,
-such as `cosmos-session`, is one of the levels of Cosmos DB, and stands for one or more other levels.
-
-The algorithms need to know which write each read saw. `PossibleWorlds` works that out once for all levels,
-and `check_in_worlds` runs an algorithm on the possibilities.
+The cheapest algorithms run first, and all share one `PossibleWorlds`.
 """
 
 from __future__ import annotations
@@ -102,8 +98,6 @@ def check(
                 abort_reason = describe_abort(error)
         results[level] = mark_unchecked(str(level), abort_reason, algorithm=checkers[level].algorithm)
     if not abort_reason:
-        # The search for a linearization does not need to know which write a read saw. If it shows that a
-        # stronger level holds, the undecided levels that this one implies hold too.
         results = by_linearizability.decide_remaining(results, history, IMPLICATIONS, budget.remaining())
     return [
         _combine_preset_results(level, [results[part] for part in expand_preset(level)], results.get(level))

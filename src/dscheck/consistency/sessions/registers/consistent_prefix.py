@@ -9,12 +9,6 @@ ann's second write without her first, which is no prefix:
 
 A read of one key is easy to satisfy, by the prefix that ends with the write that it saw. So only transactions
 that read several keys constrain the order. The engine searches for it, and this module explains the result.
-An *access* is one read or write of one key.
-
-`engine_accesses` has the history's accesses in the engine. The `explainer` has the same ones in Python, by
-the same numbers, and puts them into words. An access's *row* is the number of its operation in the history.
-The result is a `Finding`: a violation if it has an `Anomaly`, undecided if it has a `stop` (a limit) or is
-`inconclusive`, and otherwise a pass.
 """
 
 from __future__ import annotations
@@ -37,21 +31,18 @@ ALGORITHM: Final = (
     "saturation to refute, an order close to real time to prove, and exhaustive search up to 64 operations "
     "(the problem is NP-complete: Biswas and Enea 2019)"
 )
-"""The engine's methods, for the report. *Saturation* adds the edges that every valid order must have."""
 
 
 def check_level(
     engine_accesses: _engine.Accesses, explainer: AccessExplainer, _level: BoundedLevel, limits: Limits
 ) -> Finding:
-    """Check whether such an order of the writes exists."""
     if (read := _find_intermediate_read(engine_accesses, explainer)) is not None:
         return Finding((read,))
     # `holds` is None if the search is undecided. `cycle` lists the accesses that refute the level.
     holds, cycle, stop = engine_accesses.prefix(seconds=limits.seconds, memory=limits.memory)
     if stop:
         return Finding(stop=stop)
-    # The evidence on the order of a key's versions may contradict itself. `check_version_orders` reports that
-    # as a violation or as undecided, and returns None if there is no such key. So it precedes any pass.
+    # A contradictory key rules out a pass.
     if holds is None:
         contradictory = contradictions.check_version_orders(engine_accesses, explainer)
         return contradictory or Finding(
@@ -75,7 +66,6 @@ def check_level(
 
 
 def _report_violation(explainer: AccessExplainer, shown: Iterable[int], sentence: str) -> Finding:
-    """Return a violation whose witness has the `shown` accesses. `everyday` is its name in plain words."""
     witness, everyday = explainer.build_witness(shown, sentence), "writes were seen out of order"
     return Finding((Anomaly(name="not a prefix", everyday=everyday, witness=witness),))
 
@@ -84,11 +74,9 @@ def _find_intermediate_read(engine_accesses: _engine.Accesses, explainer: Access
     """Find a read of a value that its writer overwrote before committing. No prefix produces it."""
     columns = explainer.accesses.columns
     access, source = Sources.of(engine_accesses)
-    # The two arrays are parallel: `source[i]` is the write that `access[i]` read. It is negative for a read
-    # of the initial value, and for an access that is no read.
     reads = np.flatnonzero(source >= 0)
     row, flags = columns["row"], columns["flags"].astype(np.int64)
-    # SHADOWED flags a write that its own transaction overwrote. Only that transaction may read it.
+    # Only a write's own transaction may read it if that transaction overwrote it.
     is_intermediate = (flags[source[reads]] & SHADOWED != 0) & (row[source[reads]] != row[access[reads]])
     if not is_intermediate.any():
         return None

@@ -5,19 +5,6 @@ A level must not be reported to hold on such a history. There are three kinds:
     check_version_orders          no order of a key's writes fits: one read returns [1, 2], another [2, 1]
     find_internal_inconsistency   a transaction saw no single state: w(x, 1); r(x) = 2
     find_impossible_list          a read returns [1, 1], but 1 was appended once
-
-The arrays here are the columns of `SessionAccesses`, with an entry for each *access*: one read or write of
-one key. Its `row` is its operation or transaction, and keys and values are integer codes.
-
-The accesses of a transaction are numbered in the order of its steps. Further terms:
-
-* The *version order* of a key is the order of its writes, as far as reads or commit timestamps show it.
-* `engine_accesses` is the engine's copy of the accesses, with the version orders and each read's *source*:
-  the access that wrote its value. The source is negative for a write, and for a read of the initial value.
-* `history.micro` has the steps of transactions, and is None if there are none.
-* If the keys hold lists, each write is an append. For a read, the column `list` has the index i of the list
-  that it returned, whose elements are `values.items[values.offsets[i] : values.offsets[i + 1]]`. For other
-  accesses it is -1.
 """
 
 from __future__ import annotations
@@ -68,7 +55,6 @@ def _is_evidence_conclusive(accesses: SessionAccesses) -> bool:
     columns = accesses.columns
     writes = columns["write"] != 0
     key, value = (columns[name][writes].astype(np.int64) for name in ("key", "value"))
-    # `number_groups` numbers the distinct (key, value) pairs from 0.
     distinct_count = int(number_groups(key, value).max(initial=-1)) + 1
     return distinct_count == len(key)
 
@@ -101,8 +87,7 @@ def _find_inconsistent_reads(accesses: SessionAccesses) -> IntArray:
     # Group the accesses by transaction and key. The masks below compare each of `order[1:]` with the access
     # before it.
     order = np.lexsort((np.arange(len(row)), key, row))
-    # DIFFERS marks a failed compare-and-set. It shows only a value that the key did not have, so it is
-    # skipped.
+    # A failed comparison shows only a value that the key did not have, so it is skipped.
     is_read = (columns["write"] == 0) & (columns["flags"].astype(np.int64) & DIFFERS == 0)
     is_reread = (np.diff(row[order]) == 0) & (np.diff(key[order]) == 0) & is_read[order[1:]]
     differs = is_reread & (np.diff(value[order]) != 0)
@@ -120,7 +105,7 @@ def _find_inconsistent_lengths(accesses: SessionAccesses, order: IntArray) -> In
 
     The other test compares only the last elements, and so accepts this transaction:
 
-        step                length   own_appends   external_length
+        micro-operation     length   own_appends   external_length
         r(x) = [1]          1        0             1
         append(x, 2)
         r(x) = [1, 3, 2]    3        1             2, so it saw another state than the first read

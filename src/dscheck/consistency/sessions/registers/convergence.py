@@ -14,13 +14,7 @@ A version can be final unless a later one is known. This excludes the initial va
 and a write that its own session overwrote. Real time is ignored, because a last-writer-wins store may keep an
 earlier write that has a greater timestamp.
 
-An *access* is one read or write of one key, identified by its index in `columns`. Its `row` is its operation
-or transaction, and its *session* is its process. The *source* of a read is the write that it saw, which
-identifies the *version*. Two sources are negative: INITIAL_SOURCE for a read of the initial value, and
-NOT_A_READ for a write.
-
-`level.time` is the deadline in nanoseconds, and `history.final` is the mask of the marked rows. Either may be
-None. Of the reads after the last write of a key, these must agree:
+Of the reads after the last write of a key, these must agree:
 
     deadline   marks   the reads                               if they do not
     yes        any     all that begin after the deadline       violated
@@ -51,7 +45,6 @@ ALGORITHM: Final = (
 def check_level(
     engine_accesses: _engine.Accesses, explainer: AccessExplainer, level: BoundedLevel, limits: Limits
 ) -> Finding:
-    """Check whether the reads after the last write agree."""
     history = explainer.accesses.history
     if not history.ordered_in_time:
         return Finding(inconclusive="the history has no real-time order, so the last write is unknown")
@@ -63,7 +56,7 @@ def check_level(
     access, source = Sources.of(engine_accesses)
     key = columns["key"][access].astype(np.int64)
     pending = columns["flags"][access].astype(np.int64) & PENDING != 0
-    # A deadline needs timestamps ("started", "ended"). Otherwise the ranks in the order of events suffice.
+    # A deadline needs timestamps. Otherwise event positions suffice.
     begin_column, end_column = ("begin", "end") if level.time is None else ("started", "ended")
     begin = columns[begin_column][access].astype(np.int64)
     end = columns[end_column][access].astype(np.int64)
@@ -88,7 +81,7 @@ def check_level(
         disagrees &= _mark_last_reads(key[late_reads], session, begin[late_reads])
     measures = {"keys_read_in_the_end": len(np.unique(key[late_reads]))}
     if disagrees.any():
-        index = disagrees.argmax()  # the first
+        index = disagrees.argmax()
         read, final_read = int(access[late_reads[index]]), int(access[final[index]])
         sentence = f"after the last write, {explainer.describe(read)}, but {explainer.describe(final_read)}"
         everyday = "replicas did not converge"
@@ -104,8 +97,7 @@ def check_level(
         read = int(access[reads_of_old[0]])
         sentence = f"after the last write, {explainer.describe(read)}, although {explainer.describe(new)}"
         return _report_not_converged(level, explainer, [read, new], sentence, "a write was lost", measures)
-    # If the history implies conflicting orders of the writes of a key, as reads of the lists [1, 2] and [2,
-    # 1] do, it is unknown which version is the last.
+    # For a contradictory key, it is unknown which version is the last.
     contradictory = dict(engine_accesses.counts())["contradictory"] > 0
     inconclusive = "the recorded version order is contradictory" if contradictory else None
     return Finding(inconclusive=inconclusive, measures=measures)

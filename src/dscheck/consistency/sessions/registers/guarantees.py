@@ -1,19 +1,18 @@
-"""Check the four session guarantees of registers. A session is the sequence of one process's operations.
+"""Check the four session guarantees of registers.
 
     read-your-writes      a read sees its session's earlier writes
     monotonic-reads       a read sees what its session's earlier reads saw
     monotonic-writes      a session's writes take effect in session order
     writes-follow-reads   a write takes effect after the writes that its session has read
 
-To *see* a write is to return its value or a newer one. Here bob violates monotonic reads, since ann's session
+To see a write is to return its value or a newer one. Here bob violates monotonic reads, since ann's session
 shows that 2 is newer than 1:
 
     ann: write(1); write(2)
     bob: read() -> 2; read() -> 1
 
-The order of a key's writes, its *version order*, is often only partly known. A guarantee is violated if no
-possible order satisfies it. The engine finds the violations, and this module explains them. It refers to an
-*access*, one read or write of one key, by its index.
+The version order of a key is often only partly known. A guarantee is violated if no possible order satisfies
+it. The engine finds the violations, and this module explains them.
 
 (Terry, Demers, Petersen, Spreitzer, Theimer, Welch: Session guarantees for weakly consistent replicated data,
 PDIS 1994; Viotti and Vukolic, ACM CSUR 49(1), 2016, section 3.2.)
@@ -73,18 +72,12 @@ class _SessionViolation(NamedTuple):
     forced_by: list[tuple[int, int] | None]
     """For each step of the cycle, the session's two accesses that force it; None if other evidence does."""
     violation_count: int
-    """The number of violations in the session."""
 
 
 def check_level(
     engine_accesses: _engine.Accesses, explainer: AccessExplainer, level: BoundedLevel, limits: Limits
 ) -> Finding:
-    """Find the sessions that violate a guarantee. This is exact if the write of each read is known.
-
-    `level.name` is one of GUARANTEES. `explainer` puts accesses into words. The result has an anomaly for
-    each of the first violating sessions, or else the limit that stopped the check, or the reason why it is
-    inconclusive.
-    """
+    """Find the sessions that violate a guarantee. This is exact if the source of each read is known."""
     raw_violations, stop = engine_accesses.find_violations(
         level.name, seconds=limits.seconds, memory=limits.memory
     )
@@ -92,8 +85,8 @@ def check_level(
         return Finding(stop=stop)
     violations = [_SessionViolation(*raw) for raw in raw_violations]
     inconclusive = None
-    # The engine skips a *contradictory* key, one for which no version order fits the history. The reads of
-    # such a key are thus unchecked, so a guarantee about reads cannot be said to hold.
+    # The engine skips a contradictory key. Its reads are thus unchecked, so a guarantee about reads cannot be
+    # said to hold.
     constrains_reads = level.name in ("read-your-writes", "monotonic-reads")
     if constrains_reads and dict(engine_accesses.counts())["contradictory"]:
         inconclusive = "for some keys, no version order is consistent with the history"
@@ -116,7 +109,7 @@ def check_level(
 def _drop_version_order_note(anomaly: Anomaly) -> Anomaly:
     """Remove the note on the recorded version order, for a history that records none.
 
-    A witness without a cycle is then *minimal*: removing any of its operations removes the violation.
+    A witness without a cycle is then minimal.
     """
     witness = anomaly.witness
     return replace(anomaly, witness=replace(witness, details=(), minimal=not witness.edges))
@@ -132,7 +125,7 @@ def _build_anomaly(
     edges = tuple(_build_edge(explainer, *step) for step in steps)
     shown = [prior, access, *cycle, *(endpoint for pair in forced_by if pair for endpoint in pair)]
     shown += [source[endpoint] for endpoint in (prior, access) if source.get(endpoint, -1) >= 0]
-    # The witness, the operations that are shown as the proof, gets a note if the proof needs more than those:
+    # The witness gets a note if the proof needs more than its operations:
     # * Without a cycle, a read of a written value is stale only because the version order says so. A read of
     #   the initial value needs no note, since that value is older than any write.
     # * In a history of lists, a "version" edge comes from the order of the elements in the lists that were
@@ -157,7 +150,6 @@ def _explain_violation(
     first, second = explainer.describe(prior), explainer.format_action(access)
 
     def name_version(step: int) -> str:
-        """Name the version that an access wrote or read."""
         return _describe_version(explainer, step if explainer.is_write(step) else source.get(step, -1))
 
     if level == "monotonic-reads" and len(cycle) == 1:  # another read lies between two reads of one write
@@ -186,7 +178,6 @@ def _describe_version(explainer: AccessExplainer, write: int) -> str:
 def _build_edge(
     explainer: AccessExplainer, source: int, target: int, forced_by: tuple[int, int] | None
 ) -> Edge:
-    """Explain why one version precedes another: by the session's accesses, or by the recorded order."""
     if forced_by is not None:
         prior, read = forced_by
         return explainer.build_edge(

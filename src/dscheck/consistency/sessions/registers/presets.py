@@ -1,4 +1,4 @@
-"""The five consistency levels of Azure Cosmos DB, as *presets*: combinations of this package's levels.
+"""The five consistency levels of Azure Cosmos DB, as presets: combinations of this package's levels.
 
 (Microsoft: Consistency levels in Azure Cosmos DB. The formal meaning is that of the TLA+ specifications in
 Azure/azure-cosmos-tla.)
@@ -17,11 +17,6 @@ A single execution must satisfy all levels of a preset. Each level may hold unde
 although no order satisfies all. For example, a session reads 1, writes 2 and reads 1 again.
 Writes-follow-reads puts 2 after 1, and read-your-writes puts 1 after 2. So after the levels of
 `expand_preset` have been checked separately, `check_level` searches for one order of all writes.
-
-A `BoundedLevel` is the name of a level with its optional bounds, `versions` and `time`. An *access* is a
-single read or write of one key, and is identified by its index. Its *row* is the operation or transaction of
-the history that it belongs to. The engine searches on `engine_accesses`, and the `AccessExplainer` puts the
-same accesses into words.
 """
 
 from __future__ import annotations
@@ -82,11 +77,11 @@ def check_level(
     history, first_level = explainer.accesses.history, expand_preset(preset)[0]
     with_sessions = preset.name == "cosmos-session"
     # Without the session guarantees, a preset combines at most a prefix and a bound on staleness. The two can
-    # conflict only if both constrain the order. The prefix does not if there are no transactions (`micro` is
-    # None), since a read of a single key always sees a prefix. Staleness does not if there is no real time.
+    # conflict only if both constrain the order. The prefix does not if there are no transactions, since a
+    # read of a single key always sees a prefix. Staleness does not if there is no real time.
     if not with_sessions and (history.micro is None or not history.ordered_in_time):
-        return Finding()  # an empty finding means that the preset holds
-    # The bounds, if any, are on the first level. `stop` names the limit that ended the search, if one did.
+        return Finding()
+    # The bounds, if any, are on the first level.
     holds, cycle, stop = engine_accesses.prefix(
         sessions=with_sessions,
         versions=first_level.versions,
@@ -106,10 +101,7 @@ def check_level(
 def _build_anomaly(
     engine_accesses: _engine.Accesses, explainer: AccessExplainer, cycle: list[int]
 ) -> Anomaly:
-    """Explain a cycle of accesses (single reads and writes) of which each must precede the next.
-
-    The cycle is empty if an exhaustive search found the violation.
-    """
+    """Explain a cycle of accesses. It is empty if an exhaustive search found the violation."""
     if not cycle:
         all_accesses = range(len(explainer.accesses))
         count = len(set(map(explainer.get_row, all_accesses)))
@@ -136,9 +128,6 @@ def _explain_step(
     explainer: AccessExplainer, sources: Mapping[int, int], earlier: int, later: int
 ) -> tuple[list[int], Edge]:
     """Return the accesses that force one write before another, and the edge between the writes.
-
-    `sources` maps each read to the write that it saw, or to a negative number if it saw the initial value. It
-    maps each write to NOT_A_READ, which is negative too. Accesses that the engine has omitted are not in it.
 
     If `earlier` is w(1) and `later` is w(2), the cases are:
 

@@ -5,12 +5,11 @@
     3-4        ann      write(2)
     7-8        bob      read() -> 1
 
-The proof has two *versions* (written values): the stale 1 and the newer 2. `build_anomaly` selects these
-three operations as the *witness*, and says that the read was at least 1 version, or 3 ms, behind.
+The proof has two versions: the stale 1 and the newer 2. `build_anomaly` selects these three operations as the
+witness, and says that the read was at least 1 version, or 3 ms, behind.
 
 The `measure` of staleness is "versions" (k) or "time" (t, in nanoseconds), and `allowed` is the level's bound
-on it. An *access* is one read or write, given by its index. A *recorded version order* is an order of a key's
-writes that the history itself shows, for example by version numbers.
+on it.
 """
 
 from __future__ import annotations

@@ -14,11 +14,8 @@ Each share and quantile therefore has two intervals:
   (1927), and quantiles use order statistics (David and Nagaraja 2003, section 7.1). Both are widened for the
   autocorrelation of consecutive reads (batch means, Law 2015, section 9.5.3).
 
-A read's *lag* has two *measures*. By `versions`, it is the number of newer writes that the read missed. By
-`time`, it is how long before the read its value was overwritten. A read is *stale* if its lag is above 0.
-
-An *access* is one read or write of one key. `accesses` has them as columns, and `engine_accesses` is the
-engine's copy, which computes the bounds on each lag.
+By `versions`, a read's lag is the number of newer writes that it missed. By `time`, it is how long before the
+read its value was overwritten. A read is stale if its lag is above 0.
 """
 
 from __future__ import annotations
@@ -68,7 +65,6 @@ def _compute_distribution(
 ) -> dict[str, Any]:
     # For each read: its index among the accesses, and the bounds on its lag.
     access, lower, upper = (np.frombuffer(part, np.int64) for part in engine_accesses.lags(measure))
-    # A read that never returned has the end NEVER.
     is_completed = accesses.columns["end"][access] != NEVER
     access, lower, upper = access[is_completed], lower[is_completed], upper[is_completed]
     order = np.argsort(accesses.columns["begin"][access], kind="stable")

@@ -6,12 +6,10 @@ events is unknown:
     ann: write(1) from 0 to 5, then read() from 5 to 9
     bob: write(2) from 0 to 5, then read() from 5 to 9
 
-Each process has a *pair* of events at time 5. If ann's pair comes first, her write precedes bob's read, and
-otherwise bob's write precedes her read. The level holds if it holds in some order of the pairs, and is
-violated if it is violated in all. If there are too many orders (not `is_enumerable`), only two are tried, and
-they cannot show a violation.
-
-The `measures` of a result are lower bounds (`least_k`) and upper bounds (`enough_k`) on the staleness.
+Each process has a back-to-back pair at time 5 (see `linearizability.positions`). If ann's pair comes first,
+her write precedes bob's read, and otherwise bob's write precedes her read. The level holds if it holds in
+some order of the pairs, and is violated if it is violated in all. If there are too many orders, only two are
+tried, and they cannot show a violation.
 """
 
 from __future__ import annotations
@@ -35,7 +33,6 @@ from dscheck.consistency.sessions.registers.world_checks import Checker, check_i
 def check_with_tied_times(
     worlds: PossibleWorlds, level: BoundedLevel, checker: Checker, limits: Limits
 ) -> LevelResult:
-    """Check a level in the possible orders of the pairs, until it holds in one."""
     history = worlds.accesses.history
     pairs = positions.find_back_to_back(history)
     if pairs is None or not len(pairs.first):

@@ -1,29 +1,18 @@
-"""Prepare two versions (*worlds*) of a history, for reads whose source is ambiguous.
+"""Prepare the certain and the likely world of a history.
 
-The *source* of a read is the write that it saw. It is ambiguous if several writes wrote the value, or if a
-compare-and-set only reported a mismatch:
+A read is ambiguous if several writes wrote its value, or if a compare-and-set only reported a mismatch:
 
     time  process  operation
     1-2   ann      write(1)
     3-4   bob      write(1)
     5-6   cat      read() -> 1
 
-* The *certain* world omits such reads. Fewer reads mean fewer constraints, so a violation there is a
-  violation whatever they saw. The exception is the level `eventual`, as explained at
-  `may_miss_pending_write`.
-* The *likely* world gives each the matching write that was invoked last before the read completed: here
-  bob's. A level that holds there holds, because one valid explanation is enough.
+* The certain world omits such reads. Fewer reads mean fewer constraints, so a violation there is a violation
+  whatever they saw. The exception is the level `eventual`, as explained at `may_miss_pending_write`.
+* The likely world gives each the matching write that was invoked last before the read completed: here bob's.
+  A level that holds there holds, because one valid explanation is enough.
 
-If the two worlds disagree, the level is undecided. Both consist of *accesses*, single reads and writes of one
-key, which are given by their index. A *row* is an operation or transaction of the history.
-
-Further terms:
-
-* `accesses.columns` has an array for each attribute of the accesses: `row`, `key`, `value`, `write` (0 for a
-  read), `end` (the position of the row's completion among all events) and `flags`. Keys and values are
-  integer codes.
-* A row is *indeterminate* if its outcome is unknown, as after a timeout. Its writes have the flag PENDING.
-* A *thin-air* read returned a value that was never written.
+If the two worlds disagree, the level is undecided.
 """
 
 from __future__ import annotations
@@ -54,8 +43,6 @@ from dscheck.histories.history import FAIL, READ, History
 
 @dataclass(frozen=True)
 class PossibleWorlds:
-    """The certain and the likely world of a history."""
-
     accesses: SessionAccesses
     times: AccessTimes | None = None
     """Refined times, if the order of events is known more exactly than the timestamps show."""
@@ -75,12 +62,11 @@ class PossibleWorlds:
 
     @cached_property
     def certain(self) -> _engine.Accesses:
-        """The accesses without the ambiguous reads."""
         return self._build_world(guess=False)
 
     @cached_property
     def likely(self) -> _engine.Accesses:
-        """The accesses with a likely source for each read; the certain world if no read is ambiguous."""
+        """It is the certain world if no read is ambiguous."""
         return self._build_world(guess=True) if self.has_ambiguous_reads else self.certain
 
     @cached_property
@@ -93,8 +79,6 @@ class PossibleWorlds:
         """
         columns = self.accesses.columns
         row, flags = columns["row"], columns["flags"].astype(np.int64)
-        # Parallel arrays: each access of the certain world, and the write that it read. The source is
-        # negative for a write, and for a read of the initial value.
         access, source = Sources.of(self.certain)
         reads = np.flatnonzero(source >= 0)
         reads = reads[flags[source[reads]] & PENDING != 0]
@@ -168,18 +152,14 @@ class PossibleWorlds:
         """The sizes of the certain world.
 
         Besides `reads`, `writes`, `keys` and `sessions`, it has `evidence`, the number of pairs of writes
-        whose order is known, and `contradictory`, the number of keys on which the known order is
-        inconsistent.
+        whose order is known, and `contradictory`, the number of contradictory keys.
         """
         return dict(self.certain.counts())
 
     def _build_world(self, *, guess: bool) -> _engine.Accesses:
-        """Build the likely world if `guess` is set, and otherwise the certain one."""
         accesses, values = self.accesses, self.accesses.history.values
-        # The elements of all lists in the history, from which the engine decodes the reads of lists.
         offsets, items = np.array(values.offsets, np.int64), np.array(values.items, np.int64)
         columns = accesses.columns if self.times is None else {**accesses.columns, **self.times.columns}
-        # Refined times divide a nanosecond into ticks, which order the events with equal timestamps.
         tick = 1 if self.times is None else self.times.ticks_per_ns
         return _engine.Accesses(columns, offsets, items, initial=accesses.initial, guess=guess, tick=tick)
 
@@ -191,8 +171,7 @@ class PossibleWorlds:
         # With real time, an operation that began after the read had completed cannot be its source.
         if history.ordered_in_time:
             failed &= history.invoked < self.accesses.columns["end"].astype(np.int64)[access]
-        # The write may be a plain one, that of a compare-and-set that was rejected, or a step of a
-        # transaction. `history.micro` has those steps, and its `offsets` delimit the steps of each row.
+        # The write may be a plain one, that of a compare-and-set that was rejected, or a micro-operation.
         if bool((failed & (history.key == key) & (history.argument == value)).any()):
             return True
         if value in self.accesses.rejected_values.get(key, ()):

@@ -1,15 +1,12 @@
-"""Run the algorithm of one level of registers, although it may be unknown which write a read saw.
-
-If a value was written twice, a read of it is *ambiguous*:
+"""Run the algorithm of one level on the certain world, and on the likely one if needed.
 
     ann: write(1); write(2); write(1); read() -> 1
 
-This satisfies read-your-writes only if the read saw the last write. So the algorithm runs on two versions of
-the history, called *worlds*. The *certain* world omits the ambiguous reads, so a violation there is real. The
-*likely* world guesses a write for each, so a level that holds there holds. Otherwise the level is undecided.
+This satisfies read-your-writes only if the read saw the last write, so the certain world cannot prove the
+level.
 
-The *measures* of bounded staleness are lower bounds (`least_k`) and upper bounds (`enough_k`). An upper bound
-comes with the proof that the level holds, so it is cleared whenever that proof is in doubt.
+An upper bound on staleness comes with the proof that the level holds, so it is cleared whenever that proof is
+in doubt.
 """
 
 from __future__ import annotations
@@ -86,12 +83,11 @@ def check_in_worlds(
 def _run_in_worlds(
     worlds: PossibleWorlds, explainer: AccessExplainer, level: BoundedLevel, checker: Checker, limits: Limits
 ) -> tuple[_Conclusion, dict[str, Any]]:
-    """Check the certain world, and then the likely one if needed. Return the conclusion and the measures."""
+    """Return the conclusion and the measures."""
     certain = checker.run(worlds.certain, explainer, level, limits)
     verdict, reason, anomalies = certain.verdict, certain.reason, certain.anomalies
     measures = dict(certain.measures)
-    # This is the exception to the rule that a violation in the certain world is real. An omitted read may be
-    # the only evidence that a timed-out write took effect, and that write may explain the final value.
+    # This is the exception to the rule that a violation in the certain world is real.
     if verdict is Verdict.VIOLATED and level.name == "eventual" and worlds.may_miss_pending_write:
         verdict, anomalies = Verdict.UNDECIDED, ()
         reason = "an indeterminate write of a repeated value may have been the last write"
@@ -116,7 +112,6 @@ def _apply_impossible_reads(
     """Rule out "holds" if no execution explains some read. The algorithms ignore such reads."""
     verdict, reason, anomalies = conclusion
     if verdict is Verdict.HOLDS and level.name in ("bounded-staleness", "consistent-prefix"):
-        # a read that contradicts its own transaction
         reason = contradictions.find_internal_inconsistency(worlds.likely, explainer) or ""
         verdict = Verdict.UNDECIDED if reason else verdict
     if verdict is Verdict.HOLDS:
@@ -133,8 +128,8 @@ def _apply_thin_air_reads(
 ) -> _Conclusion:
     """Return the conclusion, given that some read returned a value that only failed writes wrote, or none.
 
-    That violates a level that forbids such thin-air reads, and leaves any other undecided. A *partial*
-    history lacks some writers, so there it leaves every level undecided.
+    That violates a level that forbids such thin-air reads, and leaves any other undecided. A partial history
+    lacks some writers, so there it leaves every level undecided.
     """
     is_partial = worlds.accesses.history.metadata.is_partial
     if is_partial or not checker.forbids_thin_air:

@@ -1,18 +1,8 @@
 """The check of each consistency level of sets. `CHECKERS`, at the end, maps the levels to them.
 
-Each check takes a `SetHistory`: the *changes* (additions and removals) of a history, and its reads as bit
-sets of the changes that they saw. Other modules do the computing; this one turns their results into anomalies
-or into the reason why a level is undecided.
-
 If an element was added twice, a read does not show which addition it saw. A check then runs twice. Without a
 choice, it assumes neither, so a violation is certain. With a choice it assumes one, so the absence of a
 violation proves the level. Otherwise the level is undecided.
-
-A *session* is one process. A *read* is any operation whose result shows whether some element was present. A
-*chain* is the reads of one set, ordered so that each contains the one before. A check returns a `Finding`:
-the level is violated if that has anomalies, undecided if it has an `inconclusive` reason, and otherwise
-holds. An anomaly has a formal name, an `everyday` name, and a witness with the operations that show it.
-`level.time` is the level's bound in nanoseconds, as in `bounded-staleness:t=100ms`, or None if it has none.
 """
 
 from __future__ import annotations
@@ -85,7 +75,6 @@ class SetHistory:
 
     @cached_property
     def impossible_reads(self) -> tuple[SetRead, ...]:
-        """The reads that match no possible state of the set."""
         return tuple(read for read in self.reads if read.observation.impossibility)
 
     @cached_property
@@ -196,10 +185,6 @@ def _check_prefix(sets: SetHistory, level: BoundedLevel, budget: Budget) -> Find
 def _check_staleness(sets: SetHistory, level: BoundedLevel, _budget: Budget) -> Finding:
     """Check that the history is linearizable if each read may start earlier by the bound.
 
-    If `add(a)` runs from 1 to 2 ms, and a read from 5 to 6 ms lacks a, the read must come first, but began
-    3 ms after the addition ended. This is an *inversion*, and its `needed_bound` is 3 ms. If the operation
-    that must come first is no read, it may not start earlier. No bound suffices then, which is written NEVER.
-
     The level is violated if the bound is less than `least`, and holds if it is at least `enough`. Without a
     bound, the check measures those two, and only an inversion that no bound allows is a violation.
     """
@@ -210,9 +195,9 @@ def _check_staleness(sets: SetHistory, level: BoundedLevel, _budget: Budget) -> 
         return incomparable
     if history.invoke_time is None or history.return_time is None:
         return Finding(inconclusive="the history has no timestamps")
-    # `pairs` has the operations that a process invoked at the instant when its previous one completed. The
-    # timestamps leave the order of such events open. The history treats them as concurrent, which constrains
-    # least, and so gives `least`. Any one order of them is a possible execution, and so gives `enough`.
+    # The timestamps leave the order of back-to-back pairs open. The history treats them as concurrent, which
+    # constrains least, and so gives `least`. Any one order of them is a possible execution, and so gives
+    # `enough`.
     pairs = positions.find_back_to_back(history)
     lower = upper = _find_worst_inversion(sets, history)
     if pairs is not None and len(pairs.first):
@@ -246,11 +231,7 @@ def _find_worst_inversion(sets: SetHistory, history: History) -> Inversion | Non
 
 
 def _check_convergence(sets: SetHistory, level: BoundedLevel, _budget: Budget) -> Finding:
-    """Check that the final reads contain every element that was certainly added and never removed.
-
-    A read is final if it began after the last change of its set, by more than `level.time` if that is given.
-    Without that deadline, only the reads that the history marks in `history.final` count, if it marks any.
-    """
+    """Check that the final reads contain every element that was certainly added and never removed."""
     history = sets.changes.history
     if not history.ordered_in_time:
         return Finding(inconclusive="the history has no real-time order, so the last addition is unknown")

@@ -1,10 +1,10 @@
 """Order the reads of each set by inclusion, and check consistent prefix with that order.
 
-The level *consistent prefix* requires one order of all additions, such that each read returns the result of
-some prefix of it. The order must respect each *session*, which is the sequence of one process's calls.
+That level requires one order of all additions, such that each read returns the result of some prefix of it.
+The order must respect each session.
 
-If all replicas apply the additions in the same order, the states that reads return form a *chain*: of any
-two, one contains the other. Reads of {a} and {b} have no chain, and violate the level at once.
+If all replicas apply the additions in the same order, the states that reads return form a chain. Reads of {a}
+and {b} have no chain, and violate the level at once. Only permanent elements are compared.
 
 A chain orders the additions to its set. Together with the order of each session, that can give a cycle:
 
@@ -14,14 +14,6 @@ A chain orders the additions to its set. Together with the order of each session
     dan: read(t) -> {b}          b before c
 
 cat's read has d but lacks a, so d was added first; the same goes for dan's. `find_cycle` finds such cycles.
-
-An addition is given by its *bit*, its number in a bit set. `SetChanges` numbers the additions and removals
-session by session: `sessions` has the range of bits of each session, and `rows` has the history's row for
-each bit. A set (`key`) and an element are given by their *codes*, the integers by which a history stores
-values. A *full read* returns the whole set, unlike a test for one element.
-
-Only *permanent* elements are compared: those that were added, are not initial, and are never removed. A
-read's `observation.missing` is the bit set of the additions of the permanent elements that it lacks.
 """
 
 from __future__ import annotations

@@ -1,19 +1,9 @@
 """Represent the changes to sets, and what each read observed, as bit sets.
 
-A *change* is an addition or a removal that may have taken effect. Each has one bit, numbered by session (that
-is, by process) and then in session order. So a set of changes is one integer:
-
     ann: add(a); add(b)              bits 0 and 1
     bob: add(c); read() -> {a, c}    bit 2; the read has visible = 0b101 and missing = 0b010
 
-If several operations added one element, a read does not show which of them it saw. Such an element gets an
-extra *presence bit*, after those of all changes, which stands for any of its additions.
-
-Sets (the history's keys) and elements are given by their codes, the integers by which a history stores
-values.
-
-A change is *visible* to a read if the read's result reflects it. An element is *present* if the result
-contains it, and *initial* if the set had it before the history began.
+Sets (the history's keys) and elements are given by their value codes.
 """
 
 from __future__ import annotations
@@ -56,10 +46,7 @@ class Observation:
 
 @dataclass(frozen=True, slots=True)
 class SetRead:
-    """A read, or another operation whose result shows whether an element was present."""
-
     row: int
-    """Its row in the history."""
     session: int
     """An index into `SetChanges.sessions`."""
     next_change: int
@@ -69,8 +56,6 @@ class SetRead:
 
 @dataclass(frozen=True)
 class SetChanges:
-    """The additions and removals of a history."""
-
     history: History
     rows: IntArray
     """The history row of each change."""
@@ -145,5 +130,4 @@ def unpack_bits(bits: int, count: int) -> npt.NDArray[np.bool_]:
 
 
 def find_lowest_bit(bits: int) -> int:
-    """Return the index of the lowest bit that is set."""
     return (bits & -bits).bit_length() - 1

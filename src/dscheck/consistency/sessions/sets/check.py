@@ -8,10 +8,6 @@ For example, this violates monotonic-writes, since bob saw ann's second addition
 
 `algorithms` has the check of each level. This module runs them, and adds what applies to all: limits, reads
 that match no state of the set, and proofs by a stronger level.
-
-A *change* is an addition or a removal. A `BoundedLevel` is a level's name with optional bounds on how far a
-read may be behind: in `versions` (k) or in `time` (t). `implications` says which levels imply which. A
-result's *account* lists the guesses and omissions on which its verdict depends.
 """
 
 from __future__ import annotations
@@ -48,11 +44,7 @@ from dscheck.histories.history import History
 from dscheck.specifications.sets import Set
 
 LEVELS: Final = (*GUARANTEES_BY_LEVEL, "consistent-prefix", "bounded-staleness", "eventual")
-"""The supported levels. The last two take a time bound.
-
-`GUARANTEES_BY_LEVEL` has the levels that are built from session guarantees: each of the four `GUARANTEES`
-alone, such as read-your-writes, and PRAM and the causal levels. Only these are checked for removals too.
-"""
+"""The last two take a time bound. Only those of `GUARANTEES_BY_LEVEL` are checked for removals too."""
 _FORBIDDING_THIN_AIR: Final = frozenset(LEVELS) - set(GUARANTEES)
 """The levels that require every element read to have been added: all but the four single session guarantees.
 """
@@ -105,8 +97,8 @@ def _check_levels(
     for level in requested:
         results.setdefault(level, mark_unchecked(str(level), abort_reason or size_error))
     if not abort_reason:
-        # Prove undecided levels from a stronger level that holds, or by finding a linearization. That is also
-        # tried if the history was too large for the algorithms above, but not after a limit or Ctrl-C.
+        # This is also tried if the history was too large for the algorithms above, but not after a limit or
+        # Ctrl-C.
         results = by_linearizability.decide_remaining(results, history, implications, budget.remaining())
     return [
         replace(results[level], account=merge_accounts(history.account, results.values()))
@@ -115,7 +107,6 @@ def _check_levels(
 
 
 def _validate_level(level: BoundedLevel) -> BoundedLevel:
-    """Return the level. Raise DscheckError if it, or one of its bounds, does not apply to sets."""
     if level.name not in LEVELS:
         raise DscheckError(
             f"{level.name} applies to registers, not to sets. Supported levels: {', '.join(LEVELS)}"
@@ -167,8 +158,7 @@ def _apply_impossible_reads(
     Such a read has an element that was never added, for example. That violates the levels that forbid it, and
     leaves the others undecided.
 
-    If the history `is_partial`, some writers are missing from it, and one of them may have added the element.
-    Then all levels are undecided.
+    In a partial history, a missing writer may have added the element. Then all levels are undecided.
     """
     read = sets.impossible_reads[0]
     if sets.changes.history.metadata.is_partial or level.name not in _FORBIDDING_THIN_AIR:

@@ -10,9 +10,6 @@ Under monotonic-writes, ann's x would require cat to see a too, but bob's would 
 assumes neither, so it can only refute a level. `ChosenVisibility` chooses one, here bob's. It also assumes
 that each removal follows all additions of its element. If there is then no violation, and `has_valid_order`
 is true, the level holds.
-
-A *change* is an addition or a removal, and a set of changes is an integer with one bit for each. A read's
-`alternatives` are the groups of changes of which it saw at least one: here the two additions of x.
 """
 
 from __future__ import annotations

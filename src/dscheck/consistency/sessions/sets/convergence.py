@@ -5,15 +5,10 @@
     3-    ann      add(b), which timed out
     5-6   bob      read() -> {}
 
-Bob's read is *incomplete*, since it lacks a. It need not contain b, which may never have been added. An
-element is *settled*, and so required, once an addition of it is acknowledged or a read shows it.
+Bob's read is incomplete, since it lacks a. It need not contain b, which may never have been added. An element
+is settled, and so required, once an addition of it is acknowledged or a read shows it.
 
-A *change* is an addition or a removal. It is *indeterminate* (outcome `INFO`) if it may or may not have
-taken effect. Each key of the history is one set, and a *row* is the number of an operation.
-
-A set of elements is an integer. Each change has a bit, and `changes.rows[bit]` is its row. An element is
-represented by the bit of its addition. If it has several additions, it gets an extra bit instead.
-`changes.elements[key][element]` lists all these bits, and the last one is the element's. In the example:
+An element is represented by its presence bit, or else by the bit of its only addition. In the example:
 
     changes.elements[key]   {a: [0], b: [1]}
     observation.visible     0b00   the elements that bob's read returned
@@ -53,8 +48,6 @@ def find_final_reads(changes: SetChanges, reads: Sequence[SetRead], time: int | 
         with `time`                      those after the deadline  the same
         else, if the history marks some  those marked as `final`   the same
         else                             all                       the last ones of each process
-
-    A history marks the reads that were taken after the system had healed.
     """
     history = changes.history
     starts, ends = history.invoked, history.returned

@@ -1,21 +1,4 @@
-"""Describe the operations on sets, for the explanations of anomalies.
-
-An operation is given by its *row* in the history. A change (an addition or a removal) can also be given by
-its *bit*, so that a set of changes is one integer. The `observation` of a read has two such sets: the
-additions that are `visible` in its result, and those that are certainly `missing` from it.
-
-    ann: add(a); add(b)              bits 0 and 1
-    bob: add(c); read() -> {a, c}    bit 2; the read has visible = 0b101 and missing = 0b010
-
-If an element was added several times, a read does not show which addition it saw. Such an element has a
-further *presence bit*, which stands for any of them. Presence bits come after the bits of all changes.
-
-In `SetChanges`, `rows` has the row of each change, `element_of` has the set and the element of each bit, and
-`elements[set][element]` has the bits of an element's additions. A set is a key of the history. The history
-stores keys, elements and processes as integer codes, which `history.values.value` decodes.
-
-A `Witness` is the proof of an anomaly: some rows, and a sentence. It is `minimal` if it needs all those rows.
-"""
+"""Describe the operations on sets, for the explanations of anomalies."""
 
 from __future__ import annotations
 
@@ -31,8 +14,6 @@ from dscheck.consistency.sessions.sets.staleness import Inversion
 
 @dataclass(frozen=True)
 class SetFormatter:
-    """Describes the operations of a history of sets."""
-
     changes: SetChanges
     reads: Sequence[SetRead]
 
@@ -105,8 +86,7 @@ class SetFormatter:
     def explain_inversion(self, inversion: Inversion) -> Witness:
         """Explain an operation that must precede another, but began after that one completed.
 
-        The operation at `inversion.row` began `inversion.lag` nanoseconds after the one at `completed_row`
-        had completed. The results require the opposite order, in one of three ways:
+        The results require the opposite order, in one of three ways:
 
             completed first       began later    why the later one must come first
             add(a), or a read     a read         it lacks a, or an element that the other read has

@@ -1,7 +1,4 @@
-"""Extract the *changes* (additions and removals) of a history of sets, and decode its reads.
-
-Each change gets a number, its *bit*, so that a set of changes is an integer. A read becomes an `Observation`,
-which says which changes it saw and which it lacked:
+"""Extract the changes of a history of sets, and decode each read into an `Observation`.
 
     ann: add(a); add(b)       bits 0 and 1
     bob: read() -> {b}        visible = 0b10, missing = 0b01
@@ -9,17 +6,7 @@ which says which changes it saw and which it lacked:
 
 * An `add` or `remove` that reports whether the element was present is also a read of that element. If it
   reports that nothing changed, it is only a read.
-* An element with several additions gets a further bit, its *presence bit*, which stands for any of them.
-  A read that has the element saw at least one addition, but does not show which.
-* Failed operations are omitted. An indeterminate change, whose outcome is unknown, gets a bit like any other,
-  but is not `acknowledged`.
-
-A *session* is the sequence of one process's operations. The changes are numbered session by session, so each
-session has a range of bits. The presence bits come after those of all changes.
-
-A *row* is the index of an operation in the history, and a *key* names one set. Keys and elements are given by
-their *codes*, integers that are equal for equal values. An element is *initial* if the set had it at the
-start.
+* Failed operations are omitted. An indeterminate change gets a bit like any other, but is not `acknowledged`.
 """
 
 from __future__ import annotations
@@ -43,11 +30,7 @@ _FUNCTIONS = ("add", "remove", "contains", "read")
 
 
 def extract_changes(history: History) -> SetChanges:
-    """Number the changes of a history. Raise DscheckError if it has a function other than `_FUNCTIONS`.
-
-    In the result, `rows` has the row of each change. By key and element, `elements` has the bits of the
-    additions, followed by the presence bit if there is one, and `removals` has the bits of the removals.
-    """
+    """Number the changes of a history. Raise DscheckError if it has a function other than `_FUNCTIONS`."""
     _validate_functions(history)
     processes, session = np.unique(history.process, return_inverse=True)
     # The result False means that the set did not change.
@@ -96,7 +79,6 @@ def extract_reads(changes: SetChanges) -> Iterator[SetRead]:
     order = _sort_by_completion(session[rows], history.invoked[rows], history.returned[rows])
     for row in rows[order].tolist():
         session_number, key = int(session[row]), int(history.key[row])
-        # The bit of the session's first change from this operation on, or else the end of its range of bits.
         next_change = bisect_left(
             invoked_by_bit, int(history.invoked[row]), *changes.sessions[session_number]
         )
@@ -147,9 +129,8 @@ class ReadDecoder:
         initial               nothing                          alternatives: the removals
         none of these         impossibility                    nothing
 
-    Each entry of `alternatives` is a group of changes of which the read saw at least one. An initial element
-    needs no addition to be present, but needs a removal to be absent. If it has no removal, its absence is an
-    `impossibility`, a phrase that says why no state of the set gives this result.
+    An initial element needs no addition to be present, but needs a removal to be absent. If it has no
+    removal, its absence is an `impossibility`.
 
     An element with removals differs in two ways. If the read lacks it, `maybe_removed` takes the place of
     `missing`, because the read may have seen both an addition and a removal. If the read has it, its removals
@@ -157,8 +138,6 @@ class ReadDecoder:
 
     For example, after add(a), add(b), add(b), remove(a), with the bits 0 to 3, the presence bit of b is 4. A
     read of {b} has visible = bit 4, alternatives = ((1, 2),) and maybe_removed = bit 0.
-
-    `last_per_session` has the last visible addition of each session, not counting presence bits.
     """
 
     def __init__(self, changes: SetChanges, key: int) -> None:
@@ -228,7 +207,6 @@ class ReadDecoder:
         )
 
     def decode_membership(self, element: int, *, is_present: bool) -> Observation:
-        """Decode a result that shows whether one element was present."""
         bits, removals = self._elements.get(element, []), self._removals.get(element, [])
         removal_bits = sum(1 << bit for bit in removals)
         if element in self._initial:
@@ -254,7 +232,6 @@ class ReadDecoder:
         values = self._history.values
         if result == NIL:
             return np.zeros(0, np.int64)
-        # The codes from COMPOUND up to ATOM are those of lists, sets and maps.
         if not COMPOUND <= result < ATOM or values.kinds[result - COMPOUND] == MAP:
             text = format_value(values.value(result))
             raise DscheckError(

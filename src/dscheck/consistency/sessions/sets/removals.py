@@ -7,9 +7,6 @@
 Under this assumption, a read that saw a removal of x also saw its addition. And a read that saw the addition,
 but lacks x, saw one of the removals. `iter_implied_changes` draws these conclusions, and `has_valid_order`
 checks that the assumption is possible. One valid order is enough to prove a level.
-
-A *change* is an addition or a removal, and a set of changes is an integer with one bit for each. A change is
-*acknowledged* if it completed successfully. Any other may take effect later or never, so it precedes nothing.
 """
 
 from __future__ import annotations

@@ -3,20 +3,16 @@
     bounded-staleness:t=100ms  each read returns the state of the set at some time between 100 ms before its
                                invocation and its completion (Golab, Li, Shah, PODC 2011)
 
-Elements that are ever removed are ignored, so the set only grows. Its states then form a *chain*, each
-containing the one before, which orders the reads and the additions. Here the read lacks a, so it must precede
-the addition. But it began 3 ms after that had ended. This *inversion* needs t=3ms:
+Elements that are ever removed are ignored, so the set only grows. Its states then form a chain, which orders
+the reads and the additions. Here the read lacks a, so it must precede the addition. But it began 3 ms after
+that had ended. This inversion needs t=3ms:
 
     time (ms)  process  operation
     1-2        ann      add(a)
     5-6        bob      read() -> {}
 
 The exact bound is the greatest inversion. It is found in one pass over the chain, by comparing the latest
-start so far with the earliest end at each position.
-
-A *row* is the index of an operation in the history, and sets and elements are given by their integer codes.
-Times are in *ticks*: fractions of a nanosecond, which keep the order of events with equal timestamps. An
-operation that never completed ends at NEVER, the greatest integer.
+start so far with the earliest end at each chain position. Times are in the ticks of `AccessTimes`.
 """
 
 from __future__ import annotations
@@ -64,7 +60,6 @@ class Inversion:
 
 
 def select_worst(inversions: Iterable[Inversion]) -> Inversion | None:
-    """Return the inversion that needs the largest bound, if there is any."""
     return max(inversions, key=lambda inversion: (not inversion.is_read, inversion.lag), default=None)
 
 
@@ -87,17 +82,15 @@ class InversionFinder:
     """Finds conflicts between the order of a chain and real time."""
 
     changes: SetChanges
-    """The additions and removals."""
     reads: Sequence[SetRead]
-    """The reads of whole sets, and the tests of single elements."""
     times: AccessTimes
     """Indexed by history row."""
 
     def find_worst(self, chain: Chain) -> Inversion | None:
         """Return the inversion in one set that needs the largest bound, if there is any."""
-        # `chain.states` has, smallest state first, the reads that returned each state. Position 2n has the
-        # additions that state n is the first to contain, and 2n + 1 has its reads. The last position has the
-        # additions that no read saw. Each operation must precede all those at later positions.
+        # Chain position 2n has the additions that state n is the first to contain, and 2n + 1 has its reads.
+        # The last position has the additions that no read saw. Each operation must precede all those at later
+        # positions.
         positions = [_Extremes() for _ in range(2 * len(chain.states) + 1)]
         inversions: list[Inversion] = []
         for element, first_state in zip(chain.elements, chain.first_state.tolist(), strict=True):

@@ -13,10 +13,7 @@ Here cat saw b, so writes-follow-reads requires it to see a too. Its read lacks 
     bob: read() -> {a}; add(b)
     cat: read() -> {b}
 
-One requirement can lead to another, so `RequiredVisibility` applies the rules until nothing grows. A *change*
-is an addition or a removal. Changes are numbered by session and then in session order, and a set of them is
-an integer with one bit for each. A read's `observation` has its result as such sets: above, the addition of b
-is `visible` to cat, and that of a is `missing`.
+One requirement can lead to another, so `RequiredVisibility` applies the rules until nothing grows.
 
 Where a result does not show which change a read saw, nothing is assumed here. `choices` covers those reads.
 
@@ -42,8 +39,6 @@ _READS_PER_BUDGET_POLL: Final = 256
 
 @dataclass(frozen=True, slots=True)
 class Guarantees:
-    """A combination of session guarantees."""
-
     read_your_writes: bool = False
     monotonic_reads: bool = False
     monotonic_writes: bool = False
@@ -72,8 +67,6 @@ GUARANTEES_BY_LEVEL: Final[Mapping[str, Guarantees]] = {
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """A read that violates a level."""
-
     read: SetRead
     bad_changes: int
     """The required changes that the read lacks, or that its own session made only later."""

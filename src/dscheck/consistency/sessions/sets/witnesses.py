@@ -1,34 +1,24 @@
-"""Explain why a read of a set had to see a change (an addition or a removal) that it missed.
+"""Explain why a read of a set had to see a change that it missed.
 
-The explanation is the shortest path from the change to the read, in which each step is visible to the next:
+`visibility` finds only the read and the change. This module finds the reason: a shortest path of operations
+from the change to the read, each of which had to be visible to the next.
 
     ann: add(a)
     bob: read() -> {a}; add(b)
     cat: read() -> {b}            path: add(a), bob's read, add(b), cat's read
 
-A path that violates one session guarantee, as this one does writes-follow-reads, becomes one sentence. A
-longer one is shown as a cycle. So is one that leads from a removal through two reads, since the sentence
-would say that the first read has the element. Changes are given by their *bit*, their number in a bit set.
-
-A *session* is the operations of one process. Changes are numbered by session, and then in session order. A
-*row* is the index of an operation in the history. Each guarantee that the level has allows one kind of link
-in a path:
+A path may begin with a change and a read that saw it. Each guarantee of the level allows one more kind of
+link:
 
     read-your-writes      from a change to a later read of its session
     monotonic reads       from a read to a later read of its session
     monotonic writes      from a change to a later addition of its session, and on to a read that saw that
     writes-follow-reads   from a read to a later addition of its session, and on to a read that saw that
 
-Under any level, a path may also begin with a change and a read that saw it. A `SetRead` has these fields:
-
-* `observation.visible` is the bit set of the additions that its result shows.
-* `observation.last_per_session` has the last of those additions from each session. Whatever precedes an
-  earlier addition in its session also precedes the last one, so the search needs only these.
-* `next_change` is the bit of the change that follows the read in its session. So the read precedes a change
-  of that session if `next_change` is at most the bit of that change.
-
-A `Violation` has a read and its `bad_changes`. These are changes that the read had to see, but that it missed
-or that its own session made only later. The second case is called a *future read*.
+If a path has the form of a single guarantee, as this one has that of writes-follow-reads, it becomes one
+sentence. Any other is shown as a cycle, which an edge from the read back to the missed change closes. So is
+one that leads from a removal through two reads, since the sentence would say that the first read has the
+element.
 """
 
 from __future__ import annotations
@@ -55,7 +45,6 @@ class WitnessBuilder:
         self._formatter = SetFormatter(changes, reads)
 
     def build_witness(self, violation: Violation) -> Witness:
-        """Return the operations that show a violation, with an explanation."""
         path = self._find_path(violation)
         missed = path[0]
         assert isinstance(missed, int)
@@ -78,14 +67,13 @@ class WitnessBuilder:
         )
 
     def _summarize(self, path: _Path, *, is_removal: bool) -> str:
-        """Explain a path in one sentence if it violates a single session guarantee; otherwise return "".
-
-        Args:
-            is_removal: whether the change that the last read missed is a removal.
-        """
+        """Return one sentence if the path violates a single guarantee; otherwise "". `is_removal` is about
+        the missed change."""
         formatter = self._formatter
         match path:
-            case [int(change), SetRead() as read] if read.observation.visible >> change & 1:  # a future read
+            case [int(change), SetRead() as read] if (
+                read.observation.visible >> change & 1
+            ):  # it saw a change that its session made later
                 observed = self._describe_read(read, "with", change)
                 return f"{observed}, but {formatter.format_change(change)} only later"
             case [int(missed), SetRead() as read]:  # read-your-writes
@@ -120,11 +108,7 @@ class WitnessBuilder:
         )
 
     def _build_cycle(self, path: _Path, last_read: str) -> Iterator[Edge]:
-        """Yield the edges of a path, and the anti-dependency (rw) from its last read to the missed change.
-
-        An edge within a session has the kind "session". Any other edge leads from a change to a read that saw
-        it, and has the kind "wr" (write-read).
-        """
+        """Yield the edges of a path, and the anti-dependency (rw) from its last read to the missed change."""
         for earlier, later in pairwise(path):
             source, target = self._get_row(earlier), self._get_row(later)
             is_same_session = self._changes.history.process[source] == self._changes.history.process[target]
@@ -147,6 +131,9 @@ class WitnessBuilder:
         The search is breadth first over reads, and `paths` has the path from each read that it has reached.
         In the module's example, no path starts directly at cat's read. Its predecessor is bob's read, with
         add(b) between them. That read saw add(a), which is the bad change, so the path starts there.
+
+        Of the additions that a read saw, only the last of each session is followed: whatever precedes an
+        earlier addition in its session also precedes that one.
         """
         paths: dict[int, _Path] = {violation.read.row: [violation.read]}
         queue = deque([violation.read])
@@ -168,8 +155,6 @@ class WitnessBuilder:
 
         * `[bad]`: one of the `bad_changes` that the read saw, or that its session made before it.
         * `[bad, addition]`: the read saw the addition, whose session made the bad change before it.
-
-        `get_changes_before` returns the bit set of a session's successful changes before a given one.
         """
         changes, guarantees = self._changes, self._guarantees
         own = changes.get_changes_before(read.session, read.next_change) if guarantees.read_your_writes else 0
