@@ -27,8 +27,6 @@ _Function = TypeVar("_Function", bound=Callable[..., Any])
 
 
 class _Attribute:
-    """A descriptor that forwards to another attribute."""
-
     def __init__(self, current_name: str) -> None:
         self.current_name = current_name
 
@@ -44,8 +42,6 @@ class _Attribute:
 
 
 def attributes(renamed: Mapping[str, str]) -> Callable[[_Class], _Class]:
-    """Return a class decorator that keeps former names of fields, properties and methods."""
-
     def decorate(cls: _Class) -> _Class:
         for former, current in renamed.items():
             setattr(cls, former, _Attribute(current))
@@ -63,9 +59,9 @@ class Overridable(ABCMeta):
     def __init__(cls, *args: Any, **named: Any) -> None:
         super().__init__(*args, **named)
         for former, current in cls._collect_aliases().items():
-            # The most derived class that sets either name decides the value.
             nearest = next(vars(base) for base in cls.__mro__ if {former, current} & vars(base).keys())
-            # If that class has only the former name, and not as the alias itself, copy its value.
+            # The most derived class that sets either name decides the value. If it has only the former name,
+            # and not as the alias itself, that value is copied.
             if current not in nearest and not isinstance(nearest[former], _Attribute):
                 setattr(cls, current, nearest[former])
             if former in vars(cls):

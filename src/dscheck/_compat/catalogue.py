@@ -1,11 +1,8 @@
-"""Gives the built-in models (the *catalogue*) the former names of their classes, functions and methods.
+"""Gives the catalogue's models the former names of their classes, functions and methods.
 
 For example, `Raft.is_current` was renamed to `is_up_to_date`. The model's file has only the current name, and
 `catalogue_names.json` lists the former one. When the module is imported, `add_aliases` binds that too, so a
 user's code can still call `self.is_current(...)`.
-
-A subclass that overrides the former name needs more: restored_names.py *restores* that name in it. Names in
-options and stored files are left to translation.py. Both read the class attributes that are named below.
 """
 
 from __future__ import annotations
@@ -75,7 +72,6 @@ def add_aliases(module: ModuleType) -> None:
             methods = {old: new for old, new in renamed.items() if new in vars(cls) and old not in vars(cls)}
             setattr(cls, _RENAMED, methods)
             alias_own_methods(cls)
-            # A mutant is a subclass with a deliberate bug, and `breaks` names the property that it violates.
             if broken := vars(cls).get("breaks"):
                 type.__setattr__(cls, "breaks", with_former_name(broken, renamed))
 
@@ -122,7 +118,6 @@ def list_renamed_methods(cls: type) -> dict[str, str]:
 
 
 def get_restored(cls: type) -> Mapping[str, str]:
-    """Return the restored names of a class, by current name."""
     restored: Mapping[str, str] = vars(cls).get(RESTORED, {})
     return restored
 
@@ -137,7 +132,7 @@ def iter_own_members(base: type, cls: type) -> Iterator[tuple[str, Any]]:
 
 
 def with_former_name(name: str, renamed: Mapping[str, str]) -> str:
-    """Return the name of a property, as a `RenamedProperty` if it is among the values of `renamed`."""
+    """Return a `RenamedProperty` if the name is among the values of `renamed`, and otherwise the name."""
     for former, current in renamed.items():
         if current == name:
             return RenamedProperty.of(name, other=former)
@@ -145,9 +140,6 @@ def with_former_name(name: str, renamed: Mapping[str, str]) -> str:
 
 
 def list_class_names(cls: type) -> tuple[str, ...]:
-    """Return the name of a class, and its former name if it has one.
-
-    A subclass of a renamed class has only its own name.
-    """
+    """Return the name of a class, and its former name if it has one. A subclass does not inherit that."""
     names: tuple[str, ...] = getattr(cls, _CLASS_NAMES, ())
-    return names if cls.__name__ in names else (cls.__name__,)  # a subclass inherits the attribute
+    return names if cls.__name__ in names else (cls.__name__,)

@@ -1,16 +1,8 @@
 """`History.other_readings` and `History.suspects`, released fields that are now views of `alternatives`.
 
-An *alternative* is another way to read an ambiguous history, under which it is checked again. It has:
-
-* `cause` and `remedy`: texts for the report, on what is ambiguous and what the user can do;
-* `keys`: the keys that it concerns, or None for all;
-* `change`: a function from the history to the history in this reading, or None;
-* `doubts`: parts of the input that were omitted, and may hide a violation. They make a pass "undecided",
-  unless the history passes under the alternative too.
-
-Earlier releases kept the alternatives with doubts in `other_readings`. Those without, which can only explain
-a violation, were in `suspects`. `keep_former_fields` lets old code read both fields, and pass them to the
-constructor by name or by position.
+Earlier releases kept the alternative readings with doubts in `other_readings`. Those without, which can only
+explain a violation, were in `suspects`. Old code can still read both fields, and pass them to the constructor
+by name or by position.
 """
 
 from __future__ import annotations

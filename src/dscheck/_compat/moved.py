@@ -80,7 +80,6 @@ MOVED: Final[dict[str, str]] = {
 
 
 def current_path(name: str) -> str:
-    """Return the path that a module has now."""
     for former, current in MOVED.items():
         if f"{name}.".startswith(f"{former}."):
             return current_path(current + name.removeprefix(former))
@@ -124,11 +123,7 @@ class PackageFinder:
 
 
 class FormerNamesLoader(SourceFileLoader):
-    """Runs a module, and then adds the former names of its functions, classes and constants.
-
-    `FORMER_NAMES` lists them by module. Those of the catalogue's models have tables of their own, which
-    `add_aliases` applies.
-    """
+    """Runs a module, and then adds the former names of its functions, classes and constants."""
 
     def exec_module(self, module: ModuleType) -> None:
         super().exec_module(module)
@@ -141,7 +136,6 @@ class FormerNamesLoader(SourceFileLoader):
 
 
 def _is_in_catalogue(module: str) -> bool:
-    """Return whether it is a public module of the catalogue of models."""
     return module.startswith("dscheck.models.") and "._" not in module
 
 

@@ -3,7 +3,7 @@
 Suppose that a user's workload has a method `key_table`, and a later release adds the attribute
 `Workload.key_table`, a tuple. dscheck would then read the user's method. `separate_members` prevents that:
 the user's code still gets its *own* member, the method, and dscheck's code gets the tuple. A member that is
-meant for dscheck is an *override*. `link_methods` makes one of a renamed method work under either name.
+meant for dscheck is an override.
 """
 
 from __future__ import annotations
@@ -34,9 +34,9 @@ def separate_members(
 ) -> None:
     """Keep a subclass's member from overriding, by accident, a name that a later release added to its base.
 
-    A member counts as an *override* if it has the right type or signature, and the class does not also
-    override the name that the new one replaces. Otherwise it is the subclass's *own* member: the user's code
-    sees it, and dscheck's code does not. Call this in `__init_subclass__`.
+    A member counts as an override if it has the right type or signature, and the class does not also override
+    the name that the new one replaces. Otherwise it is the subclass's own member. Call this in
+    `__init_subclass__`.
 
     Args:
         added: the type of each new attribute, or METHOD.
@@ -92,7 +92,7 @@ class _OverrideRule(NamedTuple):
     is_optional: bool
 
     def find_members(self, name: str, former: str) -> tuple[Any, Any]:
-        """Return (own member, override) for a name; see `separate_members`. Either may be _ABSENT.
+        """Return (own member, override) for a name. Either may be _ABSENT.
 
         `former` is the name that `name` replaces, or `name` itself if there is none. Suppose that
         `fault(self, call)` was renamed to `validate_call`:
@@ -109,7 +109,7 @@ class _OverrideRule(NamedTuple):
         """
         own, overrides = list[Any](), list[Any]()
         for base in self.cls.__mro__:
-            member, old = vars(base).get(name, _ABSENT), vars(base).get(former, _ABSENT)  # under each name
+            member, old = vars(base).get(name, _ABSENT), vars(base).get(former, _ABSENT)
             is_users = not _is_in_dscheck(base)
             # `link_methods` binds both names to one function, which is not a second definition.
             has_old = is_users and old is not _ABSENT and _unwrap(old) is not _unwrap(member)
@@ -127,7 +127,6 @@ class _OverrideRule(NamedTuple):
         return next(iter(own), _ABSENT), next(iter(overrides), _ABSENT)
 
     def _accepts(self, member: Any, name: str) -> bool:
-        """Return whether a user's member has the type or signature of an override."""
         if self.kind is not METHOD:
             # The type of a property's value is not known here, so a property is accepted.
             is_computed = isinstance(member, property | cached_property)
@@ -197,14 +196,13 @@ def _is_in_dscheck(cls: type) -> bool:
 
 
 def _find_original(cls: type, name: str) -> Any:
-    """Return the member that dscheck's own bases of a class define, or _ABSENT."""
     return next(
         (vars(base)[name] for base in cls.__mro__ if _is_in_dscheck(base) and name in vars(base)), _ABSENT
     )
 
 
 def _unwrap(member: Any) -> Any:
-    """Return the plain function behind a method and its decorators. Any other member is returned as it is."""
+    """Return the plain function behind a method and its decorators, or any other member as it is."""
     function = member.__func__ if isinstance(member, classmethod | staticmethod) else member
     return inspect.unwrap(function) if isinstance(function, FunctionType) else function
 

@@ -1,15 +1,9 @@
-"""Keeps the former names of the built-in models' classes and methods usable in results and their JSON.
+"""Keeps the former names of the catalogue's classes and methods usable in results and their JSON.
 
 `free_again` was renamed to `pool_can_drain`. A caller that selects `free_again` finds that name in the
 result. Any other caller finds `pool_can_drain`, and in JSON also `"former_name": "free_again"` beside it.
 
-The *catalogue* is the package of those models. These helpers describe its renames:
-
-* `list_renamed_methods` maps each former name of a method to the current one.
-* `list_class_names` gives the name of a class, followed by its former name if it has one.
-* `get_restored` has the current names of the *restored* methods. If a user's subclass overrides a method
-  under its former name, that name is restored: results show it already, so nothing is to be done here.
-* A `RenamedProperty` is a string that prints as one name, but also equals the other.
+A restored name needs nothing here, since results show it already.
 """
 
 from __future__ import annotations
@@ -99,7 +93,6 @@ def to_plain_json(data: Mapping[str, Any], former_names: Mapping[str, str]) -> d
     """Return JSON data with only built-in types, and with the former name beside each renamed one."""
 
     def convert(value: Any, field: str) -> Any:
-        """Convert a value that stands under the key `field`."""
         if isinstance(value, str):
             return str.__str__(value)  # a plain string, also for a RenamedProperty
         if isinstance(value, tuple | list):

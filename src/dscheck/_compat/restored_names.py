@@ -1,9 +1,8 @@
 """Keeps a user's subclass working that was written before a method of a catalogue model was renamed.
 
 `Raft.is_current` was renamed to `is_up_to_date`. A subclass may override `is_current`, but Raft's own code
-calls `is_up_to_date`, and would miss the override. In such a subclass the former name is *restored*: the
-catalogue's calls go to it, and results show it. It is also restored if the subclass uses the name
-`is_up_to_date` for something else. catalogue.py keeps the records of the aliases and the restored names.
+calls `is_up_to_date`, and would miss the override. So the former name is restored in such a subclass. It is
+also restored if the subclass uses the name `is_up_to_date` for something else.
 """
 
 from __future__ import annotations
@@ -54,7 +53,7 @@ def restore_names(cls: type, is_unrelated: Callable[[type, str], bool]) -> None:
                 # So each lookup must decide, by its caller, which member is meant.
                 restored[current] = former
                 set_alias(base, "__getattribute__", _get_attribute)
-            elif is_overridden:  # it is enough to bind the current name to the override
+            elif is_overridden:
                 restored[current] = former
                 if getattr_static(base, current) is not getattr_static(base, former):
                     set_alias(base, current, getattr_static(base, former))
@@ -80,7 +79,6 @@ def _remove_forwarding(cls: type, former: str, current: str) -> None:
 
 
 def accesses_self(cls: type, names: Set[str], *opcodes: str) -> bool:
-    """Return whether a user's method accesses `self.NAME`, for one of the names, with one of the opcodes."""
     bases = (base for base in cls.__mro__ if not base.__module__.startswith("dscheck."))
     codes = (member.__code__ for base in bases for member in vars(base).values() if isfunction(member))
     for code in codes:
@@ -96,7 +94,7 @@ def accesses_self(cls: type, names: Set[str], *opcodes: str) -> bool:
 
 
 def _get_attribute(owner: object, name: str) -> Any:
-    """Look up an attribute; if the catalogue's code does so, use the restored name."""
+    """Give the catalogue's code the member with the restored name, and other callers the one they named."""
     former = get_restored(type(owner)).get(name)
     if former and str(sys._getframe(1).f_globals.get("__name__")).startswith(PACKAGE):
         name = former

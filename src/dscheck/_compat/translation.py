@@ -1,8 +1,7 @@
 """Translates the former names of a catalogue model in options, logs and stored files.
 
-`Raft.is_current` was renamed, so `translate_name(Raft, "is_current")` is "is_up_to_date". In a subclass that
-still uses the former name (restored_names.py), the translation goes the other way. For names in the output,
-see reported_names.py.
+`Raft.is_current` was renamed, so `translate_name(Raft, "is_current")` is "is_up_to_date". In a subclass in
+which the former name is restored, the translation goes the other way.
 """
 
 from __future__ import annotations
@@ -43,12 +42,11 @@ def map_method_names(model: type) -> dict[str, str]:
 
 
 def translate_name(model: type, name: str) -> str:
-    """Return the name that a model uses for an action or property. Any other name is returned as it is."""
     return map_method_names(model).get(name, name)
 
 
 def translate_names(model: type, names: Iterable[str] | None) -> tuple[str, ...] | None:
-    """Translate a selection of properties, and drop repetitions. None, which selects all, stays None."""
+    """None, which selects all properties, stays None."""
     return None if names is None else tuple(dict.fromkeys(translate_name(model, str(one)) for one in names))
 
 
@@ -77,13 +75,11 @@ class Translator:
         self._classes = map_class_names([*received, *classes])
 
     def translate_value(self, text: str) -> str:
-        """Translate a printed value or message."""
         if not self._classes:
             return text
         return _CONSTRUCTOR.sub(lambda match: self._classes.get(match[0], match[0]), text)
 
     def translate_label(self, label: str) -> str:
-        """Translate the name or label of a step or property."""
         if label.isidentifier():
             return self._methods.get(label, label)
         label = _STEP_NAME.sub(lambda match: self._methods.get(match[0], match[0]), label)

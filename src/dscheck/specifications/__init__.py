@@ -1,10 +1,21 @@
 """Sequential specifications: the behaviour of a data type when operations run one at a time.
 
-Both histories (`dscheck.consistency`) and the client operations of models are checked against them.
+Both histories (`dscheck.consistency`) and the client operations of models are checked against them. In
+reading order:
 
-`specification.py` has the base class, and `functions.py` the declarations of a type's functions.
-`catalogue.py` finds a specification by name, and `meanings.py` a function. `equality.py` and `numbers.py`
-compare values. Each other module defines some built-in types.
+    specification   the base class, and `Call`, `UNKNOWN`, `REFUSED` and `OneOf`, which `step` works with
+    functions       the declarations of a type's functions
+    equality        compares values by type too, so that 1 and True differ
+    numbers         computes with a tolerance for rounding
+    catalogue       finds a specification by name
+    meanings        finds a function by name
+    collection      the base class of the types that hold elements
+
+The built-in types are in `register`, `key_value`, `versioned_kv/`, `counter`, `sets`, `sorted_set`,
+`append_list`, `queue`, `stack`, `log`, `lock`, `unique_ids`, `bank`, `payments` and `rate_limiter`.
+
+A call is *pure* if it never changes the state. It is *blind* if it is possible in every state, and the next
+state does not depend on the previous one. *Nil* is a history's word for None.
 """
 
 from typing import TYPE_CHECKING

@@ -5,16 +5,8 @@ given, the state is a `BalanceConstraints` until the first read of all accounts.
 successful transfer of 5 from a to b, it says that a started with at least 5. A read of {a: 0, b: 3} is then
 refused, since b would have started with -2.
 
-Amounts may be floats, so comparisons allow for rounding. `is_at_least` returns True or False, or None if the
-two numbers are so close that rounding decides. None never refutes a history. `exact` gives a number's value
-without that tolerance.
-
-`step` returns the state after a call, `OneOf` several possible states, or REFUSED if the call cannot have its
-result in this state. REFUSED thus rules out an order of calls. A transfer that the bank refuses only
-returns False. The result of a call that timed out is UNKNOWN.
-
-A `TypedMap` maps `typed_key(account)` to the pair (account, amount). Unlike a plain dict, it keeps apart
-names that Python considers equal, such as 1.0 and True.
+Amounts may be floats, so comparisons allow for rounding. A comparison that rounding decides never refutes a
+history. A transfer that the bank refuses returns False, which is not the same as REFUSED.
 """
 
 from __future__ import annotations
@@ -119,14 +111,13 @@ class Bank(Specification):
         """Apply a transfer. If rounding decides whether the funds suffice, both outcomes are allowed."""
         balances = typed_map(state)
         source, target, amount = parse_transfer(call.argument)
-        # None means that rounding decides.
         has_funds: bool | None = typed_key(source) in balances and typed_key(target) in balances
         if has_funds and not self._overdraft:
             has_funds = is_at_least(_amount_of(balances, source), amount)
         if has_funds is None and call.result is UNKNOWN:
             return OneOf((_apply_transfer(state, source, target, amount), state))
         # The result False is valid only if the funds may be insufficient, and insufficient funds only if the
-        # result may be False. `returned(False)` is also true for UNKNOWN.
+        # result may be False.
         if call.result is False or has_funds is False:
             return state if not has_funds and call.returned(False) else REFUSED
         return _apply_transfer(state, source, target, amount)
@@ -215,13 +206,11 @@ class BalanceConstraints:
         return self._constrain(overdraft, deltas=deltas, minimums=sort_canonically(minimums.values()))
 
     def after_total(self, total: Any, overdraft: bool) -> BalanceConstraints | None:
-        """Add the constraint of a `total` result; None if it is unsatisfiable."""
         if not is_number(total) or (self.total is not None and not matches_number(total, self.total)):
             return None
         return self._constrain(overdraft, total=to_number(total))
 
     def allows(self, balances: Mapping[Any, Any], overdraft: bool) -> bool:
-        """Return whether these current balances satisfy the constraints."""
         if not all(map(is_number, balances.values())):
             return False
         current, deltas = typed_map(_to_state(balances)), typed_map(self.deltas)
@@ -321,12 +310,10 @@ def _normalise_names(balances: Mapping[Any, Any]) -> dict[Any, Any]:
 
 
 def _to_state(balances: Mapping[Any, Any]) -> tuple[tuple[Any, Number], ...]:
-    """Return the state with these balances."""
     return sort_canonically((account, to_number(balance)) for account, balance in balances.items())
 
 
 def _matches_balances(result: Any, balances: TypedMap) -> bool:
-    """Return whether a read's result equals these balances."""
     if result is UNKNOWN:
         return True
     reported = typed_map(result) if isinstance(result, Mapping) else {}
@@ -336,7 +323,6 @@ def _matches_balances(result: Any, balances: TypedMap) -> bool:
 
 
 def _amount_of(amounts: TypedMap, account: Any) -> Number:
-    """Return an account's amount, or 0 if it has no entry."""
     amount: Number = amounts.get(typed_key(account), (account, 0))[1]
     return amount
 

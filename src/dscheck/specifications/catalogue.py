@@ -62,7 +62,6 @@ SPECIFICATIONS: Final[dict[str, type[Specification]]] = {
         VersionedKeyValue,
     )
 }
-"""The built-in specifications by name."""
 
 ALIASES: Final = {
     "fifo-queue": "queue",
@@ -73,7 +72,6 @@ ALIASES: Final = {
     "token-bucket": "rate-limiter",
     "zset": "sorted-set",
 }
-"""Their alternative names."""
 
 DETECTION_ORDER: Final = (
     "cas-register",

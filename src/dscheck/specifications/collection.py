@@ -26,7 +26,6 @@ class CollectionSpecification(Specification):
     def __init__(self, initial: Iterable[Any] | None = None) -> None:
         if isinstance(initial, list):  # histories have tuples
             initial = tuple(initial)
-        # `beginning` keeps the argument, since the name `initial` is that of the method below.
         self.beginning = initial
         elements = () if initial is None else initial
         allowed_types = (tuple,) if self.ordered else (tuple, frozenset)
@@ -35,7 +34,6 @@ class CollectionSpecification(Specification):
                 f"{with_article(self.name)} begins with a list of its elements, so its initial value "
                 f"cannot be {format_literal(initial)}"
             )
-        # `typed_key` keeps apart values such as 1 and True, which are equal in Python.
         if self.distinct and len(set(map(typed_key, elements))) < len(elements):
             raise DscheckError(
                 f"the initial value of {with_article(self.name)} cannot have duplicates, as "

@@ -1,9 +1,4 @@
-"""The sequential specification of a counter.
-
-A checker tries an order of calls by passing each to `step`, which returns the next state, or REFUSED if the
-recorded result is impossible. In state 3, `add(2)` leads to 5 if it returned nothing or 5, and is refused if
-it returned 4. The result of a call that timed out is UNKNOWN, which matches any value.
-"""
+"""The counter."""
 
 from __future__ import annotations
 
@@ -49,8 +44,6 @@ class Counter(Specification):
     """
 
     name = "counter"
-    # Each function has its own name first, and then the synonyms that a history may use for it. `step` sees
-    # only the own names.
     declarations = (
         reader("read", "r", "get", "value"),
         writer("add", "incr_by", argument=ArgumentKind.AMOUNT),
@@ -71,7 +64,7 @@ class Counter(Specification):
             effect=Effect.WRITE,
         ),
     )
-    none_is_a_state = True  # otherwise a None from `step` is reported as a missing `return`
+    none_is_a_state = True
 
     def __init__(self, initial: int | None = None) -> None:
         if initial is not None and not is_number(initial):
@@ -108,5 +101,5 @@ class Counter(Specification):
 
 
 def _matches(result: Any, state: Any) -> bool:
-    """Return whether a result equals the value; None matches a counter that was never updated."""
+    """None matches a counter that was never updated."""
     return result is UNKNOWN or (result is None and state is None) or matches_number(result, state or 0)

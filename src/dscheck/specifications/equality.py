@@ -50,7 +50,6 @@ TypedMap = dict[Hashable, tuple[Any, Any]]
 
 
 def typed_map(pairs: Mapping[Any, Any] | Iterable[tuple[Any, Any]]) -> TypedMap:
-    """Return a `TypedMap` with the entries of a map, or with these pairs of a key and a value."""
     pairs = pairs.items() if isinstance(pairs, Mapping) else pairs
     return {typed_key(key): (key, value) for key, value in pairs}
 

@@ -4,13 +4,8 @@
 >>> dequeue.effect.name, dequeue.value_is_result, list(dequeue.by_name())
 ('REMOVE', True, ['dequeue', 'pop'])
 
-From this, the reader of a table knows that `pop` is `dequeue`, and that a value in its row is the result.
-Recorders, statistics, test strategies and checkers also take what they know of a function from here.
-`meanings.py` has the queries for code that does not know the data type yet.
-
-A data type is defined by a `Specification`, whose method `step(state, call)` applies one call to a state. It
-gets the function's name as `call.function`, and the recorded result as `call.result`. *Nil* is the history's
-word for no value, which is None in Python.
+From this, the reader of a table knows that `pop` is `dequeue`, and that a value in its table row is the
+result. Recorders, statistics, test strategies and checkers also take what they know of a function from here.
 """
 
 from __future__ import annotations
@@ -212,7 +207,6 @@ class Function:
 
 
 def simplify_name(name: str) -> str:
-    """Return a function's name in lower case and without word separators."""
     return name.lower().replace("_", "").replace("-", "")
 
 

@@ -1,10 +1,4 @@
-"""The key-value store, checked one key at a time.
-
-`step` returns the state after a call, or REFUSED if the call cannot have its recorded result in that state.
-The result of a call that timed out is UNKNOWN, which fits every state. A call is *pure* if it never changes
-the state. It is *blind* if it is possible in every state, and the next state does not depend on the previous
-one. The search uses both to try fewer orders. The attributes `pure` and `blind` list such functions.
-"""
+"""The key-value store, checked one key at a time."""
 
 from __future__ import annotations
 

@@ -1,12 +1,7 @@
 """Locks: plain, with fencing tokens, with an owner, and reentrant; and the semaphore.
 
-A *fencing token* is a number that `acquire` returns, and that must be greater than all earlier ones. So
+A fencing token is a number that `acquire` returns, and that must be greater than all earlier ones. So
 `acquire() -> 5, release(), acquire() -> 4` is refused.
-
-A specification's `step` takes a state and a call with its recorded result. It returns the next state,
-`REFUSED` if that result is impossible, or `OneOf` several possible states. The result of a call that timed
-out is `UNKNOWN`, and `call.returned(x)` is true if the result is x or `UNKNOWN`. A call `is_pure` if it never
-changes the state.
 
 An `acquire` that timed out has a token too, but it is unknown. So a state keeps `greatest`, a lower bound on
 the greatest token so far, which is None until a token is known. `is_exact` says whether `greatest` is known
@@ -38,7 +33,6 @@ from dscheck.specifications.specification import (
 
 
 def _declare_functions(*, has_tokens: bool) -> tuple[Function, ...]:
-    """Declare `acquire` and `release`, with the other names that a history may use for them."""
     attempts = (Synonym(name, result=ResultKind.VALUE) for name in ("try_lock", "try_acquire"))
     acquired = ResultKind.TOKEN if has_tokens else ResultKind.SUCCESS
     token = ArgumentKind.TOKEN if has_tokens else ArgumentKind.NONE
@@ -104,7 +98,7 @@ class Semaphore(Specification):
         return self._permits
 
     def step(self, state: Any, call: Call) -> Any:
-        # The state is the number of free permits. `_is_token` only tests for an integer.
+        # The state is the number of free permits.
         if call.function == "release":
             return state + (call.argument if _is_token(call.argument) else 1)
         # `locked` may return True although a permit is free, while a woken waiter has not yet run. So only
@@ -273,7 +267,6 @@ class ReentrantLock(OwnedLock):
 
 
 def _parse_initial(initial: Any) -> bool:
-    """Validate the initial value, and return whether the lock starts held."""
     if not isinstance(initial, bool | None):
         raise DscheckError(
             f"the initial value of a lock must be false (free) or true (held), not {format_literal(initial)}"
@@ -282,7 +275,6 @@ def _parse_initial(initial: Any) -> bool:
 
 
 def _token(call: Call) -> Any:
-    """Return the token that a release passes or an acquire returns."""
     return call.argument if call.function == "release" else call.result
 
 

@@ -8,10 +8,8 @@ different types, so the other names of the history decide:
 >>> meanings(["get", "offer"])["get"].name
 'dequeue'
 
-A *specification* is the class that defines a data type, such as a queue. Its `declarations` list its
-functions, each with its own name (`dequeue`), its synonyms (`get`) and its effect on the state. The parameter
-`model` is a specification, or the name of a built-in one, perhaps with options: `register:initial=5`. Names
-are compared after `simplify_name`, which ignores case and separators.
+The parameter `model` is a specification, or the name of a built-in one, perhaps with options:
+`register:initial=5`. Names are compared without regard to case and separators.
 """
 
 from __future__ import annotations
@@ -44,8 +42,6 @@ def declared_functions(model: str | Specification) -> dict[str, Function]:
     if isinstance(model, str):
         cls = SPECIFICATIONS.get(canonical(model.partition(":")[0]))
         return {} if cls is None else {function.name: function for function in cls.declarations}
-    # `declaring` is the nearest class with declarations. `is_own` means that the user wrote the
-    # specification.
     declaring = find_declaring_class(type(model))
     if declaring is None or (is_own(model) and declaring in SPECIFICATIONS.values()):
         return {}
@@ -94,7 +90,6 @@ def may_mean(name: str, condition: Callable[[Function], bool]) -> bool:
 
 
 def select_names(names: Iterable[str], condition: Callable[[Function], bool]) -> list[str]:
-    """Return the names that satisfy `may_mean`."""
     return [name for name in names if may_mean(name, condition)]
 
 
@@ -118,7 +113,6 @@ def _rank(match: Mapping[str, Function]) -> tuple[int, int]:
 
 @cache
 def _index_by_any_name(functions: tuple[Function, ...]) -> dict[str, Function]:
-    """Map each name and synonym, in lower case and without separators, to its function."""
     return {
         simplify_name(name): meant for function in functions for name, meant in function.by_name().items()
     }

@@ -30,7 +30,6 @@ class Rounded:
     """A sum that includes floats, with the data for its error bound."""
 
     exact: Fraction
-    """The value without rounding."""
     magnitude: Fraction
     """The sum of the terms' absolute values, which bounds every partial sum."""
     count: int = 1
@@ -61,7 +60,6 @@ class Rounded:
 
 
 Number = int | Fraction | Rounded
-"""The numbers that specifications compute with."""
 
 
 def is_number(value: Any) -> bool:
@@ -115,7 +113,6 @@ def is_at_least(first: Number, second: Number) -> bool | None:
 
 
 def exact(value: Number) -> int | Fraction:
-    """Return the value without rounding."""
     return value.exact if isinstance(value, Rounded) else value
 
 

@@ -82,7 +82,6 @@ class Payments(Specification):
 
 
 def _pay(state: Any, call: Call) -> Any:
-    """Return the state after a call of `pay`, or REFUSED if its result is impossible."""
     payment_id, amount = call.argument
     was_declined = call.result is False
     receipt = None if call.result is UNKNOWN or call.result is True else call.result

@@ -1,26 +1,13 @@
 """Queues: FIFO, unordered and by priority.
 
-A state is a tuple of elements. `step(state, call)` returns the next state, REFUSED if the call's recorded
-result is impossible in this state, or a `OneOf` with the possible next states. An empty `OneOf` means
-REFUSED. For a FIFO queue:
+A state is a tuple of elements. For a FIFO queue:
 
     state    call               step returns
     (1,)     enqueue(2)         (1, 2)
     (1, 2)   dequeue() -> 1     (2,)
     (1, 2)   dequeue() -> 2     REFUSED
 
-If a call has no recorded result, as after a timeout, its result is UNKNOWN. `call.returned(x)` is true if the
-result is UNKNOWN or the `same` as `x`, which means equal in both type and value.
-
-The other members of a specification are:
-
-* `declarations` lists the functions. A `writer` stores its argument, a `taker` removes and returns an
-  element, and a `reader` changes nothing. The first name is the one that `step` gets, and the others are
-  synonyms that a history may use.
-* `ordered` says whether the order of insertion matters. If not, `make_state` sorts the elements, so that the
-  same elements always give the same state.
-* `is_pure` says that a call changes no state in which it is possible, which speeds up the search. A `dequeue`
-  that returned None is pure, because it is possible only if the queue is empty.
+A `dequeue` that returned None is pure, because it is possible only if the queue is empty.
 """
 
 from __future__ import annotations

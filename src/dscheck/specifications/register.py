@@ -1,18 +1,10 @@
 """Registers: read/write, compare-and-set, and multi-register transactions.
 
-Each class is a sequential specification. Its `step` gets a state and a call with its recorded result. It
-returns the next state, or `REFUSED` if the call cannot have that result there. For a register that holds 1:
+For a register that holds 1, `step` returns:
 
     write(2)        2
     read() -> 1     1
     read() -> 2     REFUSED
-
-The result of a call that timed out is `UNKNOWN`, and `call.returned(x)` is then true for every x. A call is
-*pure* if it never changes the state, and a write is *blind* if its effect does not depend on the state.
-`declarations` lists the functions, each with its name and then the other names that logs use for it.
-
-Values are compared by `same`, under which 1 and True differ. `typed_key` makes dict keys that differ in the
-same way, and a `TypedMap` maps each such key to the original key and its value.
 """
 
 from __future__ import annotations
@@ -49,7 +41,7 @@ class Register(Specification):
         reader("read", "r", "get", "load", "fetch", "lookup", "find"),
         writer("write", "w", "set", "store", blind=True),
     )
-    none_is_a_state = True  # `step` may return None, which then is no forgotten `return`
+    none_is_a_state = True
 
     def __init__(self, initial: Hashable = None) -> None:
         self.beginning: Hashable = initial
@@ -189,7 +181,7 @@ def empty_value(initial: Any) -> Any:
 
 
 def _apply_write(kind: str, current: Any, value: Any) -> Any:
-    """Return a register's value after a write step; REFUSED if the step does not apply to its type."""
+    """Return a register's value after an update; REFUSED if that does not apply to its type."""
     match kind:
         case "w":
             return value

@@ -1,15 +1,9 @@
-"""The sequential specification of a set: which results its operations may have when they run one at a time.
+"""The set. A state is the sorted tuple of its elements:
 
-`step` takes a state, which is the sorted tuple of the elements, and a call with its recorded result. It
-returns the next state, or REFUSED if that result is impossible:
-
-    state    call             next state
-    (1,)     add(2) -> True   (1, 2)
-    (1,)     add(1) -> False  (1,)
-    (1,)     add(1) -> True   REFUSED
-
-A call that did not return has the result UNKNOWN, which matches anything, also in `call.returned(x)`.
-Elements are compared by `typed_key`, so 1 and True differ.
+state    call             next state
+(1,)     add(2) -> True   (1, 2)
+(1,)     add(1) -> False  (1,)
+(1,)     add(1) -> True   REFUSED
 """
 
 from __future__ import annotations
@@ -81,7 +75,7 @@ class Set(CollectionSpecification):
 
 
 def _matches_elements(result: Any, state: tuple[Any, ...]) -> bool:
-    """Return whether a `read` returned exactly the state's elements. None counts as the empty set."""
+    """None counts as the empty set."""
     if result is UNKNOWN:
         return True
     elements = () if result is None else result

@@ -1,14 +1,8 @@
-"""The sequential specification of Redis's sorted set.
+"""Redis's sorted set. A state is a tuple of (score, member) pairs in the order of their ranks:
 
-A state is a tuple of (score, member) pairs in the order of their ranks. `step` returns the state after a
-call, or REFUSED if the call's recorded result is impossible. The result UNKNOWN fits every state:
-
-    state                 call                   next state
-    ((1, "a"),)           zadd("b", 0) -> 1      ((0, "b"), (1, "a"))
-    ((1, "a"),)           zrank("a") -> 1        REFUSED, since its rank is 0
-
-Members are compared by type and value (`same`), so 1 and True differ. An update works on a `TypedMap`, a dict
-from such a `typed_key` of each member to (member, score).
+state                 call                   next state
+((1, "a"),)           zadd("b", 0) -> 1      ((0, "b"), (1, "a"))
+((1, "a"),)           zrank("a") -> 1        REFUSED, since its rank is 0
 """
 
 from __future__ import annotations
@@ -89,7 +83,7 @@ class SortedSet(Specification):
         return _to_state(self._scores)
 
     def step(self, state: Any, call: Call) -> Any:
-        if call.function in self.pure:  # the readers
+        if call.function in self.pure:
             return state if _matches(call, _evaluate_read(state, call)) else REFUSED
         scores = typed_map((member, score) for score, member in state)
         result = _apply_update(scores, call)
@@ -117,8 +111,6 @@ class SortedSet(Specification):
 
 
 class Score(NamedTuple):
-    """The score of a member."""
-
     value: float
     """Determines the order."""
     number: Number
@@ -137,7 +129,6 @@ def _to_score(value: Any) -> Score:
 
 
 def _to_state(scores: TypedMap) -> tuple[tuple[Score, Any], ...]:
-    """Return the state with these scores: (score, member) pairs, in the order of their ranks."""
     return tuple(sorted(((score, member) for member, score in scores.values()), key=_sort_key))
 
 
@@ -173,7 +164,6 @@ def _apply_update(scores: TypedMap, call: Call) -> int | Score:
 
 
 def _evaluate_read(state: tuple[tuple[Score, Any], ...], call: Call) -> Any:
-    """Return the result that a read must have in this state."""
     members = [member for _, member in state]
     if call.function == "zcard":
         return len(state)

@@ -183,8 +183,7 @@ class Specification:
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
-        # A subclass may override a method under its name in an earlier release. If the subclass itself calls
-        # one of the `optional` names, that method is taken for its own helper, and not for an override.
+        # A subclass may override a method under its name in an earlier release.
         overrides.link_methods(cls, _FORMER_METHOD_NAMES, optional=("validate_call", "restricted_to"))
         _accept_both_names(cls)
         _apply_declarations(cls)
@@ -257,7 +256,6 @@ def find_declaring_class(cls: type) -> type[Specification] | None:
 
 
 def _apply_declarations(cls: type[Specification]) -> None:
-    """Validate the `declarations` of a class, and derive `functions`, `pure` and `blind` from them."""
     if find_declaring_class(cls) is not cls:
         return
     cls.declarations = declared = tuple(cls.declarations)

@@ -1,12 +1,4 @@
-"""The stack and the double-ended queue.
-
-The state is the tuple of the elements, with the top or the back last. `step` returns the next state, or
-REFUSED if the call's recorded result is impossible. `call.returned(x)` is true if that result is x, or is
-unknown after a timeout. A call is *pure* if it changes no state, such as a pop that found nothing.
-
-In `declarations`, a `writer` adds an element, a `taker` removes one, and a `reader` changes nothing. The
-first name is the one that `step` gets, and the others are synonyms that a history may use.
-"""
+"""The stack and the double-ended queue. A state is the tuple of elements, with the top or back last."""
 
 from __future__ import annotations
 

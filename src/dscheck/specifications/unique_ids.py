@@ -1,13 +1,9 @@
-"""Sequential specifications of generators of unique ids and of increasing sequence numbers.
-
-The checker applies the calls of a history in some order, starting from `initial()`. `step` returns the next
-state, or REFUSED if the call cannot have had its result in this state:
+"""Generators of unique ids and of increasing sequence numbers.
 
     UniqueIds    the state is the set of issued ids    generate -> 7 is refused in the state {3, 7}
     Sequence     the state is the last number          next -> 7 is refused in the state 7; read -> 7 is not
 
-A call's result is UNKNOWN after a timeout, and None if none was recorded. Such a call shows no id or number,
-so it changes nothing. `is_pure` identifies the calls that leave the state as it is.
+A call whose result is UNKNOWN or None shows no id or number, so it changes nothing.
 """
 
 from __future__ import annotations
@@ -62,7 +58,7 @@ class UniqueIds(Specification):
     def step(self, state: Any, call: Call) -> Any:
         if self.is_pure(call):
             return state
-        key = typed_key(call.result)  # it includes the type, so 1 and True are different ids
+        key = typed_key(call.result)
         return REFUSED if key in state else state | {key}
 
     def restricted_to(self, functions: Collection[str], results: Iterable[tuple[Any, int]]) -> UniqueIds:
@@ -100,8 +96,7 @@ class Sequence(Specification):
         ),
         reader("read", "r"),
     )
-    # `pure` lists the functions that never change the state. `read` is not one: after it has returned 7, a
-    # `next` must return more than 7.
+    # `read` is not pure: after it has returned 7, a `next` must return more than 7.
     pure = ()
     none_is_a_state = True  # None is the state before any number is known
 

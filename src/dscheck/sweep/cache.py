@@ -1,7 +1,5 @@
 """The cache of results in a sweep folder (`sweep --into`).
 
-A sweep runs one search, a `Job`, for each combination of a model's parameter values.
-
 Each search has one file in the folder, the JSON of `dscheck explore`, whose name has a hash of its arguments
 and of the model's source. A stored result is reused if it is decided, and if all files that its search read,
 its `inputs`, are unchanged. Results of releases 0.1.0 and 0.2.0 need further checks, which are explained
@@ -38,8 +36,7 @@ _SHAPE: Final = {
 }
 """The part of a stored result that a sweep uses, against which the file is validated.
 
-"?" marks an optional key, a list gives the shape of its items, and a set the allowed texts. A tuple
-also allows null. "promises" are the properties that were checked, and "finding" is the violation.
+"promises" are the properties that were checked, and "finding" is the violation.
 """
 _PROBE: Final = "--states=2000"
 """The flag for a short search that only shows which files a model reads."""
@@ -84,9 +81,8 @@ def _is_current(stored: dict[str, Any], job: Job, runner: LocalRunner | ClusterR
 def _may_be_advisory(stored: dict[str, Any]) -> bool:
     """Return whether a stored violation may be of a property that a subclass need not satisfy.
 
-    A revision of a catalogue model may add properties, which `CHANGES` lists. For a user's subclass that was
-    written before the revision, such a property is *advisory*: its violation does not fail the search.
-    Release 0.2.0, whose results have no `revision`, did fail the search, so such a result must not be reused.
+    A model revision may add properties that are only advisory for a user's older subclass. Release 0.2.0,
+    whose results have no `revision`, failed the search for them, so such a result must not be reused.
 
     The test is by the property's name alone. A false match only repeats a search.
     """

@@ -4,9 +4,7 @@ A model may import a helper, or read a table from `quorums.json`. If either chan
 process of the search therefore runs within `record_inputs`, which hashes each file that it opens, by an audit
 hook (PEP 578). A file that the model looked for in vain counts too, since it may appear later.
 
-`describe_inputs` turns that record into the field `inputs` of the stored result, and `are_unchanged` compares
-it with the present files. The standard library and dscheck's own code do not count; the catalogue and other
-installed packages do.
+The standard library and dscheck's own code do not count; the catalogue and other installed packages do.
 """
 
 from __future__ import annotations
@@ -115,8 +113,8 @@ def _is_called_by_model() -> bool:
 def _is_tracked(path: Path) -> bool:
     """Return whether a file counts as an input: not if it belongs to Python, dscheck or the import system.
 
-    The exception in dscheck is the catalogue, the models in its folder `models`. Installed packages count
-    even if they lie inside the folder of the standard library.
+    The exception in dscheck is the catalogue. Installed packages count even if they lie inside the folder of
+    the standard library.
     """
     if path.is_relative_to(_PACKAGE):
         return path.is_relative_to(_PACKAGE / "models") and path.suffix == ".py" and path.stem != "__init__"

@@ -1,6 +1,5 @@
 """Running the searches of a sweep as separate processes, locally or on a cluster.
 
-A *sweep* runs `dscheck explore` for many values of a model's parameters, and stores the results in a folder.
 With a process of its own, each search has its own time and memory limits, and a crash affects no other.
 """
 
@@ -60,7 +59,6 @@ class Job:
 
     @property
     def digest(self) -> str:
-        """A hash of the arguments and the source code."""
         text = repr((_FOLDER_VERSION, self.arguments, self.sources.contents))
         return sha256(text.encode()).hexdigest()[:12]
 
@@ -76,11 +74,7 @@ class LocalRunner:
         self._is_closed, self._lock = False, Lock()
 
     def run(self, job: Job) -> dict[str, Any]:
-        """Return the job's result as JSON data. Raises NoResultError.
-
-        Its field `inputs` lists the files that the search read. A stored result is reused only while those
-        are unchanged.
-        """
+        """Return the job's result as JSON data, with the `inputs` that it read. Raises NoResultError."""
         model, *flags = job.arguments  # its flags follow the resource flags, and so override them
         with TemporaryDirectory(prefix="dscheck-") as folder:
             result, inputs = Path(folder) / "result.json", Path(folder) / "inputs.json"
@@ -136,12 +130,10 @@ class ClusterRunner:
         self._cluster = cluster
 
     def run(self, job: Job) -> dict[str, Any]:
-        """Return the job's result, like `LocalRunner.run`."""
         [result] = self._cluster.map(_run_on_worker, [job])
         return result
 
     def close(self) -> None:
-        """Cancel the pending searches."""
         self._cluster.cancel()
 
 

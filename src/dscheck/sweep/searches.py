@@ -1,9 +1,7 @@
 """The entry point of a sweep: lists its searches, and runs them in parallel.
 
-For one model with the values 2 and 3 for `nodes`, and 0 and 1 for `crashes`, `build_cells` gives four
-searches, called *cells*. With mutants, each deliberately wrong variant of the model gets four more.
-`run_searches` runs each in a process of its own, unless its result is stored, and yields the rows of the
-table as they become known.
+One model with the values 2 and 3 for `nodes`, and 0 and 1 for `crashes`, gives four sweep cells. With
+mutants, each of them gets four more. The table rows are yielded as they become known.
 """
 
 from __future__ import annotations
@@ -31,12 +29,7 @@ from dscheck.sweep.table import SweepCell, SweepTable
 
 @dataclass(frozen=True, kw_only=True)
 class SweepRequest:
-    """The options of a sweep. The limits apply to each search.
-
-    `Annotated` attaches the command-line option to each field. `allow_vacuous` and `strict` are passed on to
-    `dscheck explore`: the first accepts a search despite doubts, and the second makes warnings count as
-    doubts.
-    """
+    """The options of a sweep. The limits apply to each search."""
 
     mutants: Annotated[bool, Option("Checks", "flag", "Also check every mutant of each model.")] = False
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
@@ -55,9 +48,9 @@ class SweepRequest:
 def build_cells(
     reference: str, model: type[Model], value_lists: Mapping[str, list[Any]], with_mutants: bool
 ) -> Iterator[SweepCell]:
-    """Yield a cell for each variant and each combination of values of the parameters that the model has.
+    """Yield a cell for the model, and perhaps each mutant, with each combination of its parameters' values.
 
-    `reference` is the model's name or path, as typed. A *variant* is the model itself or one of its mutants.
+    `reference` is the model's name or path, as typed.
     """
     applicable = {name: values for name, values in value_lists.items() if name in model.parameters()}
     variants = [model, *model.mutants] if with_mutants else [model]
@@ -76,8 +69,6 @@ def run_searches(table: SweepTable, request: SweepRequest) -> Iterator[Line]:
 
         def search(index: int) -> tuple[int, dict[str, Any], bool]:
             cell = table.cells[index]
-            # A job has the arguments of `dscheck explore`, and the source files of the model. Its digest is a
-            # hash of both, so a stored result is reused only while they are unchanged.
             job = Job([*cell.arguments, *_list_flags(request, cell)], Sources.read(cell.model))
             file = None if request.into is None else request.into / f"{cell.name}-{job.digest}.json"
             result, is_reused = load_or_run(job, runner, file)
@@ -85,8 +76,7 @@ def run_searches(table: SweepTable, request: SweepRequest) -> Iterator[Line]:
 
         yield table.format_heading()
         pool = ThreadPool(search, workers, cancel=runner.close)
-        # A row is printed only after all rows above it. `table.add` appends to `table.results`, so the length
-        # of that list is the index of the next row.
+        # A row is printed only after all rows above it. `len(table.results)` is the index of the next one.
         waiting = {}
         with closing(pool.run(range(len(table.cells)))) as finished:
             for index, result, is_reused in finished:

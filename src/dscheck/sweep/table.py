@@ -1,11 +1,7 @@
 """The searches of a sweep, and the table of their results.
 
-Each search is a *cell*: a model or one of its mutants, with parameter values. A mutant is a deliberately
-wrong variant, and is *caught* if it is violated in at least one cell. A sweep holds if every model holds in
-all its cells, and every mutant is caught.
-
-The *account* of a result lists its assumptions and its *doubts*, which are the reasons why it cannot be
-"holds". The *role* of a line of output, such as "good" or "warning", selects its colour.
+A mutant is caught if it is violated in at least one sweep cell. A sweep holds if every model holds in all its
+cells, and every mutant is caught.
 """
 
 from __future__ import annotations
@@ -27,8 +23,6 @@ from dscheck.common.verdict import Verdict
 
 @dataclass(frozen=True)
 class SweepCell:
-    """One search of a sweep."""
-
     reference: str
     """The model's name or path, as typed."""
     model: type[Model]
@@ -68,8 +62,6 @@ def _format_flag(name: str, value: Any) -> str:
 
 
 class SweepTable:
-    """The results of all searches of a sweep."""
-
     def __init__(self, cells: Sequence[SweepCell]) -> None:
         self.cells = cells
         self.results: list[dict[str, Any]] = []
@@ -153,7 +145,6 @@ class SweepTable:
         if Verdict.VIOLATED in verdicts or self._list_uncaught(is_decided=True):
             return Verdict.VIOLATED
         complete = verdicts == {Verdict.HOLDS} and not self._list_uncaught(is_decided=False)
-        # The account gives "holds" if the sweep is complete, and otherwise "undecided".
         return self.account.verdict(complete=complete)
 
     @property

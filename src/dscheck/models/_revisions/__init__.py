@@ -1,18 +1,12 @@
 """The changes of catalogue models since their first release.
 
-A released model never changes in place. A change makes a new *revision*, and the former one stays available
-for stored files and for users' subclasses. For example, revision 2 of `bulkhead` adds the property
+A released model never changes in place. A change makes a new *model revision*, and the former one stays
+available for stored files and for users' subclasses. For example, revision 2 of `bulkhead` adds the property
 `within_size`, and revision 1 is the same class without it.
 
-To make a revision, append a `Change` to the model's entry. Its fields are:
-
-* `required`: new properties that state the protocol's behaviour, which a subclass must satisfy too.
-* `advisory`: new properties that describe only the catalogue's implementation, which a correct subclass may
-  replace.
-* `helpers`: new methods that only the new properties call.
-* `correction`: a description of any other change.
-* `undone_by`: for a correction, the module `MODEL_N.py` that restores revision N. Its `MIXINS` are subclasses
-  of the model, of a mutant or of a node class, and override what has changed.
+To make a revision, append a `Change` to the model's entry. If it is a correction, its `undone_by` names a
+module `MODEL_N.py` of this package, which restores revision N. That module's `MIXINS` are subclasses of the
+model, of a mutant or of a node class, and override what has changed.
 """
 
 from __future__ import annotations

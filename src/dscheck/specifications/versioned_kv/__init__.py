@@ -1,11 +1,22 @@
 """The key-value store with conditions, versions and ranges. docs/reference/versioned-kv.md defines it.
 
-`VersionedKeyValue.step` parses a call with `calls.py`, and runs it with `execution.py` on a `Store` of
-`store.py`. Where the store is free to choose, as with a new version, it tries the choices that `choices.py`
-lists.
-
 This is the definition that models and the general search use. The linearizability of a history has a faster
 checker in the engine.
+
+    maps        `Fields`, the immutable maps that models use
+    calls       expands and validates a call; it lists the functions
+    store       the state
+    choices     the finitely many choices that are tried where the store is free to choose
+    execution   runs a call on a store
+
+Terms, besides those that `VersionedKeyValue` defines with its rules for versions:
+
+- An *entry* is what the store has for one key. Each write gives it a version, which is a tag or a revision.
+- A *tag* is a version without an order, such as an ETag.
+- A *store revision*, or revision, is a value of the counter of changes to the whole store. A read with `at`
+  reads an earlier one, unless compaction has discarded it.
+- A *refusal* is the result `{"succeeded": false}`: the call ran, but changed nothing, as when its condition
+  was false.
 """
 
 from __future__ import annotations
@@ -28,11 +39,10 @@ if TYPE_CHECKING:  # most runs only need the declarations
     from dscheck.specifications.versioned_kv.choices import Choices
 
 VERSIONS: Final = ("tags", "reusable", "revisions", "consecutive")
-"""The values of the option `versions`. With the last two, a version is a *revision*: a store-wide counter."""
+"""The values of the option `versions`. With the last two, a version is a store revision."""
 
 
 def _declare(effect: Effect, name: str, *synonyms: Any, result: ResultKind = ResultKind.FIELDS) -> Function:
-    """Declare a function whose argument is a map, with the other names by which a log may call it."""
     return Function(name, synonyms, argument=ArgumentKind.FIELDS, result=result, effect=effect)
 
 

@@ -6,22 +6,16 @@
 >>> expand_argument("cas", (1, 2), key="k")
 {'if_value': 1, 'value': 2, 'key': 'k'}
 
-An *entry* is what the store has for one key, and a *step* is one call within a `txn`.
-docs/reference/versioned-kv.md defines all fields and short forms.
-
-`versioned-kv` is the data type of stores such as etcd and S3. Its functions are:
+docs/reference/versioned-kv.md defines all fields and short forms. The functions are:
 
     get, put, delete        read, write or remove a key; `cas` is a `put` that must have a condition
     range                   list the entries of several keys
     txn                     run the steps in `then` if all comparisons in `if` are true, or else `else`
     expire                  set a key's time to live (`ttl`)
-    grant, renew, revoke    manage a *lease*, whose end deletes the keys that are attached to it
-    compact                 discard the revisions before `at`
+    grant, renew, revoke    manage a lease, whose end deletes the keys that are attached to it
+    compact                 discard the store revisions before `at`
 
-A *revision* is a value of the store's counter of changes, and a read with `at` reads an earlier one.
-`CONDITIONS` are `if_absent`, `if_present`, `if_value` and `if_version`. A *refusal* is the result
-`{"succeeded": false}`: the call ran, but changed nothing, as when its condition was false. A map is given as
-a dict, or as `Fields`, the immutable form that models use. A list is given as a tuple.
+A map is given as a dict or as `Fields`, and a list as a tuple.
 """
 
 from __future__ import annotations
@@ -37,7 +31,6 @@ from dscheck.specifications.versioned_kv.maps import CONDITIONS, Fields
 Map = dict[str, Any]
 
 ENTRY_FIELDS: Final = ("value", "exists", "version", "created", "writes")
-"""`created` is the revision that created the key, and `writes` the number of writes since then."""
 _SELECTION: Final = ("key", "keys", "prefix", "start", "end")
 """The fields by which a call selects its keys."""
 _ARGUMENTS: Final = {
@@ -80,7 +73,7 @@ _REFUSABLE: Final = ("put", "delete", "expire", "renew", "revoke")
 _NULL_MEANS_ABSENT: Final = ("previous", "if_value", "value")
 """In these fields, null means that the key is absent. Another null field counts as left out."""
 _NOT_IN_STEPS: Final = {*CONDITIONS, "ttl", "revision", "error"}
-"""The fields that neither the argument nor the result of a step may have."""
+"""The fields that neither the argument nor the result of a step of `txn` may have."""
 
 
 class ParsedCall:

@@ -4,19 +4,7 @@ If a `put` times out, the store may have given it any version. But if the calls 
 the versions "a" and "b", three cases are enough: "a", "b", and one that no call mentions. The same holds for
 the id of a lease that the store chooses, and for a `put` whose value was not recorded.
 
-`VersionedKeyValue.step` tries these choices. A history shows which values its calls mention, and a model must
-list its versions in `known_versions`. A *revision* is a version that is one rising counter for the whole
-store.
-
-The *rule* says which versions a store may choose:
-
-    tags           any, but a version never stands for two values of a key
-    reusable       a new value needs another version than the one before it, but an old one may return
-    revisions      each change gets a greater integer than the store's revision
-    consecutive    each change gets the next integer
-
-A `ParsedCall` has its argument and its result as maps of fields. `list_values` returns the values that it has
-for some names. A `grant` is a call that creates a lease.
+A history shows which values its calls mention, and a model must list its versions in `known_versions`.
 """
 
 from __future__ import annotations
@@ -160,5 +148,4 @@ def _require_revision(version: Any) -> int:
 
 
 def deduplicate(values: Iterable[T]) -> tuple[T, ...]:
-    """Return the distinct values in order. 1 and True count as different."""
     return tuple({typed_key(value): value for value in values}.values())

@@ -10,18 +10,8 @@ entry point, `Execution.list_successors`, does this:
 If no store remains, the recorded result is impossible. A call whose result is None, that is unknown, keeps
 all stores. There is no clock, so whatever has a ttl may expire at any time.
 
-A *revision* is a counter of the changes to the whole store. A *tag* is a version without an order, such as
-an ETag. `choices.rule` says which versions a store uses:
-
-    tags           a tag never stands for two values of one key
-    reusable       a new value needs another tag than the one before it, but an old tag may come back
-    consecutive    the version is the revision, to which each change adds exactly 1
-    revisions      the same, but changes outside the history may raise the revision too (a *rise*)
-
-A store could choose among infinitely many versions, but only those that some call mentions can be told apart.
-`Choices` lists the mentioned versions, values and leases. OTHER stands for any other tag or value, and
-`last_revision` for all revisions above the mentioned ones. `list_revisions(n)` returns 0, the mentioned
-revisions, and those at most n below one of them.
+Under the rule `revisions`, changes outside the history may raise the store revision too. That is called a
+rise.
 """
 
 from __future__ import annotations
@@ -114,7 +104,7 @@ class Execution:
         return min(store.revision + 1, self._choices.last_revision)
 
     def _commit(self, store: Store) -> Store:
-        """Give the changes of one operation or expiry their revision. `is_dirty` says that a key changed.
+        """Give the changes of one operation or expiry their revision.
 
         If some call reads an earlier revision, the entries are also kept as a snapshot. None is needed at
         `last_revision`, which no call mentions.
@@ -146,7 +136,7 @@ class Execution:
             case "expire":  # sets or removes the key's own ttl, and detaches the key from its lease
                 entry = store.get(argument["key"])._replace(lease=None, has_ttl="ttl" in argument)
                 yield {"succeeded": entry.exists}, store.with_entry(entry) if entry.exists else store
-            case "grant":  # creates a lease; the keys that are put with it are deleted when it ends
+            case "grant":
                 yield from self._grant(store, argument | self._recorded)
             case "renew":
                 if lease := store.find_lease(argument["lease"]):
@@ -159,7 +149,6 @@ class Execution:
                     {"succeeded": store.find_lease(argument["lease"]) is not None},
                     store.revoke(argument["lease"]),
                 )
-            # A compaction makes the revisions before `at` unreadable.
             case "compact" if store.compacted < argument["at"] <= store.revision:
                 yield {}, store._replace(compacted=argument["at"])
             case "compact":
@@ -192,8 +181,6 @@ class Execution:
             yield refusal, store
 
     def _write(self, store: Store, old: Entry, argument: Map) -> Iterator[Outcome]:
-        # `created` is the revision that created the key, and `writes` counts its writes since then. Both are
-        # 0 for an absent key. `store.tagged` remembers the value for which each tag has stood.
         created = old.created or self._next_revision(store)
         writes = min(old.writes, self._choices.max_writes) + 1  # no call distinguishes greater counts
         for value in self._list_values(argument):

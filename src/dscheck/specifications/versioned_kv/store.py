@@ -4,14 +4,7 @@
 >>> store.describe(), store.get("other").exists
 ("{k = 'a' (version 7)}", False)
 
-Entries and leases are kept sorted, so that equal stores are one state. `execution.py` has the rules.
-
-A *versioned-kv* is a key-value store such as etcd or S3. Each write gives its key a *version*, of one of two
-kinds. A *tag* is an arbitrary value, such as an ETag. A *revision* is the value of a counter of the changes
-to the whole store. A *ttl* is a time to live. A *lease* is an object to which keys can be attached, and whose
-end deletes them. *Compaction* discards the old revisions, which reads could otherwise still request.
-
-`same` is an equality that also compares types, so that 1 and True are different keys.
+Entries and leases are kept sorted, so that equal stores are one state.
 """
 
 from __future__ import annotations
@@ -87,9 +80,7 @@ class Store(NamedTuple):
     start anywhere, so the first operation tries the possible starts.
     """
     is_dirty: bool = False
-    """Whether the running operation has changed a key. `delete` sets it, and so does `execution.py` for a
-    write. At the end of the operation, `execution.py` advances the revision once if it is set, and clears it.
-    """
+    """Whether the running operation has changed a key. At its end, the revision then advances once."""
 
     def get(self, key: Any) -> Entry:
         return next(
