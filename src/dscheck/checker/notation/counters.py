@@ -98,6 +98,7 @@ class Counter(NotAValue):
         return current if isinstance(current, Counter) else cast(Counter, current[self._place.key])
 
     def replaced_by(self, value: Any) -> Counter:
+        """Return the counter that the variable holds after `value` is assigned to it."""
         if isinstance(value, Counter):
             return Counter(self._place, value._base, value._offset)
         number = value.value if isinstance(value, CounterStart) else _require_int(value, str(self._place))
