@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from html import unescape
 from pathlib import Path
 
@@ -222,3 +223,12 @@ def test_percentages_have_no_exponent_and_charts_need_ten_reads() -> None:
     curve = [(1, 0.1, 0.2), (5, 0.0, 0.1)]
     assert not draw({"staleness": {"versions": {"reads": 9, "curve": curve}}}, "versions")
     assert draw({"staleness": {"versions": {"reads": 10, "curve": curve}}}, "versions")
+
+
+def test_short_fault_has_its_name_and_a_long_witness_fits_the_page() -> None:
+    history = replace(build_long_history(200), events=(Event("power", 201, 202, ""),))
+    witness = Witness(sentence="lost", operations=(20, 181))
+    picture = timeline.render(history, witness, select_rows(history, witness))
+    assert ">power</text>" in picture
+    first, last = map(float, re.findall(r'class="bar proof[^>]*><rect x="([\d.]+)"', picture))
+    assert 0 < last - first < 950

@@ -13,10 +13,11 @@ import pytest
 from command import dscheck
 from dscheck import DscheckError
 from dscheck.cli.commands.matrix import compute_model_rows
+from dscheck.common.account import Account
 from dscheck.models.transactions.isolation import Isolation
 from dscheck.recording.matrix import execution, table
 from dscheck.recording.matrix.cells import Cell, Row
-from dscheck.recording.matrix.report import format_system
+from dscheck.recording.matrix.report import format_footer, format_system
 from dscheck.recording.matrix.schedules import SCHEDULES, Execution
 from dscheck.recording.matrix.table import compute_rows
 from dscheck.recording.systems import resolve_database
@@ -204,3 +205,10 @@ def test_a_system_is_printed_in_full_if_the_next_one_fails(monkeypatch: pytest.M
     result = dscheck("matrix", "sqlite", "sqlite")
     assert "the server did not start" in result.output
     assert SCHEDULES[-1].name in result.output
+
+
+def test_footer_has_an_example_only_for_an_anomaly_that_was_permitted() -> None:
+    marks = zip(SCHEDULES[:2], "vX", strict=True)
+    cells = tuple(Cell(schedule, mark, "", {}, schedule.model, Account()) for schedule, mark in marks)
+    footer = [line.text for line in format_footer([Row("system", "level", cells)])]
+    assert [text.partition("dscheck explore ")[2] for text in footer if "example" in text] == [cells[1].model]

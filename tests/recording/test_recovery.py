@@ -40,6 +40,8 @@ is_restarted = os.path.exists(marker)
 open(marker, "w").close()
 if is_restarted and bug == "torn log":
     sys.exit("cannot recover: <b>torn record</b>")
+if is_restarted and bug == "read-only":
+    print("recovering for ever", flush=True)
 if bug == "never listens":
     time.sleep(600)
 
@@ -108,11 +110,11 @@ def record(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, require_steps):
     monkeypatch.setattr("dscheck.recording.systems.system.REQUEST_TIMEOUT_SECONDS", TIMEOUT_SECONDS)
     monkeypatch.setattr("dscheck.recording.faults._SINGLE_NODE_FAULT_SECONDS", 0)
 
-    def run(system, workload: str = "cas", steps: int = 30, **options) -> Path:
+    def run(system, workload: str = "cas", steps: int = 30, report=lambda text: None, **options) -> Path:
         require_steps(steps)
         options = {"seconds": 0, "clients": 2, "recovery_timeout": TIMEOUT_SECONDS, **options}
         settings = Run(database=system, workload=load_workload_class(workload)(2), **options)
-        return settings.record(tmp_path / "run")
+        return settings.record(tmp_path / "run", report)
 
     return run
 
@@ -196,7 +198,9 @@ def test_a_system_that_does_not_recover_never_holds(record, monkeypatch: pytest.
     loads, start = [], RealLoad.start
     monkeypatch.setattr(RealLoad, "start", lambda load: (loads.append(load), start(load)))
     monkeypatch.setattr(Deadline, "has_passed", property(is_refused))
-    history = record(build_system("leader", bug="read-only"), "read-your-writes", faults=("kill",))
+    system, messages = build_system("leader", bug="read-only"), list[str]()
+    history = record(system, "read-your-writes", report=messages.append, faults=("kill",))
+    assert messages[-2:] == ["node 1 at the end of the run:", "  log: recovering for ever"]
     assert "no write succeeded after the last fault (last error: recovering)" in str(
         verify(history).account.doubts
     )
@@ -411,3 +415,17 @@ def test_calls_that_time_out_while_the_clients_stop_leave_no_doubt(tmp_path: Pat
     run = Run(database=Sqlite, workload=Interrupted(2), seconds=0, clients=3)
     account = read(run.record(tmp_path / "run")).account
     assert (account.doubts, [text for text in account.warnings if "ignored" in text]) == ((), [])
+
+
+@pytest.mark.slow
+def test_a_failed_start_keeps_its_log(tmp_path: Path) -> None:
+    class Broken(build_system("leader")):
+        def command(self, node):
+            return ["sh", "-c", "echo the first cause; echo fatal: giving up; exit 1"]
+
+    messages = list[str]()
+    with pytest.raises(DscheckError, match="giving up"):
+        Run(database=Broken, workload=load_workload_class("cas")(2)).record(tmp_path / "run", messages.append)
+    [log] = (tmp_path / "run").iterdir()
+    assert log.read_text().startswith("the first cause")
+    assert messages == [f"the servers' logs are in {tmp_path / 'run'}"]

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import re
 import sys
+from collections import Counter
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from dscheck import Simulation, simulate
+from consistency.builders import build_sequential
+from dscheck import Simulation, simulate, verify
 from dscheck.common.limits import Budget
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep, Plan
+from dscheck.simulation.checking import RunCheck, conclude_check
 from dscheck.simulation.search import tally, trial
 from dscheck.simulation.search.starting import quote_lines
 from simulation.fake_machines import Echo, FakeHost, Json
@@ -23,6 +26,15 @@ class Exits(Echo):
         self.machine.caveats.outside_files.add("/users/ann/.cache")
         self.machine.caveats.withheld.update(["rseq", "a route to 192.0.2.1", "a route to 192.0.2.53"])
         self.machine.exit_status = 1
+
+
+class StaysDown(Echo):
+    def on_echo(self, message: Json) -> None:
+        if len(self.machine.programs) == 1:
+            super().on_echo(message)
+        else:
+            self.machine.log += b"waiting for a lock\n"
+            self.send(message["src"], "error", code=11, in_reply_to=message["body"]["msg_id"])
 
 
 @pytest.fixture(autouse=True)
@@ -66,7 +78,12 @@ def test_log_excerpt_has_the_cause_of_a_dump(cause: str, dump: str) -> None:
 
 
 def test_log_excerpt_has_no_old_error_and_no_colours() -> None:
-    assert quote_lines(b"OldError: harmless\n" + b"\x1b[1;32mready\x1b[0m\n" * 30) == ["  log: ready"] * 20
+    log = b"OldError: harmless\n" + b"\x1b[1;32mready\x1b[0m\nidle\n" * 15
+    assert quote_lines(log) == ["  log: ready", "  log: idle"] * 10
+
+
+def test_log_excerpt_counts_equal_lines() -> None:
+    assert quote_lines(b"cause\n" + b"retrying\n" * 30) == ["  log: cause", "  log: retrying (30 times)"]
 
 
 def test_steps_before_the_failure_are_shown_and_gaps_are_in_place() -> None:
@@ -84,7 +101,7 @@ def test_steps_before_the_failure_are_shown_and_gaps_are_in_place() -> None:
     )
     report = str(replace(result, _example=replace(result._example, run=failed)))
     rows = re.findall(r"(?m)^ +(?:[\d.]+ s +(\w+)$|(\d+) steps? not shown)", report)
-    assert list(map("".join, rows)) == ["kill", "11", *["drop"] * 19, "call", "1"]
+    assert list(map("".join, rows)) == ["kill", "21", *["drop"] * 9, "call", "1"]
 
 
 def test_run_knows_which_faults_struck() -> None:
@@ -103,10 +120,68 @@ def test_name_server_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
     (tmp_path / "resolv.conf").write_text("nameserver 192.0.2.53\n", "utf-8")
     monkeypatch.setattr(tally, "_RESOLVER_FILE", tmp_path / "resolv.conf")
     expected = (
-        "does not offer rseq; addresses outside the simulation are unreachable: "
+        "addresses outside the simulation are unreachable: "
         "192.0.2.1, 192.0.2.53 (the name server, so DNS lookups fail)"
     )
     assert expected in str(run(Exits))
+
+
+def test_doubt_about_a_failure_comes_first_and_usual_absences_are_details() -> None:
+    result = run(Exits)
+    assert str(result).splitlines()[2].split()[:5] == ["doubt", "the", "program", "tried", "to"]
+    assert "rseq" not in str(result)
+    assert any("does not offer rseq" in line.text for line in result.lines(verbose=True))
+    assert "rseq" in result.to_json()["caveats"]["withheld"]
+
+
+def test_node_that_does_not_recover_is_named_with_its_log() -> None:
+    result = run(StaysDown, nodes=1, faults=["kill"], seconds=2, seed=1, recovery_timeout=1)
+    report = str(result)
+    headline, remedy, log, faults, *_ = report.split("\n\n")
+    assert report.count(headline.partition(": ")[2]) == 1
+    assert "raise recovery_timeout" in remedy
+    assert log.startswith("  n0 at the end of run 1:\n    log: waiting for a lock (")
+    assert "kill n0" in faults
+    assert "echo" not in faults
+
+
+@pytest.mark.parametrize(
+    ("function", "ok", "unknown", "warns"),
+    [
+        ("write", 3, 40, True),
+        ("enqueue", 3, 40, True),
+        ("txn", 3, 40, True),
+        ("write", 3, 1, False),
+        ("write", 30, 400, False),
+        ("dequeue", 3, 40, False),
+    ],
+)
+def test_few_acknowledged_writes_give_a_warning(function: str, ok: int, unknown: int, warns: bool) -> None:
+    summary = tally.Summary(seed=0, status="passed")
+    summary.statistics.outcomes.update({function: Counter(ok=ok, unknown=unknown), "read": Counter(ok=50)})
+    runs = tally.Tally()
+    runs.add(summary)
+    with trial.open_runner(run(Echo, rate=1)._setup) as runner:
+        assert ("only 3 of 43 writes succeeded" in "".join(runs.build_account(runner).warnings)) == warns
+
+
+def test_shrinking_follows_the_anomaly_that_the_requested_level_forbids() -> None:
+    def check(*calls: tuple[str, int | None]) -> RunCheck:
+        history = build_sequential(
+            *(
+                ("c1", name, value, None) if name == "enqueue" else ("c1", name, None, value)
+                for name, value in calls
+            )
+        )
+        levels = ["at-most-once", "at-least-once"]
+        result = verify(history, model="unordered-queue", consistency=levels)
+        return conclude_check(passed, replace(result, requested_levels=("at-least-once",)))
+
+    passed = run(Echo, rate=1)._example.run
+    duplicate = [("enqueue", 1), ("dequeue", 1), ("dequeue", 1)]
+    lost, phantom = [("enqueue", 2), ("dequeue", None)], [("dequeue", 3), ("dequeue", None)]
+    assert check(*duplicate, *lost).is_same_violation(check(*lost))
+    assert not check(*duplicate, *lost).is_same_violation(check(*duplicate, *phantom))
 
 
 def test_progress_shows_no_shrinking_if_that_is_off() -> None:

@@ -119,7 +119,7 @@ class IsDenied(Crashes):
 
 class LacksFeature(Crashes):
     def on_init(self, message: Json) -> None:
-        self.machine.caveats.withheld.add("rseq")
+        self.machine.caveats.withheld.update(["rseq", "io_uring_setup"])
         super().on_init(message)
 
 
@@ -194,12 +194,32 @@ def interrupt_when(condition: Callable[[Any], bool], error: BaseException) -> Ca
 def test_pass_has_an_account() -> None:
     result = run(Gossip, faults=["power"], runs=3).check()
     assert (result.sentence(), result.repeated, result.differing) == ("no violation in 3 runs", 1, ())
-    for text in ("switch only at system calls", "renames durable", "power fault", "read calls", "of output"):
+    for text in ("switch only at system calls", "renames durable", "power fault", "read calls"):
         assert text in str(result)
     assert not list(Path().iterdir())
 
 
 @pytest.mark.slow
+def test_internals_are_only_in_the_verbose_report() -> None:
+    brief, verbose = (run_command(f"echo --runs=1 {flag}", Echo).output for flag in ("", "--verbose"))
+    for text in ("per operation", "reply latency", "of output"):
+        assert (text in brief, text in verbose) == (False, True)
+
+
+@pytest.mark.slow
+def test_failure_begins_with_one_anomaly_and_its_replay_claims_no_fault() -> None:
+    output = run_command("broadcast --runs=1 --shrink=0 --into=failure", KeepsToItself).output
+    assert output.index("lacks it") < output.index("Steps of run 0") < output.index("needs")
+    page = Path("failure/page.html").read_text("utf-8")
+    assert page.count('<p class="sentence">') == 1
+    assert page.index("<summary>Details") < page.index("reply latency")
+    brief, verbose = (dscheck("replay", "failure", *flags).output for flags in ([], ["--verbose"]))
+    assert "needs" not in brief
+    assert "failure/page.html" in brief
+    assert "not shown" in brief
+    assert "not shown" not in verbose.partition("Steps of run 0")[2]
+
+
 def test_counter_that_counts_twice_has_a_wrong_result() -> None:
     result = simulate("g-counter", [sys.executable, "CountsTwice"], nodes=1, runs=1, into="saved")
     assert result.sentence().startswith("run 0 has a wrong result")
@@ -227,7 +247,7 @@ def test_messages_are_counted_per_operation() -> None:
 def test_stable_latency_is_the_time_until_every_read_has_an_element(latency: int) -> None:
     result = run(SendsOnce, runs=1, latency=latency, seconds=1, rate=100)
     assert 0.8 * latency <= result.to_json()["stable_latency_ms"]["max"] <= latency + 1
-    assert "stable latency" in str(result)
+    assert any("stable latency" in line.text for line in result.lines(verbose=True))
 
 
 @pytest.mark.slow
@@ -521,7 +541,7 @@ def test_runs_that_differ_are_reported() -> None:
         (StartsSlowly, 3, "init_timeout"),
         (WritesOutside, 3, "working directory"),
         (IsDenied, 3, "what Linux allows: a raw socket"),
-        (LacksFeature, 1, "does not offer rseq"),
+        (LacksFeature, 1, "does not offer io_uring_setup\n"),
     ],
 )
 def test_failure_that_the_simulation_may_cause_is_undecided(

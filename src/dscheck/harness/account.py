@@ -27,8 +27,11 @@ from dscheck.common.account import Doubt, Exercise
 from dscheck.common.option_names import format_option
 from dscheck.harness.nemesis import Injection
 from dscheck.harness.plan import SECOND
+from dscheck.specifications.functions import Effect
+from dscheck.specifications.meanings import meanings
 
 NO_FINAL_READ: Final = "the workload has no final read, so lost data may have gone unnoticed: define `finish`"
+_FEW_WRITES: Final = 20
 _JSON_STRING: Final = rb'"(?:[^"\\]|\\.)*+"'
 _EVENT: Final = re.compile(
     rb'\{"type":"(invoke|ok|fail)","time":\d+,"process":(%s|[^,}]++)(?:,"final":true)?(?:,"f":(%s))?'
@@ -106,6 +109,25 @@ def list_exercises(
             longest_seconds = ceil(max(times) / SECOND * 100) / 100  # rounded up, so that "within" is true
             counts[f"recovered within {longest_seconds:.2f} s"] = len(times)
         yield Exercise(f"{name} fault", len(injections), counts)
+
+
+def warn_of_few_writes(outcomes: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
+    """Yield a warning if few writes succeeded, and most did not. A transaction counts as a write.
+
+    If none succeeded, the account has a doubt instead.
+    """
+    known = meanings(outcomes)
+    writes = [
+        counts
+        for name, counts in outcomes.items()
+        if name == "txn" or (name in known and known[name].effect is Effect.WRITE)
+    ]
+    acknowledged, total = sum(one["ok"] for one in writes), sum(sum(one.values()) for one in writes)
+    if 0 < acknowledged < min(_FEW_WRITES, total / 2):
+        yield (
+            f"only {acknowledged} of {total:,} writes succeeded, so a lost one may have gone unnoticed: "
+            "run for longer, or with fewer faults"
+        )
 
 
 def find_unrecovered_faults(injections: Iterable[Injection]) -> Iterator[Doubt]:

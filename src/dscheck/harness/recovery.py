@@ -211,6 +211,17 @@ class Recovery:
             return not self._list_unread()
         return bool(self._load.final_reads.completed)
 
+    def list_unrecovered_nodes(self) -> list[str]:
+        """Return the nodes whose logs may explain the doubts of `build_account`.
+
+        These are the silent and the stuck nodes, or else those without a final read, or else all.
+        """
+        if not self.build_account().untested:
+            return []
+        stuck = [node for node, _, sent in self._list_unanswered() if sent >= MIN_IGNORED]
+        unread = self._list_unread() if self._rules.has_final_read else []
+        return list(dict.fromkeys([*self._silent_nodes, *stuck])) or unread or self._list_present()
+
     def build_account(self) -> Account:
         """Return what the recovery phase has assumed, its doubts and its warnings."""
         rules = self._rules

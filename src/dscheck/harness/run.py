@@ -97,6 +97,10 @@ class Harness:
             for injection in self.nemesis.injections
         ]
 
+    def list_unrecovered_nodes(self) -> list[str]:
+        """Return the nodes that seem to be the reason why the recovery phase did not succeed."""
+        return [] if self.recovery_time is None else self._recovery.list_unrecovered_nodes()
+
     def build_account(self) -> Account:
         """Return what the end of the run leaves in doubt, and what it assumes."""
         doubts = [self._nodes.interruption] if self._nodes.interruption else []

@@ -23,7 +23,7 @@ from typing import Any, Final
 
 from dscheck.common.account import Account, Doubt, Exercise
 from dscheck.common.files import atomic_write
-from dscheck.harness.account import count_outcomes, explain_failed_step, list_exercises
+from dscheck.harness.account import count_outcomes, explain_failed_step, list_exercises, warn_of_few_writes
 from dscheck.harness.nemesis import Injection
 from dscheck.harness.run import Harness
 from dscheck.histories.history import FINDINGS, NODE_FAILURES, Finding, NodeFailure
@@ -75,7 +75,8 @@ def build_account(
     if was_cut_short:
         return calls + Account(untested=(Doubt("a finding ended the run before its final reads"),))
     doubts = () if has_failure else tuple(_find_ineffective_faults(injections, commands))
-    return calls + harness.build_account() + Account(untested=doubts)
+    warnings = () if has_failure else tuple(warn_of_few_writes(outcomes))
+    return calls + harness.build_account() + Account(untested=doubts, warnings=warnings)
 
 
 def _find_failing_functions(outcomes: Mapping[str, Mapping[str, int]], attempts: Attempts) -> Iterator[Doubt]:

@@ -63,10 +63,14 @@ class NodeMonitor:
 
     def list_failures(self, redact: Callable[[str], str]) -> list[NodeFailure]:
         """Describe each failed node, with the end of its log. `redact` masks the passwords in a line."""
-        failures = []
-        for node in self.list_failed_nodes():
-            server = self._servers[node]
-            lines = server.read_log().strip().splitlines()[-_LOG_LINES:]
-            log = "\n".join(redact(line)[:_MAX_LINE_CHARS] for line in lines)
-            failures.append(NodeFailure(f"node {node + 1} {server.describe_failure()}", log))
-        return failures
+        return [
+            NodeFailure(
+                f"node {node + 1} {self._servers[node].describe_failure()}", self.quote_log(node, redact)
+            )
+            for node in self.list_failed_nodes()
+        ]
+
+    def quote_log(self, node: int, redact: Callable[[str], str]) -> str:
+        """Return the end of a node's log; empty if dscheck did not start its server."""
+        lines = self._servers[node].read_log().strip().splitlines() if node in self._servers else []
+        return "\n".join(redact(line)[:_MAX_LINE_CHARS] for line in lines[-_LOG_LINES:])

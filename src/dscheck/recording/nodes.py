@@ -40,6 +40,7 @@ from typing import Final
 from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration
+from dscheck.common.text import remove_colours
 from dscheck.harness.account import suggest_waiting
 from dscheck.harness.environment import Fault, Nodes
 from dscheck.harness.plan import SECOND, FaultStep, list_variants, to_nanoseconds
@@ -56,6 +57,7 @@ from dscheck.recording.systems.system import System
 
 _ROUND_INTERVAL: Final = SECOND // 2
 """The fault-free time before each round of faults."""
+_QUOTED_NODES: Final = 3
 
 
 class RealNodes(Nodes):
@@ -249,6 +251,14 @@ class RealNodes(Nodes):
 
     def list_silent(self) -> list[str]:
         return [self.names[node] for node in list_silent_nodes(self._system)]
+
+    def report_logs(self, names: Sequence[str], redact: Callable[[str], str]) -> None:
+        """Show the end of the logs of these nodes, which did not recover."""
+        for name in names[:_QUOTED_NODES]:
+            if log := remove_colours(self._monitor.quote_log(self.names.index(name), redact)):
+                self._report(f"{name} at the end of the run:")
+                for line in log.splitlines():
+                    self._report(f"  log: {line}")
 
     def collect_failures(self, redact: Callable[[str], str]) -> list[NodeFailure]:
         """Return the nodes that have exited by themselves or have not come back. Each is a violation.

@@ -153,6 +153,7 @@ class Run:
             limit_starts(self.start_timeout),
             closing(create_network(self._built_in_faults, self.database, nodes)) as network,
             create_folder(into, numbered) as folder,
+            _announce_start_logs(folder, report),
             _tolerate_leftover_schema(folder, report),
             self.database.started(
                 self.level,
@@ -332,6 +333,8 @@ class Run:
             report(finding.sentence)
         for failure in failures:
             report(failure.sentence)
+        if not (failures or findings):
+            nodes.report_logs(harness.list_unrecovered_nodes(), self._redact)
         return {
             "account": account.to_json(),
             "last_error": self._redact(load.progress.last_error),
@@ -437,6 +440,17 @@ def build_header(system: System, workload: Workload, *, has_faults: bool) -> dic
         "promised_level": _get_promised_level(system, workload) or f"{system.name}:{system.level}",
     }
     return {**header, "hints": {**hints, **header.get("hints", {})}}
+
+
+@contextmanager
+def _announce_start_logs(folder: Path, report: Callable[[str], None]) -> Iterator[None]:
+    """If the servers fail to start, say where their logs are."""
+    try:
+        yield
+    except DscheckError:
+        if any(folder.glob("*.log")) and not (folder / HISTORY_FILE).exists():
+            report(f"the servers' logs are in {folder}")
+        raise
 
 
 @contextmanager

@@ -23,7 +23,7 @@ from dscheck.consistency.data_types.data_type import MinimalTest
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.doubts.vacuity import measure_activity
 from dscheck.consistency.interpretation.passes import Decisions
-from dscheck.consistency.levels import DURABLE
+from dscheck.consistency.levels import DURABLE, list_implied
 from dscheck.consistency.verification import Verification
 from dscheck.histories.history import OK
 from dscheck.simulation.final_reads import (
@@ -55,16 +55,18 @@ class RunCheck:
     verification: Verification | None
     """None if the run has no call."""
     signature: frozenset[str] = frozenset()
-    """What identifies the violation during shrinking: the names of the anomalies, or the kind of the node's
+    """What identifies the violation in other runs: the names of the anomalies, or the kind of the node's
     failure. It has no keys, values or times, since those change when steps are removed."""
     reason: str = ""
     """Why the run is undecided."""
     is_vacuous: bool = False
     """Whether it is undecided only because its calls tested nothing. Other runs can make up for it."""
+    allowed: frozenset[str] = frozenset()
+    """The anomalies of the signature that no requested level forbids."""
 
     def is_same_violation(self, other: RunCheck) -> bool:
-        """Whether both runs have an anomaly in common."""
-        return not self.signature.isdisjoint(other.signature)
+        """Whether both runs have a forbidden anomaly in common."""
+        return not (self.signature - self.allowed).isdisjoint(other.signature - other.allowed)
 
 
 def check_run(
@@ -117,7 +119,10 @@ def _build_violated(verification: Verification) -> RunCheck:
     violation = get_data_type(verification.datatype).violation
     if violation and failed == requested[:1] == ("linearizable",):
         phrase = f"has {violation}"
-    return RunCheck(Verdict.VIOLATED, phrase, verification, frozenset(names or {phrase}))
+    required = set(requested).union(*map(list_implied, requested))
+    forbidden = {one.name for result in violated if result.level in required for one in result.anomalies}
+    allowed = frozenset(names - forbidden if forbidden else ())
+    return RunCheck(Verdict.VIOLATED, phrase, verification, frozenset(names or {phrase}), allowed=allowed)
 
 
 def _find_vacuity(verification: Verification) -> str:

@@ -129,6 +129,7 @@ class Execution:
         self._rounds: Rounds | None = None
         self._recovery_account = Account()
         """What the harness has assumed, or could not confirm, during recovery."""
+        self._unrecovered_nodes: list[str] = []
         self._cause: Failure | Limit | None = None
         """What ended the run early, if anything did."""
 
@@ -149,6 +150,7 @@ class Execution:
             harness.start(plan.steps)
             harness.run()
         self._recovery_account = harness.build_account()
+        self._unrecovered_nodes = harness.list_unrecovered_nodes()
         world.events.raise_pending_failure()
 
     def build_run(self, files: Mapping[str, Mapping[str, bytes]]) -> Run:
@@ -193,6 +195,7 @@ class Execution:
             outcomes=self._outcomes,
             account=account,
             recovery_doubts=self._recovery_account.untested,
+            unrecovered_nodes=self._unrecovered_nodes,
             caveats=caveats,
             latency=world.network.latency,
             start_time=self._harness.start_time,

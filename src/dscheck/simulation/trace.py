@@ -134,6 +134,8 @@ class Run:
     """What the run has exercised and assumed, and its doubts: the reasons why it cannot pass."""
     recovery_doubts: Sequence[Doubt] = ()
     """The doubts of the account that say that the nodes did not recover, or were not read at the end."""
+    unrecovered_nodes: Sequence[str] = ()
+    """The nodes whose logs may explain those doubts."""
     may_catch_up: bool = False
     """Whether a node may lag in the final reads only because the run did not wait for one of its timers."""
     caveats: Caveats

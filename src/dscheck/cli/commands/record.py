@@ -11,6 +11,7 @@ options: True means that one is given, False that it is not, and a tuple that it
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from functools import partial
@@ -269,7 +270,7 @@ _OPTIONS: Final = (
     derive_option(
         "into", INTO.adapt("It must be new.", default_text="SYSTEM-WORKLOAD-N, with the first unused number")
     ),
-    derive_option("verbose", VERBOSE.adapt(no_effect=({"simulate": True}, _UNCHECKED)), default=False),
+    derive_option("verbose", VERBOSE.adapt(no_effect=({**_UNCHECKED, "simulate": False},)), default=False),
     progress_option,
 )
 
@@ -372,7 +373,11 @@ def _simulate(target: str, into: Path | None, given: Collection[str], options: d
     arguments |= {"into": into, "time": options["check_seconds"], "workload": options["name"]}
     with use_formatter(format_flag):  # so that no advice names an option as `dscheck verify --NAME`
         return run_simulation(
-            partial(simulate_system, target), arguments, files, progress=options["progress"]
+            partial(simulate_system, target),
+            arguments,
+            files,
+            progress=options["progress"],
+            verbose=options["verbose"],
         )
 
 
@@ -429,18 +434,26 @@ def _report_run(
     fields = {"level": str, "account": dict, "last_error": str}
     run_info = RUN.read(history.with_name("run.json"), fields, "record again")
     errors = [Line("note", f"last error: {run_info['last_error']}")] if run_info["last_error"] else []
+    folder = shlex.quote(str(history.parent))
     if check is None:  # otherwise the account is part of the result
         account = Account.from_json(run_info["account"])
         # A crashed node, or a wrong result that the workload itself noticed, is a violation without a check.
         verdict = Verdict.VIOLATED if run_info.get(NODE_FAILURES) or run_info.get(FINDINGS) else None
         warnings = [Line("warning", f"warning: {text}") for text in account.warnings]
-        show([*account.lines(verdict), *warnings, *errors], err=True)
+        check_later = Line("note", f"to check it: dscheck verify {folder}")
+        show([*account.lines(verdict), *warnings, *errors, check_later], err=True)
         return 0 if verdict is None else verdict.exit_code
     result = check(history.parent, run_info["level"])
     write_text(history.with_name("verdict.json"), render_json(result))
     page = history.with_name("page.html")
     write_text(page, result.to_html())
-    show(result.lines(verbose=verbose), err=_outputs.uses_stdout(files))
+    # The run chose the format and the data type itself, so the user has no guess to correct.
+    shown = result if verbose else replace(result, account=replace(result.account, guesses=()))
+    show(shown.lines(verbose=verbose), err=_outputs.uses_stdout(files))
     _outputs.write(result, files)
-    show([*errors, Line("note", f"report: {page}")], err=True)
+    if verbose or result.verdict is Verdict.UNDECIDED or (result and result.account.warnings):
+        show(errors, err=True)
+    show([Line("note", f"report: {page}")], err=True)
+    if result.verdict is Verdict.VIOLATED:
+        show([Line("note", f"to run the same faults again: dscheck replay {folder}")], err=True)
     return result.exit_code

@@ -103,9 +103,11 @@ def replay(
     verbose, all_steps = options.pop("verbose"), options.pop("all_steps")
     if file.is_dir() or any(simulation_options.values()):
         output_files = _outputs.pop_files(options, inputs=[file])
-        if model or step or as_test or verbose or all_steps or output_files.keys() - {"html"}:
-            raise click.UsageError("a simulated run takes only --workload, --into, --html and -- COMMAND")
-        ctx.exit(_replay_run(ctx, file, output_files, simulation_options))
+        if model or step or as_test or all_steps or output_files.keys() - {"html"}:
+            raise click.UsageError(
+                "a simulated run takes only --workload, --into, --html, --verbose and -- COMMAND"
+            )
+        ctx.exit(_replay_run(ctx, file, output_files, simulation_options, verbose=verbose))
     if step and as_test:
         raise click.UsageError("--step and --as-test cannot be combined; choose one")
     saved = RESULT.read(file, {**SAVED_SHAPE, **_ORIGIN_SHAPE}, SAVE_AGAIN_HINT)
@@ -130,18 +132,18 @@ def replay(
 
 
 def _replay_run(
-    ctx: click.Context, folder: Path, output_files: dict[str, Path], options: dict[str, Any]
+    ctx: click.Context, folder: Path, output_files: dict[str, Path], options: dict[str, Any], *, verbose: bool
 ) -> int:
     """Repeat the simulated or real run that is saved in a folder, and return the exit status."""
     if not (folder.is_dir() and _is_recorded(folder)):
-        return _replay_simulation(folder, output_files, options)
+        return _replay_simulation(folder, output_files, options, verbose=verbose)
     command = options["command"]
     if output_files or len(command) > 1 or not all(".py" in word for word in command):
         raise click.UsageError(
-            "a recorded run takes only --into, --workload and -- ./FILE.py; "
+            "a recorded run takes only --into, --workload, --verbose and -- ./FILE.py; "
             "for more, use `dscheck record --plan`"
         )
-    return _record_again(ctx, folder, **options)
+    return _record_again(ctx, folder, verbose=verbose, **options)
 
 
 def _is_recorded(folder: Path) -> bool:
@@ -155,7 +157,13 @@ def _is_recorded(folder: Path) -> bool:
 
 
 def _record_again(
-    ctx: click.Context, folder: Path, command: Sequence[str], workload: str | None, into: Path | None
+    ctx: click.Context,
+    folder: Path,
+    command: Sequence[str],
+    workload: str | None,
+    into: Path | None,
+    *,
+    verbose: bool,
 ) -> int:
     """Record and check the plan of a real run, and return the exit status. `command` may name its system."""
     from dscheck.cli.commands.record import record  # lazily: the systems load slowly
@@ -173,6 +181,7 @@ def _record_again(
             f"give them again, as in `dscheck record {shlex.join(arguments)}`"
         )
     arguments += ["--into", str(into)] if into else []
+    arguments += ["--verbose"] if verbose else []
     show([Line("note", f"running: dscheck record {shlex.join(arguments)}")], err=True)
     try:
         with record.make_context("record", arguments, parent=ctx.parent) as record_ctx:
@@ -185,7 +194,9 @@ def _record_again(
     return Verdict.UNDECIDED.exit_code
 
 
-def _replay_simulation(folder: Path, output_files: dict[str, Path], options: dict[str, Any]) -> int:
+def _replay_simulation(
+    folder: Path, output_files: dict[str, Path], options: dict[str, Any], *, verbose: bool
+) -> int:
     """Replay the folder of a simulated run, and return the exit status."""
     from dscheck.simulation.search.replay import replay_folder  # lazily: the history checker loads slowly
 
@@ -194,7 +205,7 @@ def _replay_simulation(folder: Path, output_files: dict[str, Path], options: dic
             f"COMMAND, --workload and --into need the folder of a simulated run, not {folder}"
         )
     result = replay_folder(folder, lambda text: show([Line("note", text)], err=True), **options)
-    show(result.lines(), err=_outputs.uses_stdout(output_files))
+    show(result.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
     _outputs.write(result, output_files)
     return result.exit_code
 

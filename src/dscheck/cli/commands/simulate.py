@@ -25,7 +25,7 @@ from dscheck.cli.output.progress import progress_line, progress_option
 from dscheck.common import shared_options
 from dscheck.common.formatting import format_duration, plural
 from dscheck.common.options import OptionError
-from dscheck.common.shared_options import INTO
+from dscheck.common.shared_options import INTO, VERBOSE
 from dscheck.common.spelling import suggest
 from dscheck.simulation.search.folder import save_run, saving_failed_start
 from dscheck.simulation.search.maelstrom_options import explain_maelstrom_option
@@ -159,6 +159,7 @@ class _SimulateCommand(SectionedCommand):
 )
 @_maelstrom_options
 @_outputs
+@derive_option("verbose", VERBOSE, default=False)
 @progress_option
 @click.pass_context
 def simulate(
@@ -181,7 +182,8 @@ def simulate(
         )
     files = _outputs.pop_files(options, inputs=map(Path, filter(os.path.isfile, command)))
     options["env"] = dict(options["env"])
-    ctx.exit(run_simulation(partial(simulate_program, workload, command), options, files, progress=progress))
+    start, verbose = partial(simulate_program, workload, command), options.pop("verbose")
+    ctx.exit(run_simulation(start, options, files, progress=progress, verbose=verbose))
 
 
 def run_simulation(
@@ -190,6 +192,7 @@ def run_simulation(
     files: Mapping[str, Path],
     *,
     progress: bool | None,
+    verbose: bool,
 ) -> int:
     """Call `start` with `options` as keywords, report its result, and return the exit status.
 
@@ -207,7 +210,7 @@ def run_simulation(
     needs_logs = not result and (result.failure or result.undecided or not result.stop)
     if needs_logs and options["into"] is None:
         result = save_run(result)
-    show(result.lines(), err=_outputs.uses_stdout(files))
+    show(result.lines(verbose=verbose), err=_outputs.uses_stdout(files))
     _outputs.write(result, files)
     return result.exit_code
 

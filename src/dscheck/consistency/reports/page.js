@@ -24,9 +24,19 @@ for (const box of document.querySelectorAll('.centred')) {
   if (!target) continue;
   const left = bar => +bar.getAttribute('x'), right = bar => left(bar) + +bar.getAttribute('width');
   const edge = +names.querySelector('rect').getAttribute('width') + 4;
+  // Show the whole witness if it fits, and otherwise its last operation.
+  const bars = [...witness, target], start = Math.min(...bars.map(left)), end = Math.max(...bars.map(right));
+  if (end - start + edge + 20 < box.clientWidth) {
+    if (end + 20 > box.clientWidth) box.scrollLeft = (start + end - edge - box.clientWidth) / 2 + 6;
+    continue; }
   box.scrollLeft = (left(target) + right(target) - box.clientWidth) / 2;
   // If the process labels cover the start of a nearby bar, scroll back to show it.
   const covered = [...box.querySelectorAll('.bar rect')].filter(bar =>
     left(bar) < box.scrollLeft + edge && right(bar) > box.scrollLeft + edge).map(left);
   const near = covered.filter(x => x > box.scrollLeft + edge - 160);
   if (near.length) box.scrollLeft = Math.min(...near) - edge; }
+// The sequence diagram of a simulated run opens at its witness or failure.
+for (const box of document.querySelectorAll('.run')) {
+  const target = box.querySelector('#witness, .failure');
+  const offset = target ? target.getBoundingClientRect().top - box.getBoundingClientRect().top : 0;
+  if (offset > box.clientHeight * 0.7) box.scrollTop = offset - box.clientHeight * 0.4; }

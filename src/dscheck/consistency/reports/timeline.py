@@ -43,6 +43,8 @@ _MAX_NEIGHBOURS: Final = 16
 _MAX_ORDERED: Final = 20
 """How many operations at the end of the longest valid order are shown."""
 _NAME_CHARS: Final = 24
+_MAX_WITNESS_PX: Final = 950
+"""The width that a page shows without scrolling."""
 MAX_SHOWN_OPERATIONS: Final = 60
 
 
@@ -97,12 +99,18 @@ def render(history: History, witness: Witness, rows: Sequence[int]) -> str:
     names = list(dict.fromkeys(format_process(bar.operation.process) for bar in bars))
     margin = max((text_width(shorten(name, _NAME_CHARS)) for name in names), default=0) + 24
     right, gaps = _lay_out_bars(bars, margin, _count_omitted(history, rows))
+    while spare := _find_spare_bar(bars, witness):
+        bars.remove(spare)
+        omitted = _count_omitted(history, [bar.operation.row for bar in bars])
+        right, gaps = _lay_out_bars(bars, margin, omitted)
+    names = list(dict.fromkeys(format_process(bar.operation.process) for bar in bars))
     tracks = _assign_tracks(bars, names)
     height = _TOP_MARGIN_PX + _ROW_HEIGHT_PX * len(tracks) + 12
-    parts = [_render_fault_bands(history, bars, right, height)]
+    parts = []
     for x, label in gaps:
         background = element("rect", x=x, y=0, width=text_width(label) + 12, height=height)
-        parts.append(element("g", background, text(label, x=x + 6, y=14), class_="gap"))
+        parts.append(element("g", background, text(label, x=x + 6, y=height - 5), class_="gap"))
+    parts.append(_render_fault_bands(history, bars, right, height))
     middles = [_TOP_MARGIN_PX + _ROW_HEIGHT_PX * track + _BAR_HEIGHT_PX / 2 for track in range(len(tracks))]
     parts += [element("line", x1=margin, x2=right, y1=y, y2=y, class_="lane") for y in middles]
     numbers = {row: number for number, row in enumerate(witness.order, 1)}
@@ -127,6 +135,18 @@ def render(history: History, witness: Witness, rows: Sequence[int]) -> str:
         role="img",
         aria_label="operations over time",
     )
+
+
+def _find_spare_bar(bars: list[_Bar], witness: Witness) -> _Bar | None:
+    """If the witness is too wide for a page, return the middle one of the other bars that begin within it."""
+    needed = {*witness.operations, *witness.stuck}
+    shown = [bar for bar in bars if bar.operation.row in needed]
+    left = min((bar.left for bar in shown), default=0)
+    right = max((bar.left + text_width(bar.label) for bar in shown), default=0)
+    needed.update(witness.order)
+    last = max((bar.left for bar in shown), default=0)
+    spare = [bar for bar in bars if left < bar.left < last and bar.operation.row not in needed]
+    return spare[len(spare) // 2] if spare and right - left > _MAX_WITNESS_PX else None
 
 
 def _count_omitted(history: History, rows: Sequence[int]) -> dict[int, int]:
@@ -250,20 +270,23 @@ def _render_fault_bands(history: History, bars: list[_Bar], right: float, height
         return ""
     first_position, first_x = moments[0]
     last_position, _ = moments[-1]
-    parts = []
+    bands = []
     for event in history.events:
         if event.end < first_position or event.begin > last_position:
             continue
         # The axis is not to scale, so a band extends from the first to the last drawn event within the fault.
         left = next((x for position, x in moments if position >= event.begin), first_x)
         last = next((x for position, x in reversed(moments) if position <= event.end), right)
+        bands.append((left, max(last - left, 4.0), event))
+    parts, labels_end = [], 0.0
+    for left, width, event in sorted(bands, key=lambda band: band[0]):
+        # A label may be wider than its band. One that would cover another is left to the tooltip.
+        name = shorten(event.name, _NAME_CHARS)
+        x, label = min(left + 4, right + 16 - text_width(name)), ""
+        if x >= labels_end:
+            label, labels_end = text(name, x=x, y=14), x + text_width(name) + 6
+        band = element("rect", x=left, y=0, width=width, height=height)
         parts.append(
-            element(
-                "g",
-                element("rect", x=left, y=0, width=max(last - left, 4.0), height=height),
-                text(shorten(event.name, max(int((last - left) / 7), 1)), x=left + 4, y=14),
-                class_="band",
-                data_tip=f"{event.name}\n{event.detail}".strip(),
-            )
+            element("g", band, label, class_="band", data_tip=f"{event.name}\n{event.detail}".strip())
         )
     return "".join(parts)

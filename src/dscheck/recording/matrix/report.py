@@ -67,19 +67,23 @@ def _abbreviate(schedule: Schedule) -> str:
 
 def format_footer(rows: list[Row]) -> Iterator[Line]:
     """Yield the legend, and the account: what was tested in all cells together, and any doubts."""
-    for block in (*_build_legend(rows, _abbreviate), Facts(sum_accounts(rows).facts())):
+    permitted = {cell.schedule.name for row in rows for cell in row.cells if not cell.mark.startswith("v")}
+    for block in (*_build_legend(rows, _abbreviate, shown=permitted), Facts(sum_accounts(rows).facts())):
         yield Line("plain", "")
         yield from format_block(block)
 
 
-def _build_legend(rows: list[Row], get_label: Callable[[Schedule], str]) -> list[Block]:
-    """Explain the marks and the anomalies, with a command that shows each anomaly in a model."""
+def _build_legend(
+    rows: list[Row], get_label: Callable[[Schedule], str], *, shown: set[str] | None = None
+) -> list[Block]:
+    """Explain the marks and the anomalies. Those in `shown`, by default all, get a command for an example."""
     anomalies = []
     for schedule in collect_columns(rows):
         anomalies.append(Fact(get_label(schedule), schedule.description, "note"))
         # `model` is the arguments that select a faulty model with this anomaly. `model_label` is "example",
         # or says that the model shows only the anomaly's basic form.
-        anomalies.append(Fact("", f"{schedule.model_label}: dscheck explore {schedule.model}", "note"))
+        if shown is None or schedule.name in shown:
+            anomalies.append(Fact("", f"{schedule.model_label}: dscheck explore {schedule.model}", "note"))
     return [Preformatted([Line("note", text) for text in LEGEND]), Facts(anomalies)]
 
 

@@ -252,7 +252,8 @@ class System(ABC, metaclass=aliases.Overridable):
         Args:
             level: A key of `levels`; the first by default.
             url: The URL of a user's server, to use instead of starting one.
-            logs: The run's folder. The servers' logs are copied to it at the end, if it has any file by then.
+            logs: The run's folder. The servers' logs are copied to it at the end, if it has any file by then,
+                or the start has failed.
             network: A network with one host for each node; loopback by default.
             has_disk: Put the data on a disk that can lose power. This implies `syncs`.
             syncs: Make the servers sync to disk.
@@ -280,17 +281,24 @@ class System(ABC, metaclass=aliases.Overridable):
             system = cls.identify(url)(disk.folder if disk else folder, level, url, network)
             system.disk, system.syncs = disk, syncs or has_disk or server_settings.concern_syncing
             system._chosen_program, system.server_settings = program, server_settings
+            has_failed = False
             try:
-                system._start_supported()
+                try:
+                    system._start_supported()
+                except DscheckError:
+                    has_failed = True
+                    raise
                 if disk:
                     disk.sync()
                 yield system
             finally:
                 defer_signals()
                 system.stop()
-                if logs is not None and any(logs.iterdir()):  # otherwise nothing was recorded
+                if logs is not None:
+                    has_recorded = any(logs.iterdir())
                     for log in system.folder.glob("*.log"):
-                        copy(log, logs)
+                        if has_recorded or (has_failed and log.stat().st_size):
+                            copy(log, logs)
 
     @classmethod
     def identify(cls, url: str) -> type[Self]:

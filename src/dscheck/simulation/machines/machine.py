@@ -59,6 +59,8 @@ class ErrorRates(NamedTuple):
 
 
 NO_ERRORS: Final = ErrorRates(0, 0)
+ROUTE_PREFIX: Final = "a route to "
+"""In `Caveats.withheld`, this precedes an address outside the simulated network."""
 
 
 @dataclass(slots=True)

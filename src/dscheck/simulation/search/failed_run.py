@@ -1,4 +1,4 @@
-"""The run that failed, and the part of the report that explains it.
+"""The run that failed, and the part of the report that explains a failed or undecided run.
 
 A run fails if one node misbehaves (`run.failure`), for example by exiting, or if the check of its history
 (`verification`) finds a violation. The *witness* is the calls that show that violation. A *step* is a call or
@@ -15,21 +15,26 @@ from itertools import groupby
 from typing import Any, Final
 
 from dscheck.common.formatting import join_first, join_with_and, plural, shorten
-from dscheck.common.report.tree import Block, Fact, Paragraph, Preformatted, Row, Table
+from dscheck.common.report.tree import Block, Fact, Paragraph, Preformatted, Row, Section, Table
 from dscheck.common.text import Line
 from dscheck.consistency.verification import Verification
 from dscheck.harness.plan import SECOND, FaultStep, Plan, Step
 from dscheck.simulation.rpc import quote
-from dscheck.simulation.search.starting import quote_log
+from dscheck.simulation.search.starting import quote_end, quote_log
 from dscheck.simulation.search.trial import Trial
 from dscheck.simulation.search.witness import find_failure_time, list_witness_rows, list_witness_times
 from dscheck.simulation.trace import Run, list_struck_kinds
 from dscheck.simulation.workloads import WorkloadFactory
 
-_SHOWN_STEPS: Final = 20
+_SHOWN_STEPS: Final = 10
 """The report shows at most so many calls, and as many faults."""
 _LAST_FAULTS: Final = 3
 """It also shows so many of the last faults that struck before the failure."""
+_VERBOSE_STEPS: Final = 500
+_NAMED_CLIENTS: Final = 20
+_QUOTED_NODES: Final = 3
+_QUOTED_LINES: Final = 12
+"""The log lines that the nodes which did not recover share."""
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -78,19 +83,29 @@ def describe_steps(run: Run) -> list[dict[str, Any]]:
     return [{**step.to_json(), "description": description} for step, description in pairs]
 
 
-def explain_failure(failure: FailedRun, trial: Trial, workload: WorkloadFactory) -> Iterator[Block]:
-    """Yield the steps of the failed trial, and then the failed node's log or the witness."""
-    run = failure.run
-    yield _tabulate_steps(trial)
+def explain_failure(trial: Trial, workload: WorkloadFactory, *, verbose: bool) -> Iterator[Block]:
+    """Yield the failed node with its log, or else the first anomaly with its witness."""
+    run, verification = trial.run, trial.check.verification
     if run.failure and _shows_log(trial):
-        yield Paragraph(run.failure.text, "bad")
-        yield Preformatted([Line("note", f"  {line}") for line in quote_log(run, run.failure.node)])
-    elif failure.verification is not None:
-        yield failure.verification.report().blocks[0]  # the anomalies
-        yield Paragraph(_describe_clients(run, failure.verification), "note")
+        yield Preformatted(_format_log(run.failure.text, "bad", quote_log(run, run.failure.node)))
+    elif verification is not None:
+        yield verification.report(verbose=verbose).blocks[0]  # the anomalies
+        yield Paragraph(_describe_clients(run, verification), "note")
         if workload.source == "lin-kv":
-            for text in _describe_restated_calls(run, failure.verification):
+            for text in _describe_restated_calls(run, verification):
                 yield Paragraph(text, "note")
+
+
+def quote_unrecovered_nodes(run: Run) -> Iterator[Block]:
+    """Yield the end of the logs that may show why a run did not recover."""
+    nodes, logs = run.unrecovered_nodes[:_QUOTED_NODES], run.logs
+    for node in nodes:
+        lines = quote_end(logs.get(node, b""), _QUOTED_LINES // len(nodes))
+        yield Preformatted(_format_log(f"{node} at the end of run {run.plan.seed}:", "warning", lines))
+
+
+def _format_log(title: str, role: str, lines: list[str]) -> list[Line]:
+    return [Line(role, f"  {title}", hanging_indent=2), *(Line("note", f"  {line}") for line in lines)]
 
 
 def _shows_log(trial: Trial) -> bool:
@@ -124,34 +139,37 @@ def list_fault_facts(failure: FailedRun) -> Iterator[Fact]:
         yield Fact("late replies", f"to requests from before a restart: {join_first(late)}")
 
 
-def _select_steps(trial: Trial) -> set[Step]:
+def _select_steps(trial: Trial, count: int) -> set[Step]:
     """Return the steps that are nearest in time to the witness or, if a node failed, to the end of the run.
 
     Among faults, those that struck before the failure are preferred, and those that never struck come last.
     """
     run = trial.run
     end = run.simulated_time - run.start_time
-    anchors = {end} if _shows_log(trial) else list_witness_times(trial, list_witness_rows) or {end}
+    anchors = {end} if _shows_log(trial) else list_witness_times(trial) or {end}
     reached = [step for step in run.plan.steps if run.start_time and step.time <= end]
-    failure_time = find_failure_time(trial, list_witness_rows)
+    failure_time = find_failure_time(trial)
     suspects = [step for step in reached if step in run.struck_steps and step.time <= failure_time]
     reached.sort(key=lambda step: min(abs(step.time - anchor) for anchor in anchors))
     faults = [step for step in reached if isinstance(step, FaultStep)]
     faults.sort(key=lambda step: (step not in run.struck_steps, step.time > failure_time))
     calls = [step for step in reached if not isinstance(step, FaultStep)]
-    return {*suspects[-_LAST_FAULTS:], *faults[:_SHOWN_STEPS], *calls[:_SHOWN_STEPS]}
+    return {*suspects[-_LAST_FAULTS:], *faults[:count], *calls[:count]}
 
 
-def _tabulate_steps(trial: Trial) -> Table:
-    """Return the selected steps, with a note wherever others are left out.
+def tabulate_steps(trial: Trial, *, verbose: bool) -> Iterator[Section]:
+    """Yield the selected steps, if there are any, with a note wherever others are left out.
+
+    Of a run that did not fail, only the faults are listed.
 
     The times of steps count from `start_time`, when all nodes were initialised. That is 0 if they never were,
     and then no step ran. The table adds `start_time`, so that its times agree with those of the history.
     """
-    run, shown, rows = trial.run, _select_steps(trial), []
+    run, shown, rows = trial.run, _select_steps(trial, _VERBOSE_STEPS if verbose else _SHOWN_STEPS), []
     advice = "; a saved plan.json has all"
     pairs = zip(run.plan.steps, run.step_descriptions, strict=True)
-    for is_shown, group in groupby(pairs, key=lambda pair: pair[0] in shown):
+    listed = [pair for pair in pairs if trial.has_failed or isinstance(pair[0], FaultStep)]
+    for is_shown, group in groupby(listed, key=lambda pair: pair[0] in shown):
         if is_shown:
             for step, description in group:
                 cells = [f"{(run.start_time + step.time) / SECOND:.3f} s", shorten(description, 200)]
@@ -163,7 +181,9 @@ def _tabulate_steps(trial: Trial) -> Table:
         rows.append(
             Row([f"{run.recovery_time / SECOND:.3f} s", "recovery phase, with its own calls"], "note")
         )
-    return Table((), rows, right_aligned=[0])
+    if rows:
+        title = f"{'Steps' if trial.has_failed else 'Faults'} of run {run.plan.seed}"
+        yield Section(title, [Table((), rows, right_aligned=[0])])
 
 
 def _describe_clients(run: Run, verification: Verification) -> str:
@@ -174,7 +194,7 @@ def _describe_clients(run: Run, verification: Verification) -> str:
         if message.sender in clients:
             nodes[message.sender][message.receiver] = None
     calls = [f"{client} calls {' then '.join(called)}" for client, called in nodes.items()]
-    return f"{join_first(calls, _SHOWN_STEPS)}; the lines are those of history.jsonl" if calls else ""
+    return f"{join_first(calls, _NAMED_CLIENTS)}; the lines are those of history.jsonl" if calls else ""
 
 
 def _describe_restated_calls(run: Run, verification: Verification) -> Iterator[str]:

@@ -81,6 +81,10 @@ class Replay(Simulation):
         if moves and not self.real_time_reason and self._example.run.digest != self._saved.digest:
             causes = "other files, libraries or environment variables can change a run"
             yield Fact("moved", f"the run was saved in {escape_unprintable(min(moves))}; {causes}", "note")
+        if self.failure and not self.folder and self._example.run.digest == self._saved.digest:
+            if (page := self._saved.place.folder / "page.html").is_file():
+                yield Fact("saved", f"this run with its logs; see {page}")
+            yield Fact("next", "fix the program, and replay again")
         if self._saved.anomalies and not self.failure:
             yield Fact("next", "to confirm a fix, simulate again: one run leaves the verdict undecided")
 

@@ -1,11 +1,12 @@
 """The result of `simulate`, and its report as text, HTML, JSON and JUnit XML.
 
-`build_result` makes a `Simulation` from the tally of all runs. Its report has four parts:
+`build_result` makes a `Simulation` from the tally of all runs. Its report has five parts:
 
 1. a sentence, such as "run 17 is not linearizable; 103 steps shrunk to 2, and it repeats exactly";
-2. for a failure, what `failed_run` shows of it;
-3. facts: the faults that the failure needs, statistics, and the *account* of what was checked and assumed;
-4. what to do next, such as the command for a replay. The page also has a sequence diagram.
+2. the reason: the doubts, the anomaly, or the log of a node;
+3. the steps of the run that failed, or the faults of one that is undecided;
+4. facts: the faults that the failure needs, and the account. With `verbose`, statistics and limits follow;
+5. what to do next, such as the command for a replay. The page also has a sequence diagram.
 
 "Run 17" is the run with seed 17, and a `Trial` is a run together with its check. A *doubt* is an entry of the
 account that makes the verdict undecided. In a `strict` account, each warning is a doubt too.
@@ -19,19 +20,27 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
 
-from dscheck.common.account import Account
+from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
-from dscheck.common.formatting import format_duration, format_size, join_first, plural
+from dscheck.common.formatting import format_duration, format_size, plural
 from dscheck.common.limits import STOP_REASONS
 from dscheck.common.option_names import current_formatter, format_keyword, format_option
 from dscheck.common.outcome import Outcome
-from dscheck.common.report.tree import Check, Fact, Facts, Figure, Report, Section
+from dscheck.common.report.text import render_lines
+from dscheck.common.report.tree import Block, Check, Fact, Facts, Figure, Report, Section
 from dscheck.common.stored import SIMULATION
+from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.harness.plan import SECOND
-from dscheck.simulation.machines.machine import Caveats
+from dscheck.simulation.machines.machine import ROUTE_PREFIX, Caveats
 from dscheck.simulation.search.differences import Difference
-from dscheck.simulation.search.failed_run import FailedRun, explain_failure, list_fault_facts
+from dscheck.simulation.search.failed_run import (
+    FailedRun,
+    explain_failure,
+    list_fault_facts,
+    quote_unrecovered_nodes,
+    tabulate_steps,
+)
 from dscheck.simulation.search.statistics import Statistics
 from dscheck.simulation.search.tally import Tally
 from dscheck.simulation.search.trial import CHECK_SECONDS, Runner, Setup, Trial
@@ -41,6 +50,8 @@ _REPEAT_PHRASES: Final = {
     False: "it does not repeat exactly",
     None: "it was not run again",
 }
+_USUALLY_WITHHELD: Final = frozenset({"rseq", "epoll on /proc"})
+"""The features that glibc and Go's runtime try to use in every program, and do without."""
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -76,6 +87,8 @@ class Simulation(Outcome):
     """What all runs share: the program, the workload and the settings."""
     _example: Trial | None
     """The run that the page and the folder show."""
+    _undecided_doubt: Doubt | None = None
+    """Why the first undecided run is undecided, with the remedy."""
 
     @property
     def verdict(self) -> Verdict:
@@ -109,29 +122,62 @@ class Simulation(Outcome):
         )
         return f"the simulation is undecided: {reason}"
 
-    def report(self) -> Report:
-        failure, example = self.failure, self._example
+    def report(self, *, verbose: bool = False) -> Report:
+        """Return the verdict, the evidence, the account and the next command.
+
+        `verbose` adds the other steps and anomalies of a failed run, messages, latencies and limits.
+        """
         blocks = [
-            *(explain_failure(failure, example, self._setup.workload) if failure and example else ()),
-            Facts(list(self._list_facts())),
+            Facts(list(self._list_doubts())),
+            *self._explain_example(verbose=verbose),
+            *self._tabulate_steps(verbose=verbose),
+            Facts(list(self._list_facts(verbose=verbose))),
             Facts(list(self._list_next_steps())),
+            *([] if verbose else [Figure(self._draw_details)]),
             Figure(self._draw_example),
         ]
         return Report(self.sentence(), self.verdict, blocks)
 
-    def _list_facts(self) -> Iterator[Fact]:
+    def lines(self, *, verbose: bool = False) -> Iterator[Line]:
+        """Yield the report for a terminal; see `report`."""
+        return render_lines(self.report(verbose=verbose))
+
+    def _list_doubts(self) -> Iterator[Fact]:
+        if self.failure:  # no option accepts a doubt about a failure, so the advice on that is left out
+            yield from (Fact("doubt", str(doubt), "warning") for doubt in self.account.doubts)
+            return
+        rows = list(self.account.doubt_rows())
+        doubt = self._undecided_doubt or next(iter(self.account.doubts), None)
+        if doubt and not self and doubt.reason in self.sentence():  # only the remedy is new
+            rows = [(title, text) for title, text in rows if not text.endswith(str(doubt))]
+            rows[:0] = [("remedy", doubt.remedy)] if doubt.remedy else []
+        elif doubt and self.undecided and not any(text.endswith(str(doubt)) for _, text in rows):
+            rows.insert(0, ("doubt", f"in run {min(self.undecided)}, {doubt}"))
+        yield from (Fact(title, text, "warning") for title, text in rows)
+
+    def _explain_example(self, *, verbose: bool) -> Iterator[Block]:
+        if self._example and self.failure:
+            yield from explain_failure(self._example, self._setup.workload, verbose=verbose)
+        elif self._example:
+            yield from quote_unrecovered_nodes(self._example.run)
+
+    def _tabulate_steps(self, *, verbose: bool) -> Iterator[Block]:
+        if self._example and (self.failure or self._example.run.recovery_doubts):
+            yield from tabulate_steps(self._example, verbose=verbose)
+
+    def _list_faults(self) -> Iterator[Fact]:
         if self.failure:
             yield from list_fault_facts(self.failure)
+
+    def _list_facts(self, *, verbose: bool) -> Iterator[Fact]:
+        yield from self._list_faults()
         yield from (Fact(title, text, "note") for title, text in self.account.rows())
-        settings = self._setup.settings
-        yield from self.statistics.list_facts(self._setup.describe_clients())
-        limits = (
-            f"{plural(settings.message_limit, 'message')}, {format_size(settings.output_limit)} of output"
-        )
-        times = f"{self._setup.run_seconds:.0f} s of real time, and {CHECK_SECONDS:g} s to check it"
-        # `drawn` names the settings that vary between runs. The limits vary with these two.
-        run = "a run of the usual size" if {"duration", "rate"}.intersection(settings.drawn) else "each run"
-        yield Fact("limits", f"for {run}, {limits}, {times}", "note")
+        if self.statistics.skipped_calls and (verbose or self.statistics.has_missed_rate):
+            yield self.statistics.describe_rate(self._setup.describe_clients())
+        if verbose:
+            yield from self._list_details()
+        elif self.failure and self.failure.run.failure:  # an absent feature may be why the node failed
+            yield from _describe_withheld(self.failure.run.caveats.withheld - _USUALLY_WITHHELD)
         simulated, real = format_duration(self.simulated_seconds), format_duration(self.seconds)
         if self.real_time_reason:
             time = f"{real} in real time, so runs do not repeat"
@@ -139,16 +185,35 @@ class Simulation(Outcome):
             time = f"{simulated} simulated up to the failure; {real} of real time, with any shrinking"
         else:
             time = f"{simulated} simulated in {real}"
-        yield Fact("time", time, "note")
-        if self.failure:  # no option accepts a doubt about a failure, so the advice on that is left out
-            yield from (Fact("doubt", str(doubt), "warning") for doubt in self.account.doubts)
-        else:
-            yield from (Fact(title, text, "warning") for title, text in self.account.doubt_rows())
+        if verbose or not self.failure:
+            yield Fact("time", time, "note")
         if not self.account.strict:  # otherwise the warnings are among the doubts
             reasons = {doubt.reason for doubt in self.account.doubts}
             yield from (Fact.warning(text) for text in self.account.warnings if text not in reasons)
         if self.difference:
             yield from self.difference.list_facts()
+
+    def _list_details(self) -> Iterator[Fact]:
+        """Yield the facts that the default report leaves out."""
+        yield from _describe_withheld(self.caveats.withheld)
+        yield from self.statistics.list_facts()
+        settings = self._setup.settings
+        limits = (
+            f"{plural(settings.message_limit, 'message')}, {format_size(settings.output_limit)} of output"
+        )
+        times = f"{self._setup.run_seconds:.0f} s of real time, and {CHECK_SECONDS:g} s to check it"
+        # `drawn` names the settings that vary between runs. The limits vary with these two.
+        run = "a run of the usual size" if {"duration", "rate"}.intersection(settings.drawn) else "each run"
+        yield Fact("limits", f"for {run}, {limits}, {times}", "note")
+
+    def _draw_details(self) -> str:
+        from dscheck.common.report.html import render_block  # seldom needed
+
+        steps = list(self._tabulate_steps(verbose=True))
+        more_steps = steps if steps != list(self._tabulate_steps(verbose=False)) else []
+        content = "".join(map(render_block, [Facts(list(self._list_details())), *more_steps]))
+        summary = "Details, with more steps" if more_steps else "Details"
+        return f"<details><summary>{summary}</summary>{content}</details>"
 
     def _list_next_steps(self) -> Iterator[Fact]:
         if self.undecided and (self.failure or not self.folder):
@@ -156,11 +221,9 @@ class Simulation(Outcome):
             options = f"seed={seed}, runs=1, into=FOLDER" if is_python else f"--seed {seed} --runs 1"
             yield Fact("undecided", f"to save such a run for a replay, simulate with {options}")
         if self.folder and self._example:
-            yield Fact(
-                "saved", f"run {self._example.run.plan.seed} with its logs; see {self.folder / 'page.html'}"
-            )
-            if nodes := [node for node, files in self._example.run.files.items() if files]:
-                yield Fact("files", join_first([str(self.folder / node) for node in nodes]))
+            run = self._example.run
+            content = "logs and files" if any(run.files.values()) else "logs"
+            yield Fact("saved", f"run {run.plan.seed} with its {content}; see {self.folder / 'page.html'}")
             yield Fact("replay", f"dscheck replay {shlex.quote(str(self.folder))}")
         elif self._example and not self and not self.stop:  # `not self`: the verdict is not "holds"
             yield Fact(
@@ -244,7 +307,14 @@ def build_result(runner: Runner, tally: Tally, example: Trial | None, seconds: f
         seconds=seconds,
         _setup=runner.setup,
         _example=example,
+        _undecided_doubt=next(iter(tally.undecided.values()), None),
     )
+
+
+def _describe_withheld(withheld: set[str]) -> Iterator[Fact]:
+    """Yield the row on absent features. Unreachable addresses are among the account's assumptions."""
+    if features := sorted(entry for entry in withheld if not entry.startswith(ROUTE_PREFIX)):
+        yield Fact("withheld", f"the simulated kernel does not offer {', '.join(features)}", "note")
 
 
 def qualify_failure(phrase: str) -> str:
@@ -258,5 +328,7 @@ def render_junit(simulation: Simulation) -> str:
 
     kind = "failure" if simulation.verdict is Verdict.VIOLATED else "error"
     problem = None if simulation else (kind, simulation.sentence())
-    check = Check("no violation", problem, list(simulation._list_facts()))
+    check = Check(
+        "no violation", problem, [*simulation._list_doubts(), *simulation._list_facts(verbose=True)]
+    )
     return render_suite(simulation.report(), [check], simulation._setup.workload.name, simulation.seconds)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from itertools import groupby
 from typing import Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
@@ -13,6 +14,7 @@ from dscheck.common.text import escape_unprintable, remove_colours
 from dscheck.simulation.trace import Message, Run
 
 _QUOTED_LINES: Final = 20
+_EMPTY_LOG: Final = "  its log is empty"
 _DUMP_LINE: Final = re.compile(r"\s|#\d+ |\w+ +0x")
 """The start of a stack frame, or of a line of a register dump."""
 _CAUSE: Final = re.compile(
@@ -83,13 +85,28 @@ def quote_log(run: Run, node: str) -> list[str]:
 
 def quote_lines(log: bytes) -> list[str]:
     """Return the end of a log. If that is a dump, the excerpt begins at the line that names its cause."""
-    lines = remove_colours(log.decode(errors="replace")).splitlines()
+    lines = _split_log(log)
     if (cause := _find_earlier_cause(lines)) is None:
-        return _quote(lines[-_QUOTED_LINES:]) or ["  its log is empty"]
+        return quote_end(log, _QUOTED_LINES)
     half = _QUOTED_LINES // 2
     lines = lines[max(0, cause - 1) :]  # the line before it often says what the program was doing
     gap = f"  {plural(len(lines) - 2 * half, 'line')} not shown"
     return [*_quote(lines[:half]), gap, *_quote(lines[-half:])]
+
+
+def quote_end(log: bytes, count: int) -> list[str]:
+    """Return the last `count` lines of a log, indented."""
+    return _quote(_split_log(log)[-count:]) or [_EMPTY_LOG]
+
+
+def _split_log(log: bytes) -> list[str]:
+    """Return the lines of a log, with equal ones in a row counted. The frames of a dump stay as they are."""
+    lines: list[str] = []
+    for line, group in groupby(remove_colours(log.decode(errors="replace")).splitlines()):
+        count = len(list(group))
+        is_folded = count > 2 and line and not _DUMP_LINE.match(line)
+        lines += [f"{line} ({count:,} times)"] if is_folded else [line] * count
+    return lines
 
 
 def _find_earlier_cause(lines: Sequence[str]) -> int | None:

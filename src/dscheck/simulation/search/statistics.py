@@ -119,14 +119,21 @@ class Statistics:
         for name, count in sorted(self.injected.items()):
             yield Exercise(f"{name} fault", count, {"struck": self.struck[name]})
 
-    def list_facts(self, clients: str) -> Iterator[Fact]:
-        """Yield the report's rows on rate, messages and latency. `clients` says how many there were."""
-        if self.skipped_calls:
-            text = (
-                f"not reached: {self.skipped_calls:,} of {self.planned_calls:,} planned calls were skipped, "
-                f"because their node's clients were busy ({clients})"
-            )
-            yield Fact("rate", text, "note")
+    @property
+    def has_missed_rate(self) -> bool:
+        """Whether so many calls were skipped that the runs tested noticeably less than planned."""
+        return self.skipped_calls > self.planned_calls / 10
+
+    def describe_rate(self, clients: str) -> Fact:
+        """Return the report's row on skipped calls. `clients` says how many clients there were."""
+        text = (
+            f"not reached: {self.skipped_calls:,} of {self.planned_calls:,} planned calls were skipped, "
+            f"because their node's clients were busy ({clients})"
+        )
+        return Fact("rate", text, "note")
+
+    def list_facts(self) -> Iterator[Fact]:
+        """Yield the rows on messages and latency."""
         if self.operations:
             counts = {"in all": self.messages["all"], "between servers": self.messages["servers"]}
             parts = (f"{n:,} {name}, {n / self.operations:.2f} per operation" for name, n in counts.items())

@@ -31,9 +31,9 @@ from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration, join_first, plural
 from dscheck.common.option_names import format_option
-from dscheck.harness.account import NO_FINAL_READ, explain_failed_step
+from dscheck.harness.account import NO_FINAL_READ, explain_failed_step, warn_of_few_writes
 from dscheck.harness.plan import SECOND, get_fault_kind
-from dscheck.simulation.machines.machine import Caveats
+from dscheck.simulation.machines.machine import ROUTE_PREFIX, Caveats
 from dscheck.simulation.search.differences import Difference
 from dscheck.simulation.search.failure_doubts import describe_denials, describe_outside_files
 from dscheck.simulation.search.series import Parent
@@ -44,8 +44,6 @@ from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory
 
 _NAMED_FILES: Final = 20
-_ROUTE: Final = "a route to "
-"""In `Caveats.withheld`, this precedes an address outside the simulated network."""
 _RESOLVER_FILE: Final = Path("/etc/resolv.conf")
 
 
@@ -257,12 +255,12 @@ class Tally:
             yield f"of {plural(self.repeated, 'seed')} run twice, {_name_runs(self.differing)} did not repeat"
         if self.undecided:
             seed, doubt = next(iter(self.undecided.items()))
-            # In this case `_list_doubts` already gives the reason.
-            is_among_doubts = self.passed and not self.has_failure
-            reason = "" if is_among_doubts else f"; in run {seed}, {doubt}"
+            # Without a failure, the reason is the verdict's, and the report begins with it.
+            reason = f"; in run {seed}, {doubt}" if self.has_failure else ""
             yield f"not counted: {_name_runs(list(self.undecided))}{reason}"
         if self.has_failure:
             return
+        yield from warn_of_few_writes(self._counted.outcomes)
         workload = runner.setup.workload
         # `WORKLOADS` are the built-in ones. The warning advises adding a final read, which only a user's own
         # workload can do.
@@ -287,20 +285,17 @@ def _list_assumptions(runner: Runner, caveats: Caveats) -> Iterator[str]:
                 yield "under power, creating, renaming and deleting a file are durable at once"
             else:
                 yield "under power, a deletion or any sync makes all earlier creations and renames durable"
-    yield from _describe_withheld(caveats.withheld)
+    yield from _describe_routes(caveats.withheld)
     if not runner.host.is_isolated:
         yield "the nodes share no files or sockets (they were not isolated)"
 
 
-def _describe_withheld(withheld: set[str]) -> Iterator[str]:
-    routes = {entry for entry in withheld if entry.startswith(_ROUTE)}
-    if features := withheld - routes:
-        yield f"the kernel does not offer {', '.join(sorted(features))}"
-    if routes:
+def _describe_routes(withheld: set[str]) -> Iterator[str]:
+    if routes := {entry for entry in withheld if entry.startswith(ROUTE_PREFIX)}:
         name_servers = _list_name_servers()
         addresses = [
             f"{address} (the name server, so DNS lookups fail)" if address in name_servers else address
-            for address in sorted(route.removeprefix(_ROUTE) for route in routes)
+            for address in sorted(route.removeprefix(ROUTE_PREFIX) for route in routes)
         ]
         yield f"addresses outside the simulation are unreachable: {', '.join(addresses)}"
 

@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 import numpy as np
 
 from dscheck.consistency.reports.anomaly_groups import group_anomalies
 from dscheck.consistency.verification import Verification
 from dscheck.histories.history import OK
 from dscheck.simulation.search.trial import Trial
-
-_Witness = Callable[[Verification], list[int]]
 
 
 def list_witness_rows(verification: Verification) -> list[int]:
@@ -20,19 +16,13 @@ def list_witness_rows(verification: Verification) -> list[int]:
     return list(groups[0].operations) if groups else []
 
 
-def _list_simplest_rows(verification: Verification) -> list[int]:
-    """Return the witness that guides shrinking: the one with the shortest explanation, at any level."""
-    groups = group_anomalies(verification.level_results)
-    return list(groups[0].operations) if groups else []
-
-
-def find_failure_time(trial: Trial, witness: _Witness = _list_simplest_rows) -> int:
+def find_failure_time(trial: Trial) -> int:
     """Return when the failure showed, counted from the start of the plan.
 
     That is when the last operation of the witness ended, or else the run.
     """
     end, verification = trial.run.simulated_time, trial.check.verification
-    if verification is not None and not trial.run.failure and (rows := witness(verification)):
+    if verification is not None and not trial.run.failure and (rows := list_witness_rows(verification)):
         history = verification.history
         if history.invoke_time is not None and history.return_time is not None:
             is_ok = history.outcome[rows] == OK  # another operation may have no end
@@ -40,9 +30,7 @@ def find_failure_time(trial: Trial, witness: _Witness = _list_simplest_rows) -> 
     return end - trial.run.start_time
 
 
-def list_witness_times(
-    trial: Trial, witness: _Witness = _list_simplest_rows, *, whole_keys: bool = False
-) -> set[int]:
+def list_witness_times(trial: Trial, *, whole_keys: bool = False) -> set[int]:
     """Return when the operations of the witness began, counted from the start of the plan.
 
     These are the times of the plan's steps that made them. But one step may make several operations in a row,
@@ -52,7 +40,7 @@ def list_witness_times(
     """
     if (verification := trial.check.verification) is None:
         return set()
-    history, rows = verification.history, witness(verification)
+    history, rows = verification.history, list_witness_rows(verification)
     if not rows or history.invoke_time is None or history.return_time is None:
         return set()
     times = history.invoke_time[np.isin(history.key, history.key[rows]) if whole_keys else rows]
