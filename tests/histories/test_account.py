@@ -192,7 +192,7 @@ def test_skipped_log_lines_are_counted_and_unparsed_operations_make_it_undecided
     text += "INFO jepsen.util: 0\t:invoke\t:read\tnil\nINFO jepsen.util: 0\t:ok\t:read\t1\n"
     result = verify(save_file(text))
     assert list(map(str, result.account.left_out)) == [
-        "2 lines (from other loggers)",
+        "2 lines (other loggers, or the rest of an error)",
         "1 event (from the nemesis)",
     ]
     assert str(result.verdict) == "holds"

@@ -55,6 +55,37 @@ def test_reads_current_log_format(tmp_path: Path) -> None:
         read_text(tmp_path, "1\t:invoke\t:read\tnil\nrubbish\n")
 
 
+def surround_error(error: str, prefix: str = "") -> str:
+    events = ["0\t:invoke\t:write\t1", f"0\t:info\t:write\t1\t{error}", "1\t:invoke\t:read\tnil"]
+    return "".join(f"{prefix}{event}\n" for event in [*events, "1\t:ok\t:read\t1"])
+
+
+@pytest.mark.parametrize("prefix", ["", "INFO [2018-06-07 18:28:29,139] jepsen worker 0 - jepsen.util "])
+@pytest.mark.parametrize(
+    "error",
+    [
+        'a wrong reply to:\n\n{:value 1,\n :type "write"}\n\n404 not found',
+        "java.io.IOException\n\tat java.net.Socket.read(Socket.java:1)\n\t... 3 more",
+        "\nERROR could not commit\n  Hint: retry",
+    ],
+)
+def test_an_error_may_span_several_lines(prefix: str, error: str, tmp_path: Path) -> None:
+    history = read_text(tmp_path, surround_error(error, prefix))
+    assert [history.operation(row).outcome for row in range(len(history))] == ["info", "ok"]
+    assert history.line.tolist() == [1, 3 + error.count("\n")]
+    assert not history.account.doubts
+
+
+@pytest.mark.parametrize("before", ["timed out", "timed out\nERROR no reply"])
+@pytest.mark.parametrize(
+    "line",
+    ["2\t:okk\t:read\t7", "x2 :ok :read 7", "\t:ok\t:read\t7", "ead\t7", "2\t:inv", "2", "2 ok :read 7"],
+)
+def test_a_damaged_operation_does_not_continue_an_error(before: str, line: str, tmp_path: Path) -> None:
+    with pytest.raises(HistoryError, match=r"not a log line: .*it looks like a damaged operation"):
+        read_text(tmp_path, surround_error(f"{before}\n{line}"))
+
+
 def test_completion_only_transactions_have_no_real_time_order(tmp_path: Path) -> None:
     """The example from Elle's README."""
     text = """[{:process 0, :type :ok, :f :txn, :value [[:append :x 1] [:r :y [1]]]}

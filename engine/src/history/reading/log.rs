@@ -28,45 +28,83 @@ const ETCD_PREFIX: &str = "jepsen.util - ";
 const LOGGER: &str = "jepsen.util";
 const LEVELS: [&str; 5] = ["INFO", "WARN", "ERROR", "DEBUG", "TRACE"];
 
+/// The kind of entry that the previous line belongs to, which decides what a line without an event means.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Entry {
+    /// An event without an error, which has no further lines.
+    Event,
+    /// An event with an error. Jepsen prints an error without escapes, so it may span several lines.
+    Error {
+        /// Whether the event has a logger's prefix. If not, a log level in the error starts no new entry.
+        has_prefix: bool,
+    },
+    /// An entry of another logger, whose further lines, such as a stack trace, are skipped.
+    Foreign,
+}
+
 /// Parses all lines, skipping those from other loggers, and returns the number of bytes consumed.
 ///
-/// `in_foreign_entry` is true inside another logger's entry, whose continuation lines (such as a stack trace)
-/// are skipped too. The input comes in chunks, so the caller keeps that flag and the number `line` between
-/// calls.
+/// The input comes in chunks, so the caller keeps `line` and `entry` between calls.
 pub fn lines(
     text: &mut Text,
     recorder: &mut Recorder,
     options: &FormatOptions,
     line: &mut u64,
-    in_foreign_entry: &mut bool,
+    entry: &mut Entry,
 ) -> Result<usize, ReadError> {
     while text.at < text.bytes.len() {
         let rest = text.part(text.at, text.bytes.len());
         let length = rest.find('\n').unwrap_or(rest.len());
         let content = rest[..length].trim_end();
-        if let Some((_, event_text)) = content.split_once(ETCD_PREFIX) {
-            parse_event(event_text, recorder, options, *line, true)?;
-            *in_foreign_entry = false;
-        } else if let Some(event_text) = extract_event(content, options) {
-            parse_event(event_text, recorder, options, *line, false)?;
-            *in_foreign_entry = false;
+        let etcd_event = content.split_once(ETCD_PREFIX).map(|(_, event_text)| event_text);
+        if let Some(event_text) = etcd_event.or_else(|| extract_event(content, options)) {
+            let has_error = parse_event(event_text, recorder, options, *line, etcd_event.is_some())?;
+            // An error that begins with a line break leaves only its separator on the event's line.
+            let has_separator = rest[content.len()..length].contains('\t');
+            let has_prefix = event_text.len() < content.trim_start().len();
+            *entry = if has_error || has_separator { Entry::Error { has_prefix } } else { Entry::Event };
         } else if is_foreign_entry(content) {
-            *in_foreign_entry = true;
+            if *entry != (Entry::Error { has_prefix: false }) {
+                *entry = Entry::Foreign;
+            }
             recorder.columns.skipped.lines += 1;
             // A skipped line that looks like an event may hide a violation, so such lines are counted
             // separately.
             recorder.columns.skipped.events += u64::from(has_event(content));
-        } else if !content.is_empty() && *in_foreign_entry {
-            recorder.columns.skipped.lines += 1;
         } else if !content.is_empty() {
-            let message = format!("not a log line: {}", content.chars().take(40).collect::<String>());
-            let fix = "lines are LEVEL  logger - text, or process, type, function and value";
-            return Err(ReadError::line(*line, message).fix(fix));
+            check_continuation(content, *entry, *line)?;
+            recorder.columns.skipped.lines += 1;
         }
         text.at = (text.at + length + 1).min(text.bytes.len());
         *line += 1;
     }
     Ok(text.at)
+}
+
+/// Refuses a line that starts no entry, unless it continues the previous one.
+fn check_continuation(content: &str, entry: Entry, line: u64) -> Result<(), ReadError> {
+    let fix = match entry {
+        Entry::Event => "lines are LEVEL  logger - text, or process, type, function and value",
+        Entry::Error { .. } if resembles_event(content) => {
+            "it looks like a damaged operation: repair it, or remove it if it belongs to the error above"
+        }
+        Entry::Error { .. } | Entry::Foreign => return Ok(()),
+    };
+    let message = format!("not a log line: {}", content.chars().take(40).collect::<String>());
+    Err(ReadError::line(line, message).fix(fix))
+}
+
+/// Returns whether the line may be what is left of an event: it has fields that tabs separate, or an event
+/// type before a function, or it begins with a process number that no prose follows.
+fn resembles_event(line: &str) -> bool {
+    let words: Vec<&str> = line.split_ascii_whitespace().collect();
+    let is_type = |word: &str| matches!(word.trim_start_matches(':'), "invoke" | "ok" | "fail" | "info");
+    let is_keyword = |word: &&str| word.starts_with(':');
+    let has_process = line.starts_with(|first: char| first.is_ascii_digit())
+        && words[0].bytes().all(|byte| byte.is_ascii_digit())
+        && (words.len() == 1 || words.iter().take(3).any(is_keyword));
+    let has_type = words.windows(2).take(2).any(|two| is_type(two[0]) && is_keyword(&two[1]));
+    line.trim_start().contains('\t') || has_process || has_type || has_event(line)
 }
 
 fn extract_event<'a>(line: &'a str, options: &FormatOptions) -> Option<&'a str> {
@@ -98,15 +136,15 @@ fn is_foreign_entry(line: &str) -> bool {
     line.split_ascii_whitespace().take(4).any(|word| LEVELS.contains(&word))
 }
 
-/// Records the event of one line, and adds the line number to an error. `is_etcd` says that the line has the
-/// prefix of the etcd tests.
+/// Records the event of one line, and returns whether text follows its value, which is the operation's error.
+/// `is_etcd` says that the line has the prefix of the etcd tests.
 fn parse_event(
     event_text: &str,
     recorder: &mut Recorder,
     options: &FormatOptions,
     line: u64,
     is_etcd: bool,
-) -> Result<(), ReadError> {
+) -> Result<bool, ReadError> {
     let mut text = Text::new(event_text, true, true);
     record_event(&mut text, recorder, options, line, is_etcd).map_err(|mut error| {
         if error.is_incomplete {
@@ -123,7 +161,7 @@ fn record_event(
     options: &FormatOptions,
     line: u64,
     is_etcd: bool,
-) -> Result<(), ReadError> {
+) -> Result<bool, ReadError> {
     let begin = text.at;
     let process = Edn::value(text, &mut recorder.columns.pool, 1)?;
     let is_nemesis = &text.bytes[begin..text.at] == b":nemesis";
@@ -173,11 +211,17 @@ fn record_event(
         (_, Some(outcome)) => Phase::Return(outcome),
         _ => return Err(ReadError::line(line, format!("{kind:.40} is not an event type"))),
     };
-    recorder.record_event(phase, &event)
+    recorder.record_event(phase, &event)?;
+    Ok(!error.trim().is_empty())
 }
 
 /// Records an action of the nemesis, which injects faults. Its name may be any form, and its value any text.
-fn record_nemesis(text: &mut Text, recorder: &mut Recorder, kind: &str, line: u64) -> Result<(), ReadError> {
+fn record_nemesis(
+    text: &mut Text,
+    recorder: &mut Recorder,
+    kind: &str,
+    line: u64,
+) -> Result<bool, ReadError> {
     Edn::skip_space(text)?;
     let begin = text.at;
     skip_form(text)?;
@@ -187,7 +231,7 @@ fn record_nemesis(text: &mut Text, recorder: &mut Recorder, kind: &str, line: u6
     let parsed = Edn::value(&mut Text::new(source, true, true), pool, 1);
     let detail = parsed.unwrap_or_else(|_| if source.is_empty() { NIL } else { pool.text(source) });
     recorder.note(line, kind, name, detail, None);
-    Ok(())
+    Ok(source.contains('\t'))
 }
 
 fn parse_keyword<'a>(text: &mut Text<'a>) -> Result<&'a str, ReadError> {

@@ -58,9 +58,8 @@ pub struct StreamReader {
     /// The expected closing bracket, if the operations are in a list.
     open: Option<u8>,
     state: ParserState,
-    /// In a text log: whether the current entry is from a logger that writes no operations. Its further
-    /// lines, such as a stack trace, are then skipped too.
-    in_foreign_entry: bool,
+    /// In a text log: the kind of entry that the last line belongs to.
+    entry: log::Entry,
 }
 
 /// Where the parser is between the operations.
@@ -92,7 +91,7 @@ impl StreamReader {
             line: 1,
             open: None,
             state: ParserState::Start,
-            in_foreign_entry: false,
+            entry: log::Entry::Event,
         }
     }
 
@@ -161,13 +160,9 @@ impl StreamReader {
         text.at = bom_bytes;
         let read = match self.layout {
             Layout::JsonLines => self.json_lines(&mut text),
-            Layout::Log => log::lines(
-                &mut text,
-                &mut self.recorder,
-                &self.options,
-                &mut self.line,
-                &mut self.in_foreign_entry,
-            ),
+            Layout::Log => {
+                log::lines(&mut text, &mut self.recorder, &self.options, &mut self.line, &mut self.entry)
+            }
             Layout::Json => self.operations::<Json>(&mut text),
             Layout::Edn => self.operations::<Edn>(&mut text),
         };

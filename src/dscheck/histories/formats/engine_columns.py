@@ -151,7 +151,7 @@ def _with_skipped_input(history: History, columns: Columns) -> History:
     unused_fields = (name for name in fields if name != "error" or not history.alternatives)
     left_out = [
         name_omission("field", unused_fields, ignored=True),
-        count_omission(lines - unparsed, "line", "from other loggers", ignored=True),
+        count_omission(lines - unparsed, "line", "other loggers, or the rest of an error", ignored=True),
         count_omission(unparsed, "line", "operations of an unknown logger", remedy=remedy, may_hide=True),
     ]
     if unparsed:
