@@ -47,6 +47,50 @@ def test_converting_keeps_the_verdict_on_steps_without_times(
     assert verify(tmp_path / "run.csv").verdict is verify(tmp_path / "run.jsonl").verdict is verdict
 
 
+@pytest.mark.parametrize(
+    ("rows", "verdict"),
+    [
+        ("a,put,x,1,200 a,put,x,2,202 b,get,x,2,200", HOLDS),
+        ("a,put,x,1,200 a,put,x,2,202 b,get,x,1,200", UNDECIDED),
+        ("a,put,x,1,200 b,get,x,1,200 a,put,x,2,202", HOLDS),
+    ],
+)
+def test_converting_keeps_the_reading_in_which_a_write_succeeded(
+    tmp_path: Path, rows: str, verdict: Verdict
+) -> None:
+    assert verify_rows(tmp_path, f"client,op,key,value,status {rows}").verdict is verdict
+    first, second = tmp_path / "first.jsonl", tmp_path / "second.jsonl"
+    write(read(tmp_path / "run.csv"), first)
+    write(read(first), second)
+    assert verify(first).verdict is verify(second).verdict is verdict
+    # A reader that does not know the hint must keep the doubt.
+    first.write_text(first.read_text().replace("settled_by", "x-unknown"))
+    assert verify(first).verdict is UNDECIDED
+
+
+@pytest.mark.parametrize("name", ["copy.jsonl", "copy.edn"])
+@pytest.mark.parametrize("error", ['"key does not exist"', ":enoent"])
+@pytest.mark.parametrize(("written", "verdict"), [("nil", HOLDS), ("1", UNDECIDED)])
+def test_converting_keeps_a_read_that_may_have_found_nothing(
+    tmp_path: Path, name: str, error: str, written: str, verdict: Verdict
+) -> None:
+    calls = [
+        ("write", written, "ok"),
+        ("read", f"nil :error {error}", "fail"),
+        ("write", 2, "ok"),
+        ("read", 2, "ok"),
+    ]
+    (tmp_path / "run.edn").write_text(
+        "".join(
+            f"{{:type :invoke :process 0 :f :{function} :value {value if function == 'write' else 'nil'}}}\n"
+            f"{{:type :{outcome} :process 0 :f :{function} :value {value}}}\n"
+            for function, value, outcome in calls
+        )
+    )
+    assert write(read(tmp_path / "run.edn"), tmp_path / name) == []
+    assert verify(tmp_path / "run.edn").verdict is verify(tmp_path / name).verdict is verdict
+
+
 def test_a_format_that_cannot_store_a_suspect_reports_the_loss(tmp_path: Path) -> None:
     verify_rows(tmp_path, f"client,op,key,value,{CONVERTED['default'][0]}")
     with pytest.raises(DscheckError, match=r"would lose .*the unused column c7"):
@@ -60,10 +104,16 @@ def test_the_doubt_of_a_converted_file_says_to_convert_again(tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize(
-    "hints", ['"suspects": [["a", "b", null, [["line", 1, [2]]]]]', '"readings": [[], [[1]]]']
+    "hints",
+    [
+        '"suspects": [["a", "b", null, [["line", 1, [2]]]]]',
+        '"readings": [[], [[1]]]',
+        '"settled_by": [[[], [[2]]]]',
+    ],
 )
 def test_malformed_stored_changes_are_an_error(tmp_path: Path, hints: str) -> None:
-    (tmp_path / "run.jsonl").write_text(f'{{"dscheck": 1, "hints": {{{hints}}}}}\n')
+    read_call = '{"process": 0, "f": "read", "call": 1, "return": 2}'
+    (tmp_path / "run.jsonl").write_text(f'{{"dscheck": 1, "hints": {{{hints}}}}}\n{read_call}\n')
     with pytest.raises(DscheckError, match="remove it from the hints"):
         read(tmp_path / "run.jsonl")
 

@@ -23,7 +23,12 @@ from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.jepsen.maelstrom import with_workload
 from dscheck.histories.history import Alternative, History
 from dscheck.histories.losses import list_losses
-from dscheck.histories.not_found import is_named_like_a_read, with_raised_reading
+from dscheck.histories.not_found import (
+    is_named_like_a_read,
+    mark_not_found,
+    with_raised_reading,
+    without_not_found,
+)
 from dscheck.histories.reading import format_module, formats
 
 _FORMAT_BY_SUFFIX: Final = {
@@ -73,7 +78,10 @@ def write(
                 module.write(history, file)
             # As in `verify`, a Jepsen file that comes from Maelstrom gets the hints of its workload.
             reread = with_workload(module.read(temp), path)
-            lost = [*list_losses(history, reread), *_list_lost_caveats(history, reread), *lost_options]
+            # The copy derives its own doubt about "not found" errors, whose count and remedy may differ.
+            has_same_errors = mark_not_found(reread).sum() == mark_not_found(history).sum()
+            caveats = _list_lost_caveats(without_not_found(history) if has_same_errors else history, reread)
+            lost = [*list_losses(history, reread), *caveats, *lost_options]
             if lost and not lossy:
                 problem = f"{name} would lose {', '.join(lost)}"
                 raise HistoryError(problem, fix="allow it with {lossy=True}, or choose another format")

@@ -55,6 +55,7 @@ from dscheck.histories.formats.native.header import (
     read_header,
 )
 from dscheck.histories.formats.native.merging import merge_histories
+from dscheck.histories.formats.native.settling import SETTLING_HINT, restore_settling
 from dscheck.histories.formats.native.writing import ALTERNATIVES_HINT, DOUBTS_HINT, TOP_LEVEL_HINTS, write
 from dscheck.histories.history import History
 from dscheck.histories.stored_readings import restore_alternatives, restore_doubts
@@ -151,6 +152,7 @@ def read(
     hints.pop("account", None)
     alternatives = parse_stored_alternatives(hints.pop(ALTERNATIVES_HINT, ()), path)
     doubts = parse_stored_doubts(hints.pop(DOUBTS_HINT, None), path)
+    settling = hints.pop(SETTLING_HINT, ())
     if columns["is_set"]:  # the engine has recognised the operations of a set
         hints.setdefault("datatype", "set")
     warnings = list_header_warnings(header)
@@ -167,7 +169,10 @@ def read(
     )
     history = replace(history, account=parse_stored_account(header, path) + history.account)
     history = with_alternatives(
-        history, *restore_alternatives(alternatives, history), *restore_doubts(doubts, history)
+        history,
+        *restore_alternatives(alternatives, history),
+        *restore_doubts(doubts, history),
+        *restore_settling(settling, history, path),
     )
     history = with_watched(history, scanner.select(history.line) if scanner else {})
     # `ends_in_line` means that the last line is incomplete. If the file `ends_early`, it has its own warning.

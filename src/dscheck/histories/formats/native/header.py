@@ -33,6 +33,7 @@ from dscheck.common.stored import HISTORY
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.formats.json_names import scan_fields
+from dscheck.histories.formats.native.settling import SETTLING_HINT
 from dscheck.histories.formats.native.writing import ALTERNATIVES_HINT, DOUBTS_HINT, VERSION
 from dscheck.histories.history import FINDINGS, NODE_FAILURES, WHOLE_FINAL_READS
 from dscheck.histories.sources.files import read_chunks
@@ -80,6 +81,7 @@ _HINTS: Final = (
     "account",
     ALTERNATIVES_HINT,
     DOUBTS_HINT,
+    SETTLING_HINT,
     "values_as_arguments",
     "permits",
     "whole_final_polls",

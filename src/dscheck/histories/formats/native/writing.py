@@ -37,18 +37,19 @@ from dscheck.histories.capture.watched_calls import FIELD
 from dscheck.histories.formats.encoding import format_json, to_json
 from dscheck.histories.formats.function_table import FUNCTION_TABLE
 from dscheck.histories.formats.log_entries import BEGIN, END, INVOKE, iter_log_entries
+from dscheck.histories.formats.native.settling import SETTLING_HINT, export_settling
 from dscheck.histories.history import INFO, MICRO_KINDS, NEVER, OK, OUTCOMES, Event, History
 from dscheck.histories.not_found import ERROR, RAISED, mark_not_found, without_not_found
-from dscheck.histories.stored_readings import Lines, export_alternatives, export_doubts
+from dscheck.histories.stored_readings import Lines, export_alternatives, export_doubts, restore_doubts
 from dscheck.histories.values import NIL
 
 VERSION: Final = HISTORY.version
 TOP_LEVEL_HINTS: Final = ("datatype", "initial", "incomplete")
 """The history's hints (its metadata) that are fields of the header, rather than entries of `hints`."""
 ALTERNATIVES_HINT: Final = "suspects"
-"""The released name of the hint with the other readings of the input that may explain a violation."""
+"""The alternative readings that may explain a violation. A stored key; do not rename."""
 DOUBTS_HINT: Final = "readings"
-"""The hint with the other readings that may reveal a violation."""
+"""The alternative readings that may reveal a violation, with their doubts. A stored key; do not rename."""
 _FIRST_LINE: Final = 2
 """The line after the header."""
 _TRANSIENT_HINT: Final = "warnings"
@@ -95,9 +96,11 @@ def _build_header(history: History) -> dict[str, Any]:
         others["account"] = replace(history.account, guesses=()).to_json()
     if history.alternatives:
         lines = _number_lines(history)
+        doubts = export_doubts(history, lines)
         stored = {
             ALTERNATIVES_HINT: export_alternatives(history, lines),
-            DOUBTS_HINT: export_doubts(history, lines),
+            DOUBTS_HINT: doubts,
+            SETTLING_HINT: export_settling(history, lines, restore_doubts(doubts, history)),
         }
         others |= {name: hint for name, hint in stored.items() if hint}
     if others:
