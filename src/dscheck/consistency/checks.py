@@ -33,9 +33,11 @@ from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.bank import BANK_LEVELS
 from dscheck.consistency.data_types.registry import get_data_type
+from dscheck.consistency.definitions.auxiliary_functions import select_settlements
 from dscheck.consistency.definitions.implications import Implications, propagate_verdicts
 from dscheck.consistency.definitions.isolation_levels import LEVELS
 from dscheck.consistency.deliveries import check as deliveries
+from dscheck.consistency.deliveries.queues import DUPLICATE
 from dscheck.consistency.doubts.clock_resolution import needs_real_time
 from dscheck.consistency.doubts.ignored_operations import check_with_ignored, mark_left_out
 from dscheck.consistency.doubts.tested_writes import list_unread_keys
@@ -54,11 +56,19 @@ from dscheck.consistency.level_result import (
     mark_unchecked,
     undecided_if_holds,
 )
-from dscheck.consistency.levels import DURABLE, IMPLICATIONS, REGISTER_IMPLICATIONS, Family, resolve
+from dscheck.consistency.levels import (
+    DURABLE,
+    IMPLICATIONS,
+    REGISTER_IMPLICATIONS,
+    Family,
+    resolve,
+    select_weakest,
+)
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.consistency.sessions.registers import check as sessions
 from dscheck.histories.capture.watched_calls import MEMBERSHIP
 from dscheck.specifications.catalogue import is_own
+from dscheck.specifications.meanings import PUTS_AND_TAKES
 
 _MAX_UNREQUESTED_OPERATIONS: Final = 20_000
 """In a longer history, merely preparing the session levels takes longer than refuting linearizability."""
@@ -95,8 +105,34 @@ class HistoryChecks:
             return "strict-serializable" if timed else "strong-session-serializable", Family.TRANSACTIONS
         if self._data_type.default_level:
             return resolve(self._data_type.default_level)
+        if self._redelivers:
+            return resolve("at-least-once")
         timed = self.history.ordered_in_time
         return "linearizable" if timed else "sequentially-consistent", Family.OBJECTS
+
+    def choose_verdict_levels(self, results: Sequence[LevelResult]) -> tuple[str, ...]:
+        """Return the requested levels, or else the default one and any other that is violated.
+
+        Not every level follows from the strongest one (a history can be strictly serializable and still
+        overdraw a bank account), and the strongest may be undecided where a weaker one is violated.
+        """
+        if self.requested:
+            return tuple(name for name, _ in self.requested)
+        default, _ = self.choose_default_level()
+        violated = [result for result in results if result.verdict is Verdict.VIOLATED]
+        if self._redelivers:
+            violated = [
+                result for result in violated if any(one.name != DUPLICATE for one in result.anomalies)
+            ]
+        names = [result.level for result in violated]
+        return (default,) if default in names else (default, *select_weakest(names))
+
+    @property
+    def _redelivers(self) -> bool:
+        """Whether it is a built-in queue whose consumers ack, and whose type promises no level of its own."""
+        is_built_in = not is_own(self._interpretation.decisions.specification)
+        is_queue = is_built_in and self.datatype in PUTS_AND_TAKES and not self._data_type.default_level
+        return is_queue and bool(select_settlements(self.history.functions))
 
     def check(self) -> list[LevelResult]:
         """Check the requested levels, or else all that the history can decide."""
@@ -253,6 +289,11 @@ class HistoryChecks:
             raise DscheckError(
                 f"{self.history.name} has operations on a versioned-kv, to which {names[0]} does not apply: "
                 "request linearizable or sequentially-consistent"
+            )
+        if family is Family.OBJECTS and self._redelivers:
+            raise DscheckError(
+                f"{self.history.name} has a queue with acks, which may redeliver its elements, so {names[0]} "
+                "does not apply: request at-least-once, at-most-once or exactly-once"
             )
         checks = FamilyChecks(self._interpretation, self._budget)
         used = checks.mark_used(family)

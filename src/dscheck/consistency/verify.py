@@ -303,8 +303,7 @@ def _build_result(
     """Derive the verdicts that the checked levels imply, and choose the levels that count."""
     decisions, implications = interpretation.decisions, checks.implications
     results = propagate_verdicts(results, implications)
-    levels = tuple(name for name, _ in checks.requested)
-    levels = levels or _choose_verdict_levels(checks.choose_default_level()[0], results)
+    levels = checks.choose_verdict_levels(results)
     # A clock that is too coarse makes calls seem concurrent, and so weakens a pass of a level with real time.
     if decisions.needs_order:
         results = qualify_by_resolution(interpretation.history, results, levels, is_keyed=decisions.is_keyed)
@@ -379,13 +378,3 @@ def _list_paths(source: object) -> list[Path]:
     """Return the files of a source; none if it is a history or its operations."""
     items = source if isinstance(source, list | tuple) else [source]
     return list(map(Path, items)) if all(isinstance(item, str | os.PathLike) for item in items) else []
-
-
-def _choose_verdict_levels(default: str, results: Sequence[LevelResult]) -> tuple[str, ...]:
-    """Return the levels that determine the verdict if none was requested: the default and any other violated.
-
-    Not every level follows from the strongest one (a history can be strictly serializable and still
-    overdraw a bank account), and the strongest may be undecided where a weaker one is violated.
-    """
-    violated = [result.level for result in results if result.verdict is Verdict.VIOLATED]
-    return (default,) if default in violated else (default, *select_weakest(violated))

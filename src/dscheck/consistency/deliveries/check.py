@@ -73,8 +73,8 @@ def check(
         findings["in-order"] = checker.find_reorderings()
         if not findings["at-least-once"].anomalies and {"at-least-once", "exactly-once"}.isdisjoint(levels):
             warnings = warnings or checker.warn_of_unpolled()
-    elif not findings["at-least-once"].anomalies and (late := checker.doubt_late_puts()):
-        undelivered = Account(untested=(late,))
+    elif not findings["at-least-once"].anomalies:
+        undelivered = Account(untested=checker.list_doubts())
     results = []
     for level in levels:
         finding = findings[level]

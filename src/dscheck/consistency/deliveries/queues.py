@@ -18,17 +18,36 @@ a reason in `inconclusive` if it is undecided, and neither if it passes.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable
+from functools import cached_property
+from typing import Final, NamedTuple
 
 import numpy as np
 
 from dscheck.common.account import Doubt
 from dscheck.common.formatting import format_times, plural
+from dscheck.consistency.definitions.auxiliary_functions import select_acks, select_settlements
 from dscheck.consistency.interpretation.initial_puts import add_initial_puts
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.operation_formatting import cite, explain_look_alike, format_value
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import NIL, Codes
+
+DUPLICATE: Final = "duplicate"
+"""The anomaly of an element that was added, but delivered too often."""
+
+
+class _Leftover(NamedTuple):
+    """A queue with acknowledged puts whose elements were never taken."""
+
+    key: int
+    takes: Codes
+    empty_take: int | None
+    """The take that shows that the queue was drained, if any."""
+    puts: Codes
+    late_puts: Codes
+    """The puts that had not returned when `empty_take` began, and so may have followed it. Not in `puts`."""
 
 
 class QueueChecker:
@@ -50,8 +69,6 @@ class QueueChecker:
         """
         self._history = history = add_initial_puts(history, put) if history.metadata.initial else history
         self.put, self._is_drained = put, is_drained
-        self._late: list[int] = []
-        """The puts whose elements were never taken, and that followed their queue's last empty take."""
         takes = np.flatnonzero(history.calls(take) & (history.outcome != FAIL))
         self._takes = takes[np.argsort(history.key[takes], kind="stable")]
         """The removals that did not fail, including those that found the queue empty; sorted by key."""
@@ -81,57 +98,88 @@ class QueueChecker:
         take shows by finding the queue empty. Each indeterminate take may have removed one element, so more
         elements must be missing than there are such takes. With two missing and one such take, one is lost.
         """
-        history, inconclusive, self._late = self._history, None, []
+        history, inconclusive = self._history, None
+        for key, takes, empty_take, lost, _ in self._leftovers:
+            indeterminate = int((history.outcome[takes] == INFO).sum())
+            is_drained = self._is_drained or empty_take is not None
+            if is_drained and len(lost) <= indeterminate:
+                continue
+            never_removed = f"{self._format_element(lost[0])} was never removed"
+            if not is_drained:
+                inconclusive = f"{never_removed}, but the queue was not drained"
+            elif not self._has_take_after_first_put(key, takes):
+                inconclusive = f"{never_removed}, but no dequeue succeeded after the first enqueue"
+            else:
+                sentence, rows = f"{cite(history, lost[0])} was acknowledged, but {never_removed}", [lost[0]]
+                if empty_take is not None:
+                    sentence += f", although {cite(history, empty_take)} found the queue empty"
+                    rows.append(empty_take)
+                return self._build_finding("lost", "lost message", sentence, rows, len(lost) - indeterminate)
+        return Finding(inconclusive=inconclusive)
+
+    @cached_property
+    def _leftovers(self) -> list[_Leftover]:
+        history = self._history
         acknowledged = self._puts[history.outcome[self._puts] == OK]
         remaining = self._select_unmatched(acknowledged, self._count(self._taken))
         remaining = remaining[np.argsort(history.key[remaining], kind="stable")]
         keys, starts = np.unique(history.key[remaining], return_index=True)
-        take_keys = history.key[self._takes]
-        # `lost` has the puts of one queue whose elements were never taken.
-        for key, lost in zip(keys.tolist(), np.split(remaining, starts[1:]), strict=False):
+        take_keys, leftovers = history.key[self._takes], []
+        for key, puts in zip(keys.tolist(), np.split(remaining, starts[1:]), strict=False):
             takes = self._takes[slice(*np.searchsorted(take_keys, [key, key + 1]))]
-            empty_take = (
-                None if self._is_drained else self._find_final_empty_take(takes[history.outcome[takes] == OK])
-            )
+            empty_take, is_late = None, np.zeros(len(puts), np.bool_)
+            if not self._is_drained:
+                empty_take = self._find_final_empty_take(takes[history.outcome[takes] == OK])
             if empty_take is not None:
-                # A put that had not returned when that take began may have added its element afterwards.
-                is_late = history.returned[lost] >= history.invoked[empty_take]
-                self._late += lost[is_late].tolist()
-                lost = lost[~is_late]
-            indeterminate = int((history.outcome[takes] == INFO).sum())  # each may have removed one element
-            if empty_take is None and not self._is_drained:
-                inconclusive = (
-                    f"{self._format_element(lost[0])} was never removed, but the queue was not drained"
-                )
-            elif len(lost) > indeterminate and not self._has_take_after_first_put(key, takes):
-                element = self._format_element(lost[0])
-                inconclusive = (
-                    f"{element} was never removed, but no dequeue succeeded after the first enqueue"
-                )
-            elif len(lost) > indeterminate:
-                after = (
-                    ""
-                    if empty_take is None
-                    else f", although {cite(history, empty_take)} found the queue empty"
-                )
-                element = self._format_element(lost[0])
-                sentence = (
-                    f"{cite(history, lost[0])} was acknowledged, but {element} was never removed{after}"
-                )
-                rows = [lost[0]] if empty_take is None else [lost[0], empty_take]
-                return self._build_finding("lost", "lost message", sentence, rows, len(lost) - indeterminate)
-        return Finding(inconclusive=inconclusive)
+                is_late = history.returned[puts] >= history.invoked[empty_take]
+            leftovers.append(_Leftover(key, takes, empty_take, puts[~is_late], puts[is_late]))
+        return leftovers
 
-    def doubt_late_puts(self) -> Doubt | None:
-        """After `find_lost`, return a doubt if elements were added after their queue was drained."""
-        if not self._late:
+    def list_doubts(self) -> tuple[Doubt, ...]:
+        """Return why a message may be lost although `find_lost` finds none."""
+        return tuple(filter(None, (self._doubt_late_puts(), self._doubt_missing_acks())))
+
+    def _doubt_late_puts(self) -> Doubt | None:
+        late = [put for leftover in self._leftovers for put in leftover.late_puts.tolist()]
+        if not late:
             return None
-        reason = f"the queue was not drained after {self._format_element(self._late[0])} was added"
+        reason = f"the queue was not drained after {self._format_element(late[0])} was added"
         remedy = "stop the producers, and then dequeue until the queue is empty"
         if self.is_vacuous:
             return Doubt.of_vacuity(reason, remedy)
-        count = plural(len(self._late), "element")
+        count = plural(len(late), "element")
         return Doubt(f"the delivery of {count} was not tested: {reason}", remedy, is_vacuity=True)
+
+    def _doubt_missing_acks(self) -> Doubt | None:
+        """Return a doubt if a queue with acks still owes the redelivery of an element.
+
+        An ack that timed out may have settled its element. An ack without a key applies to every queue, and
+        one without an argument to any one element.
+        """
+        history = self._history
+        if not select_settlements(history.functions):
+            return None
+        acks = np.flatnonzero(history.calls(*select_acks(history.functions)) & (history.outcome != FAIL))
+        unused = Counter(zip(history.key[acks].tolist(), history.argument[acks].tolist(), strict=True))
+        # Of the deliveries of an element, only as many need an ack as there were puts.
+        surplus = self._select_unmatched(self._taken, np.maximum(self._count(self._puts), 1))
+        unsettled = []
+        for take in np.setdiff1d(self._taken, surplus).tolist():
+            key, value = int(history.key[take]), int(history.result[take])
+            fitting = ((key, value), (NIL, value), (key, NIL), (NIL, NIL))
+            if ack := next((ack for ack in fitting if unused[ack]), None):
+                unused[ack] -= 1
+            else:
+                unsettled.append(take)
+        if not unsettled:
+            return None
+        reason = (
+            f"the redelivery of {plural(len(unsettled), 'element')} was not tested: no ack names the result "
+            f"of {cite(history, unsettled[0])}"
+        )
+        return Doubt(
+            reason, "dequeue until every element is acked, and record the element as the ack's argument"
+        )
 
     def _has_take_after_first_put(self, key: int, takes: Codes) -> bool:
         """Return whether a take succeeded after the first put.
@@ -198,8 +246,10 @@ class QueueChecker:
         sentence = (
             f"{first} and {second} both removed {self._format_element(puts[0])}, which was added {times}"
         )
+        if select_settlements(history.functions):
+            sentence += "; a queue with acks may redeliver, and so promises only at-least-once"
         return self._build_finding(
-            "duplicate", "message delivered twice", sentence, [*puts, *takes], int(surplus.sum())
+            DUPLICATE, "message delivered twice", sentence, [*puts, *takes], int(surplus.sum())
         )
 
     def _format_element(self, put: int) -> str:

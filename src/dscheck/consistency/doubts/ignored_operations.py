@@ -27,6 +27,7 @@ from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import join_with_and, plural
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.auxiliary_functions import is_auxiliary
 from dscheck.consistency.definitions.register_functions import TRANSACTIONS
 from dscheck.consistency.doubts.explained_reads import drop_explained_reads
 from dscheck.consistency.groups import Rows
@@ -39,15 +40,6 @@ from dscheck.specifications.meanings import meanings
 Check = Callable[[History, Sequence[str]], list[LevelResult]]
 """Checks some levels of a history."""
 
-_HARMLESS: Final = frozenset(
-    {
-        "ack", "acknowledge", "commit", "assign", "subscribe", "unsubscribe", "seek", "crash",
-        "debugtopicpartitions", "peek", "size", "length", "stats", "connect", "disconnect", "reconnect",
-        "ping", "heartbeat", "sleep", "noop", "wait", "await", "health", "healthcheck", "status",
-        "compact", "vacuum", "analyze", "checkpoint", "snapshot", "backup", "gc", "sync", "fsync",
-    }
-)  # fmt: skip
-"""Functions that neither add, deliver nor remove data."""
 _OTHER_READS: Final = frozenset({"finalread", "scan"})
 """Reads that no data type declares."""
 _REMEDY: Final = (
@@ -123,9 +115,8 @@ def _mark_blank_transactions(history: History) -> Rows:
 def _is_side_effect_free(function: str) -> bool:
     """Whether a function changes no data, so that ignoring its calls causes no false violation."""
     meaning = meanings([function]).get(function)
-    return simplify_name(function) in _HARMLESS | _OTHER_READS or (
-        meaning is not None and meaning.is_read_only
-    )
+    is_read = simplify_name(function) in _OTHER_READS or (meaning is not None and meaning.is_read_only)
+    return is_read or is_auxiliary(function)
 
 
 def _confirm_violation(result: LevelResult, rechecked: LevelResult | None, reason: str) -> LevelResult:
@@ -143,7 +134,7 @@ def _describe_ignored(history: History, ignored: Rows) -> list[Omission]:
     for number, count in zip(*np.unique(history.function[ignored], return_counts=True), strict=True):
         name = history.functions[number]
         subject = f"{plural(int(count), 'call')} of {name}"
-        if simplify_name(name) in _HARMLESS:
+        if is_auxiliary(name):
             omissions.append(Omission(subject, int(count), "no effect on the data", ignored=True))
         else:
             remedy = _REMEDY.format(format_option("functions", "OLD=NEW"))

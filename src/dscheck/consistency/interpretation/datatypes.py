@@ -24,7 +24,7 @@ otherwise that is None. Arguments and results are integer *codes*, whose range s
 from __future__ import annotations
 
 import inspect
-from collections.abc import Collection, Iterator, Set
+from collections.abc import Collection, Iterable, Iterator, Set
 from decimal import Decimal
 from fractions import Fraction
 from typing import Any, Final
@@ -33,6 +33,7 @@ import numpy as np
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
+from dscheck.consistency.definitions.auxiliary_functions import is_auxiliary
 from dscheck.consistency.deliveries.records import has_transactions
 from dscheck.consistency.interpretation.initial_values import apply_initial_value
 from dscheck.consistency.interpretation.locks import has_tokens
@@ -41,7 +42,7 @@ from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import MICRO_KINDS, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, SET
 from dscheck.specifications.catalogue import ALIASES, DETECTION_ORDER, SPECIFICATIONS, by_name, canonical
-from dscheck.specifications.meanings import match_functions
+from dscheck.specifications.meanings import PUTS_AND_TAKES, match_functions
 from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import Specification
 
@@ -75,6 +76,16 @@ def list_fitting_types(functions: Set[str]) -> list[str]:
         if functions <= known:
             fitting.append(name)
     return fitting
+
+
+def without_auxiliary(functions: Iterable[str]) -> set[str]:
+    return {function for function in functions if not is_auxiliary(function)}
+
+
+def find_queue_type(functions: Set[str]) -> str:
+    """Return the likeliest type with these functions if it is a queue or a stack, and else nothing."""
+    fitting = list_fitting_types(functions) if functions else []
+    return fitting[0] if fitting and fitting[0] in PUTS_AND_TAKES else ""
 
 
 def is_versioned_kv(history: History, used: Collection[str]) -> bool:
@@ -130,6 +141,8 @@ def _detect_name(history: History) -> str:
         return _disambiguate(history, name, used)
     if is_versioned_kv(history, used):
         return "versioned-kv"
+    if queue := find_queue_type(without_auxiliary(used)):
+        return queue
     warnings = "".join(f". Note: {shorten_input(text)}" for text in list_other_warnings(history))
     functions = (", ".join(sorted(used)) or "none") + (
         f"; the format declares {declared!r}" if declared else ""

@@ -29,7 +29,12 @@ from dscheck.common.account import Account, Guess
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import with_article
 from dscheck.common.option_names import format_option
-from dscheck.consistency.interpretation.datatypes import is_versioned_kv, list_fitting_types
+from dscheck.consistency.interpretation.datatypes import (
+    find_queue_type,
+    is_versioned_kv,
+    list_fitting_types,
+    without_auxiliary,
+)
 from dscheck.histories.history import OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL, SET
 from dscheck.specifications.catalogue import DETECTION_ORDER
@@ -53,7 +58,7 @@ def canonicalise_functions(history: History, model: str | Specification | None) 
     if model or declared_functions(named):
         return rename_functions(history, _match_names(used, named))
     if not list_fitting_types(used):  # no type has all the functions under these very names
-        history = rename_functions(history, _infer_names(history, used))
+        history = rename_functions(history, _infer_names(history, used) or _infer_queue_names(history, used))
     if not named and _list_used(history) == {"read", "write"} and _are_writes_adds(history):
         return rename_functions(history, {"write": "add"})
     return history
@@ -88,6 +93,15 @@ def _infer_names(history: History, used: Collection[str]) -> dict[str, str]:
             f"name it with {format_option('model')}"
         )
     return next(iter(renamings.values()), {})
+
+
+def _infer_queue_names(history: History, used: Collection[str]) -> dict[str, str]:
+    """Return the renaming for a queue that also has auxiliary functions, such as `ack`."""
+    others = without_auxiliary(used)
+    if not others or list_fitting_types(others):
+        return {}
+    renaming = _infer_names(history, others)
+    return renaming if find_queue_type(set(renaming.values())) else {}
 
 
 def _match_names(used: Collection[str], model: str | Specification) -> dict[str, str]:
