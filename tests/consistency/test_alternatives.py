@@ -40,7 +40,7 @@ def test_a_violation_on_an_affected_key_is_undecided(transactions: bool) -> None
         result = verify(with_unused_column(history, *keys))
         assert result.verdict is Verdict.UNDECIDED
         assert result.sentence().endswith("may be due to the unused column nx")
-        assert "may be due to the unused column nx; use a mapping" in str(result)
+        assert "next      use a mapping" in str(result)
 
 
 @pytest.mark.parametrize("transactions", [False, True])

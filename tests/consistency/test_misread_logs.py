@@ -89,7 +89,11 @@ def test_a_cas_with_a_version_selects_the_versioned_store():
     assert check(*calls).exit_code == 0
 
 
-def test_a_violated_table_ends_with_the_command_for_a_draft(tmp_path):
+def test_a_clear_violation_in_a_table_gets_no_advice_to_draft_a_mapping(tmp_path):
     table = tmp_path / "log.csv"
-    table.write_text("client,op,value,start,end\na,write,1,1,2\nb,read,2,3,4\n")
+    table.write_text("client,op,value,start,end\na,write,1,1,2\na,write,2,3,4\nb,read,1,5,6\n")
+    run = CliRunner().invoke(command, [str(table)])
+    assert run.exit_code == 1
+    assert "--draft-mapping" not in run.output
+    table.write_text("client,op,value,start,end\na,write,1,1,2\nb,read,empty,3,4\n")
     assert "--draft-mapping" in CliRunner().invoke(command, [str(table)]).output.splitlines()[-1]

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from dscheck import verify
+from dscheck.common.text import join_lines
 from dscheck.consistency.reports.anomaly_groups import group_anomalies
 from dscheck.histories.building import Builder
 from dscheck.histories.history import History
@@ -53,11 +54,40 @@ STALE_READ = (*BACK_IN_TIME[:2], ("bob", "read", None, 1))
 
 
 def test_levels_that_were_not_requested_take_one_line() -> None:
-    assert str(verify(build_sequential(*STALE_READ))).split("\n")[-3:] == [
-        "",
-        "  linearizable  violated  3 operations",
-        "  other levels: 9 not tested, 1 undecided (see level_results)",
-    ]
+    *_, requested, others = str(verify(overlapping(["x= x1"], ["x= x2"]))).split("\n")
+    assert requested.split()[:2] == ["strict-serializable", "violated"]
+    assert others == "  other levels: strong-prefix holds (see level_results)"
+    assert "other levels" not in str(verify(build_sequential(*STALE_READ)))  # none was decided
+
+
+def test_the_longer_witness_of_another_level_is_only_verbose() -> None:
+    """Bob's stale read of x also violates causal consistency, by way of the key y."""
+    builder = Builder()
+    calls = [("ann", "write", "x", 1), ("ann", "write", "x", 2)]
+    for writer, reader, key in [("ann", "eve", "y"), ("eve", "dan", "z"), ("dan", "bob", "w")]:
+        calls += [(writer, "write", key, 3), (reader, "read", key, 3)]
+    calls.append(("bob", "read", "x", 1))
+    for process, function, key, value in calls:
+        argument, returned = (value, None) if function == "write" else (None, value)
+        builder.respond(builder.invoke(process, function, argument, key=key), returned)
+    result = verify(builder.build())
+    assert re.findall(r"(?m)^  line (\d)", str(result)) == ["1", "2", "9"]
+    assert any("eve" in line.text for line in result.lines(verbose=True))
+    assert result.to_html().count('<p class="sentence">') == 1
+    assert "causal-consistency is violated (see level_results)" in str(result)
+
+
+def test_causal_memory_blames_the_stale_read_and_not_an_earlier_correct_one() -> None:
+    """Bob's last read puts Ann's writes of z and x = 3 before x = 1, which precedes his first read."""
+    builder = Builder()
+    calls = [("ann", "write", "x", 1), ("ann", "write", "y", 2), ("bob", "read", "y", 2)]
+    calls += [("bob", "read", "z", None), ("ann", "write", "z", 4), ("ann", "write", "x", 3)]
+    calls += [("ann", "write", "w", 5), ("bob", "read", "w", 5), ("bob", "read", "x", 1)]
+    for process, function, key, value in calls:
+        argument, returned = (value, None) if function == "write" else (None, value)
+        builder.respond(builder.invoke(process, function, argument, key=key), returned)
+    [anomaly] = verify(builder.build(), consistency=["causal-memory"]).level_results[0].anomalies
+    assert anomaly.witness.sentence.startswith("bob read 1 from key x (line 9)")
 
 
 def test_an_untested_level_is_named_once_and_is_not_green() -> None:
@@ -95,7 +125,8 @@ def test_an_anomaly_that_violates_no_new_level_gets_one_line() -> None:
     first, second = group_anomalies(result.level_results)
     assert (first.operations, first.primary.everyday) == ((2, 3), "intermediate read")
     assert (second.operations, second.primary.everyday) == ((0, 1), "write skew")
-    lines = str(result).split("\n")
+    assert "\n  also found: G2-item (write skew)\n" in str(result)
+    lines = [line.text for line in result.lines(verbose=True)]
     assert [line for line in lines if line.startswith("also ")] == [
         f"also G2-item (write skew): {second.primary.witness.sentence}"
     ]
@@ -111,7 +142,7 @@ def test_repeats_of_one_kind_are_only_counted() -> None:
         for entry in result.level_results
     ]
     assert [group.operations for group in group_anomalies(results)] == [(0, 1), (2, 3)]
-    report = str(replace(result, level_results=tuple(results)))
+    report = join_lines(replace(result, level_results=tuple(results)).lines(verbose=True))
     assert "also " not in report
     assert "\nand 1 more of the same kind\n" in report
 
@@ -123,7 +154,7 @@ def test_names_every_violated_key() -> None:
             builder.respond(builder.invoke("ann", function, argument, key=key), result)
     report = str(verify(builder.build(), consistency=["linearizable"]))
     assert "ann read 1 from key a (line 3)" in report
-    assert "and 2 more of the same kind, on key b and key c\n" in report
+    assert "also found: 2 more of the same kind, on key b and key c\n" in report
 
 
 def test_reports_both_anomalies_if_they_violate_different_levels() -> None:
@@ -272,10 +303,11 @@ def test_a_group_names_every_anomaly_behind_its_levels() -> None:
 
 
 @pytest.mark.parametrize(("level", "first"), [("at-least-once", "lost"), ("at-most-once", "duplicate")])
-def test_an_anomaly_that_the_requested_level_allows_is_not_the_first(level: str, first: str) -> None:
+def test_only_the_anomalies_of_requested_levels_are_shown(level: str, first: str) -> None:
     calls = [("enqueue", 1, None), ("enqueue", 2, None), *(("dequeue", None, job) for job in (1, 1, None))]
     history = build_sequential(*(("ann", *call) for call in calls))
     both = verify(history, consistency=["at-least-once", "at-most-once"])
     report = str(replace(both, requested_levels=(level,)))
     names = re.findall(r"(?m)^  (lost|duplicate) \(", report)
-    assert (names[0], len(names)) == (first, 2)
+    assert names == [first]
+    assert len(re.findall(r"(?m)^  (lost|duplicate) \(", str(both))) == 2

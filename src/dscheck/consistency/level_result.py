@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sized
 from dataclasses import asdict, dataclass, field, replace
+from itertools import dropwhile
 from typing import Any, Final
 
 from dscheck._compat import aliases
@@ -32,6 +33,7 @@ UNREQUESTED_SECONDS: Final = 2.0
 """After a violation, unrequested levels get this time, or as much as the check has taken so far."""
 NOT_FALSIFIABLE: Final = "nothing in this history could violate the level"
 """Why a level was not tested, if its checker gives no `untested_reason`."""
+_UNDECIDED_BECAUSE: Final = "undecided because "
 _NO_ACCOUNT: Final = Account()
 """The empty account, which all results share by default."""
 
@@ -103,7 +105,7 @@ class LevelResult:
     """A level, guarantee or bound: linearizable, serializable, monotonic-reads, 2-atomic, ..."""
     verdict: Verdict
     covered: str
-    """How much was checked, and why the check stopped if it did: "12 keys, 4,000 operations"."""
+    """How much was checked, and after "; " why that is not enough: "12 keys, 4,000 operations"."""
     algorithm: str
     """The algorithm used, with its citation."""
     anomalies: tuple[Anomaly, ...] = ()
@@ -133,6 +135,20 @@ class LevelResult:
 
     The verdict is then undecided, and this text says what is ambiguous.
     """
+
+    @property
+    def undecided_reason(self) -> str:
+        """Why the level is undecided; empty if it is not.
+
+        That is the question, or the rest of `covered` after the size, or else the warnings.
+        """
+        if self.verdict is not Verdict.UNDECIDED:
+            return ""
+        # A level that combines others lists their verdicts before the size.
+        verdicts = tuple(f": {verdict}" for verdict in Verdict)
+        _, *remarks = dropwhile(lambda part: part.endswith(verdicts), self.covered.split("; "))
+        reason = "; ".join(remarks).removeprefix(_UNDECIDED_BECAUSE) or " and ".join(self.warnings)
+        return self.question or reason or "the history has too little information"
 
     def to_json(self) -> dict[str, Any]:
         """Return the result as plain data. The JSON schema calls the level `promise`."""
@@ -236,4 +252,4 @@ def describe_abort(error: KeyboardInterrupt | MemoryError) -> str:
 def append_undecided_reasons(covered: str, undecided_reasons: Iterable[str]) -> str:
     """Append to a coverage text the reasons, if any, why it is not enough for a verdict."""
     reasons = " and ".join(dict.fromkeys(undecided_reasons))
-    return f"{covered}; undecided because {reasons}" if reasons else covered
+    return f"{covered}; {_UNDECIDED_BECAUSE}{reasons}" if reasons else covered

@@ -43,8 +43,14 @@ from dscheck.consistency.level_result import (
 )
 from dscheck.consistency.levels import MEASURING_LEVELS, list_implied, resolve
 from dscheck.consistency.reports import level_table
-from dscheck.consistency.reports.anomaly_groups import AnomalyGroup, group_anomalies
-from dscheck.consistency.reports.evidence import format_evidence
+from dscheck.consistency.reports.anomaly_groups import (
+    AnomalyGroup,
+    group_anomalies,
+    select_evidence,
+    select_further,
+)
+from dscheck.consistency.reports.evidence import format_all_anomalies, format_evidence
+from dscheck.consistency.reports.next_steps import find_remedy, list_next_steps
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import shorten_words
@@ -182,6 +188,11 @@ class Verification(Outcome):
         return [result for result in self.level_results if result.level in self.requested_levels]
 
     @property
+    def _undecided(self) -> list[LevelResult]:
+        """The requested levels that are undecided."""
+        return [result for result in self._requested if result.verdict is Verdict.UNDECIDED]
+
+    @property
     def _question(self) -> str:
         """The ambiguity of the input that left an apparent violation undecided; empty if there is none."""
         return next((result.question for result in self._requested if result.question), "")
@@ -211,42 +222,72 @@ class Verification(Outcome):
         return (result for result in self.level_results if result.verdict is verdict)
 
     def sentence(self) -> str:
-        name, requested = self.history.name, join_with_and(self.requested_levels)
+        name = self.history.name
         if self.abort_reason:
             return f"{name} is undecided: {self.abort_reason}"
         if self.verdict is Verdict.HOLDS:
-            return self.account.qualify(f"{name} is {requested}")
+            return self.account.qualify(f"{name} is {join_with_and(self.requested_levels)}")
         if self.verdict is Verdict.VIOLATED:
             violated = [result.level for result in self._requested if result.verdict is Verdict.VIOLATED]
             # A later entry of `requested_levels` may have come from `_add_violations_of_run`, and need not be
             # an adjective that fits "is not". And with several levels, "is not A and B" would be ambiguous.
             verb = "is not" if violated == [self.requested_levels[0]] else "violates"
             return f"{name} {verb} {join_with_and(violated)}"
-        if reason := self._question or self.account.obstacle:
-            return f"{name} is undecided: {reason}"
-        return f"{name} is undecided: the check could not determine whether it is {requested}"
+        if self.account.obstacle and not self._question:
+            return f"{name} is undecided: {self.account.obstacle}"
+        levels = [result.level for result in self._undecided]
+        scope = "" if len(levels) == len(self._requested) else f" for {join_with_and(levels)}"
+        return f"{name} is undecided{scope}: {shorten_words(self._explain_undecided())}"
+
+    def _explain_undecided(self) -> str:
+        reasons = (result.undecided_reason for result in self._undecided)
+        return self._question or next(reasons, "no level was checked")
 
     def report(self, *, verbose: bool = False) -> Report:
         """Return the verdict, the evidence, the account and the levels.
 
-        Without `verbose`, the levels that were not requested are only counted.
+        Without `verbose`, it has one witness, and one line on the levels that were not requested.
         """
         if self.abort_reason:
-            return Report(self.sentence(), self.verdict, [])
-        groups = group_anomalies(self.level_results, self.requested_levels)
-        evidence = format_evidence(self.history, groups)
+            remedy = find_remedy(self.abort_cause)
+            return Report(self.sentence(), self.verdict, [Facts([Fact("next", remedy)] if remedy else [])])
         # With an obstacle, and without an anomaly or an ambiguity, all levels are undecided for the same
         # reason. Their table would then add nothing.
         is_of_levels = len(self.requested_levels) > 1 and any(one.level for one in self.account.untested)
-        do_levels_matter = groups or self._question or is_of_levels or not self.account.obstacle
-        levels = list(self._format_levels(verbose=verbose)) if verbose or do_levels_matter else []
-        # A `Figure` is a drawing for the HTML page, with the text that replaces it elsewhere.
+        is_violated = self.verdict is Verdict.VIOLATED
+        do_levels_matter = is_violated or self._question or is_of_levels or not self.account.obstacle
+        groups = group_anomalies(self.level_results, self.requested_levels)
+        levels = list(self._format_levels(groups, verbose=verbose)) if verbose or do_levels_matter else []
         blocks: list[Block] = [
-            Figure(lambda: self._draw_anomalies(groups), [Preformatted(evidence)]),
-            Facts(self._list_facts(verbose=verbose)),
+            self._show_anomalies(groups, verbose=verbose),
+            Facts([*self._list_facts(verbose=verbose), *self._list_next_steps()]),
             Figure(self._draw_levels, [Preformatted(levels)]),
         ]
         return Report(self.sentence(), self.verdict, blocks, subtitle="; ".join(self.remarks))
+
+    def _show_anomalies(self, groups: Sequence[AnomalyGroup], *, verbose: bool) -> Figure:
+        evidence = select_evidence(groups, self.requested_levels)
+        further = select_further(groups, self.requested_levels)
+
+        def draw() -> str:
+            from dscheck.consistency.reports import page  # seldom needed
+
+            drawing = page.render_evidence(self.history, evidence)
+            if not verbose:
+                return drawing
+            others = [group for group in groups if group not in evidence and group not in further]
+            return drawing + page.render_other_anomalies(self.history, further, others)
+
+        if verbose:
+            return Figure(draw, [Preformatted(format_all_anomalies(self.history, evidence, groups))])
+        return Figure(draw, [Preformatted(format_evidence(self.history, evidence, further))])
+
+    def _list_next_steps(self) -> list[Fact]:
+        """Return the remedies for the undecided levels, except for doubts, which have their own."""
+        if self.verdict is not Verdict.UNDECIDED:
+            return []
+        doubts = {self.account.obstacle, *(doubt.reason for doubt in self.account.doubts)}
+        return list_next_steps(result for result in self._undecided if result.undecided_reason not in doubts)
 
     def _list_facts(self, *, verbose: bool) -> list[Fact]:
         facts = self.account.facts(self.verdict)
@@ -258,13 +299,19 @@ class Verification(Outcome):
             facts += map(Fact.warning, dict.fromkeys((*of_run, *warnings)))
         return [fact._replace(text=shorten_words(fact.text)) for fact in facts]
 
-    def _format_levels(self, *, verbose: bool) -> Iterator[Line]:
+    def _format_levels(self, groups: Sequence[AnomalyGroup], *, verbose: bool) -> Iterator[Line]:
         """Yield the table of levels, and a hint if the user may have meant snapshot isolation."""
         shown = self.level_results if verbose else self._requested
-        yield from level_table.format_levels(shown, self.requested_levels)
+        is_in_headline = self.verdict is Verdict.UNDECIDED and (self._question or not self.account.obstacle)
+        known_reason = self._explain_undecided() if is_in_headline and not verbose else ""
+        yield from level_table.format_levels(shown, self.requested_levels, known_reason)
         if not verbose:
-            others = [result for result in self.level_results if result.level not in self.requested_levels]
-            yield from level_table.summarise_others(others)
+            evidence = select_evidence(groups, self.requested_levels)
+            named = {*self.requested_levels, *(level for group in evidence for level in group.levels)}
+            yield from level_table.summarise_others(
+                [name for name in self.strongest_satisfied if name not in self.requested_levels],
+                [name for name in self.weakest_violated if name not in named],
+            )
         elif len(shown) > 1:
             yield from level_table.format_extremes(
                 "strongest satisfied", self.strongest_satisfied, self.undecided_stronger, shown
@@ -276,18 +323,13 @@ class Verification(Outcome):
         if not self.remarks:
             yield from level_table.suggest_snapshot_isolation(self.level_results)
 
-    def _draw_anomalies(self, groups: Sequence[AnomalyGroup]) -> str:
-        from dscheck.consistency.reports.page import render_anomalies  # seldom needed
-
-        return render_anomalies(self.history, groups)
-
     def _draw_levels(self) -> str:
         from dscheck.consistency.reports.page import render_levels  # seldom needed
 
         return render_levels(self.level_results)
 
     def lines(self, *, verbose: bool = False) -> Iterator[Line]:
-        """Yield the report for a terminal; with `verbose`, it has a table of all levels."""
+        """Yield the report for a terminal; with `verbose`, it has all levels and their witnesses."""
         return render_lines(self.report(verbose=verbose))
 
     def to_html(self) -> str:

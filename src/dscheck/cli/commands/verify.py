@@ -48,6 +48,7 @@ from dscheck.histories.formats.encoding import from_json, parse_fraction
 from dscheck.histories.history import History
 from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name
 
+_NEXT_STEP: Final = "  next: add --html FILE to draw the violation"
 _outputs: Final = Outputs(
     Output(shared_options.HTML, HTML),
     Output(shared_options.JSON, JSON),
@@ -112,7 +113,7 @@ def _parse_initial(_: click.Context, __: click.Parameter, text: str | None) -> A
     help="List the consistency levels, and what each database calls them.",
 )
 @reading_options
-@derive_option("verbose", VERBOSE.adapt("They include every level that was checked."), default=False)
+@derive_option("verbose", VERBOSE.adapt("They include all levels, with their witnesses."), default=False)
 @_outputs
 @click.pass_context
 def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **options: Any) -> None:
@@ -151,6 +152,8 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
     try:
         with enforce_limits(budget.seconds_left):  # no memory limit: reporting the verdict needs little
             show(result.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
+            if result.verdict is Verdict.VIOLATED and not (verbose or output_files):
+                show([Line("note", _NEXT_STEP)])
             _outputs.write(result, output_files)
     except LimitReached as reached:
         click.echo(f"{reached} before the report was complete", err=True)
@@ -162,11 +165,9 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
 
 
 def _may_be_misread(result: Verification) -> bool:
-    """Return whether the verdict is a violation, or is undecided because the input is ambiguous."""
-    # A doubt is a guess or an omission that may hide a violation. A level has a `question` if it seems
-    # violated, but is not under another reading of the input.
+    """Return whether the input is ambiguous, and the verdict is not "holds"."""
     is_ambiguous = bool(result.account.doubts) or any(level.question for level in result.level_results)
-    return result.verdict is Verdict.VIOLATED or (result.verdict is Verdict.UNDECIDED and is_ambiguous)
+    return is_ambiguous and result.verdict is not Verdict.HOLDS
 
 
 def _may_succeed_out_of_core(result: Verification) -> bool:

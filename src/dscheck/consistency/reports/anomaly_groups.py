@@ -70,8 +70,9 @@ class AnomalyGroup:
 def group_anomalies(results: Sequence[LevelResult], requested: Collection[str] = ()) -> list[AnomalyGroup]:
     """Group all anomalies.
 
-    Groups that violate a new level come first, then those that violate a `requested` level, then those with
-    short explanations, then those of weak levels.
+    The groups that a `requested` level found itself come first, then the others that violate one. Among
+    these, the groups that violate a new level come first, then those with short explanations, then those of
+    weak levels.
     """
     groups: list[AnomalyGroup] = []
     violated: set[str] = set()
@@ -88,10 +89,33 @@ def group_anomalies(results: Sequence[LevelResult], requested: Collection[str] =
         group.anomalies.append(anomaly)
         group.levels = [result.level for result in results if result.level in {*group.levels, *levels}]
 
-    def is_allowed(group: AnomalyGroup) -> bool:
-        return not any(_are_implied_violations([level], group.levels) for level in requested)
+    def rank(group: AnomalyGroup) -> tuple[bool, bool, bool]:
+        is_allowed = not any(_are_implied_violations([level], group.levels) for level in requested)
+        return is_allowed, set(requested).isdisjoint(group.levels), not group.breaks_new_level
 
-    return sorted(groups, key=lambda group: (not group.breaks_new_level, is_allowed(group)))
+    return sorted(groups, key=rank)
+
+
+def select_evidence(groups: Sequence[AnomalyGroup], requested: Collection[str]) -> list[AnomalyGroup]:
+    """Return the first group, and a further one only for a requested level that is not yet explained."""
+    evidence: list[AnomalyGroup] = []
+    explained: set[str] = set()
+    for group in groups:
+        if not _are_implied_violations(set(requested).intersection(group.levels), explained):
+            evidence.append(group)
+            explained.update(group.levels)
+    return evidence
+
+
+def select_further(groups: Sequence[AnomalyGroup], requested: Collection[str]) -> list[AnomalyGroup]:
+    """Return the groups of the requested levels that `select_evidence` leaves out.
+
+    The witnesses of other levels often show the same fault again, by a longer way.
+    """
+    evidence = select_evidence(groups, requested)
+    return [
+        group for group in groups if group not in evidence and not set(requested).isdisjoint(group.levels)
+    ]
 
 
 def deduplicate_anomalies(results: Iterable[LevelResult]) -> list[Anomaly]:

@@ -37,16 +37,39 @@ _WITNESS_END_OPERATIONS = 10
 """The number of operations shown at each end of a long witness."""
 
 
-def format_evidence(history: History, groups: Sequence[AnomalyGroup]) -> list[Line]:
-    """Show the groups that violate a new level with their witnesses, and one line for each other kind.
+def format_evidence(
+    history: History, evidence: Sequence[AnomalyGroup], further: Sequence[AnomalyGroup]
+) -> list[Line]:
+    """Show the `evidence` with its witnesses, and name the `further` groups in one line."""
+    paragraphs = [list(_explain_group(history, group)) for group in evidence]
+    if further:
+        paragraphs[-1].append(Line("plain", f"  {summarise_further(evidence, further)}"))
+    return _join_paragraphs(paragraphs)
 
-    A level is *new* if its violation does not follow from the earlier groups. The groups that violate a new
-    level must come first in `groups`.
-    """
-    distinct, repeats = split_repeats(groups)
-    explained = [group for group in distinct if group.breaks_new_level][:_MAX_EXPLAINED_GROUPS]
+
+def summarise_further(evidence: Sequence[AnomalyGroup], further: Sequence[AnomalyGroup]) -> str:
+    """Return `also found: G1a (aborted read); 2 more of the same kind`."""
+    shown = set(map(format_title, evidence))
+    repeats = [group for group in further if format_title(group) in shown]
+    parts = list(dict.fromkeys(format_title(group) for group in further if group not in repeats))
+    if repeats:
+        parts.append(_summarise_repeats(repeats))
+    return f"also found: {'; '.join(parts)}"
+
+
+def format_all_anomalies(
+    history: History, evidence: Sequence[AnomalyGroup], groups: Sequence[AnomalyGroup]
+) -> list[Line]:
+    """Show the `evidence` and the groups that violate a new level, and one line for each other kind."""
+    distinct, repeats = split_repeats([*evidence, *(group for group in groups if group not in evidence)])
+    new = [group for group in distinct if group.breaks_new_level and group not in evidence]
+    explained = [*evidence, *new[:_MAX_EXPLAINED_GROUPS]]
     paragraphs = [list(_explain_group(history, group)) for group in explained]
-    paragraphs.append(list(_list_other_groups(distinct[len(explained) :], repeats)))
+    others, repeats = ([group for group in part if group not in explained] for part in (distinct, repeats))
+    return _join_paragraphs([*paragraphs, list(_list_other_groups(others, repeats))])
+
+
+def _join_paragraphs(paragraphs: Sequence[Sequence[Line]]) -> list[Line]:
     lines: list[Line] = []
     for paragraph in paragraphs:
         if lines and paragraph:

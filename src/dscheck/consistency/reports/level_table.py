@@ -21,8 +21,8 @@ by any remark, such as why the check stopped.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
 from typing import Final
 
 from dscheck.common.formatting import join_with_and, plural
@@ -52,7 +52,7 @@ STATUS_ROLES: Final = {
 _MAX_ISOLATION_ROWS: Final = 4
 """More isolation levels than this are shown as a grid."""
 _MAX_NAMED_LEVELS: Final = 3
-"""More undecided levels than this are only counted."""
+"""More levels than this are counted."""
 _GRID_COLUMNS: Final = {
     Order.NONE: "base level",
     Order.SESSION: "with sessions",
@@ -85,22 +85,39 @@ def list_warnings(results: Sequence[LevelResult]) -> list[str]:
     return [text for text in warnings if text not in repeats]
 
 
-def summarise_others(results: Sequence[LevelResult]) -> Iterator[Line]:
-    """Count the levels that were not requested, by status."""
-    counts = Counter(map(get_status, results))
-    del counts[MEASURED]  # a measurement is no verdict
+def summarise_others(satisfied: Sequence[str], violated: Sequence[str]) -> Iterator[Line]:
+    """Name the strongest satisfied and the weakest violated of the levels that were not requested."""
     parts = []
-    for status in reversed(STATUS_ROLES):
-        if count := counts[status]:
-            parts.append(f"{count} hold" if status == "holds" and count > 1 else f"{count} {status}")
+    if satisfied:
+        parts.append(f"{_name_levels(satisfied)} {'holds' if len(satisfied) == 1 else 'hold'}")
+    if violated:
+        parts.append(f"{_name_levels(violated)} {'is' if len(violated) == 1 else 'are'} violated")
     if parts:
         # Name the attribute for a caller in Python, and the flag on the command line.
         details = "level_results" if current_formatter() is format_keyword else "--verbose"
-        yield Line("plain", f"  other levels: {', '.join(parts)} (see {details})")
+        yield Line("plain", f"  other levels: {'; '.join(parts)} (see {details})")
 
 
-def format_levels(results: Sequence[LevelResult], requested: Collection[str]) -> Iterator[Line]:
-    """Show one row per level; many isolation levels become a grid of their variants."""
+def _name_levels(levels: Sequence[str]) -> str:
+    if len(levels) <= _MAX_NAMED_LEVELS:
+        return join_with_and(levels)
+    named = levels[: _MAX_NAMED_LEVELS - 1]
+    return join_with_and([*named, f"{len(levels) - len(named)} more"])
+
+
+def format_levels(
+    results: Sequence[LevelResult], requested: Collection[str], known_reason: str = ""
+) -> Iterator[Line]:
+    """Show one row per level; many isolation levels become a grid of their variants.
+
+    The rows omit `known_reason`, which the report has already given for being undecided.
+    """
+    results = [
+        replace(result, covered=result.covered.partition("; ")[0])
+        if known_reason and result.undecided_reason == known_reason and not _has_grid(results)
+        else result
+        for result in results
+    ]
     if _has_grid(results):
         yield from _format_grid([result for result in results if result.level in LEVELS])
         results = [result for result in results if result.level not in LEVELS]

@@ -49,15 +49,26 @@ _RED_LEGEND: Final = "The red operation is impossible, whatever the others retur
 _NUMBERS_LEGEND: Final = "The numbers give the longest valid order."
 
 
-def render_anomalies(history: History, groups: Sequence[AnomalyGroup]) -> str:
-    """Return a section for each of the first groups of anomalies, and a list of the others.
+def render_evidence(history: History, evidence: Sequence[AnomalyGroup]) -> str:
+    return "\n".join(part for group in evidence for part in _render_group(history, group))
 
-    A *repeat* is a later group of the same kind that violates no further level. Repeats are only listed.
+
+def render_other_anomalies(
+    history: History, further: Sequence[AnomalyGroup], others: Sequence[AnomalyGroup]
+) -> str:
+    """Return a collapsed section for the anomalies beyond the evidence.
+
+    Args:
+        further: those of the requested levels. The first of each kind is drawn.
+        others: those of other levels, which are only listed.
     """
-    distinct, repeats = split_repeats(groups)
+    if not (further or others):
+        return ""
+    distinct, repeats = split_repeats(further)
     parts = [part for group in distinct[:_MAX_DIAGRAMS] for part in _render_group(history, group)]
-    parts += _render_remaining([*distinct[_MAX_DIAGRAMS:], *repeats])
-    return "\n".join(parts)
+    listed = [group.primary for group in (*distinct[_MAX_DIAGRAMS:], *repeats, *others)]
+    summary = f"<summary>Other witnesses ({len(further) + len(others):,})</summary>"
+    return "\n".join([f"<section><details>{summary}", *parts, *_render_items(listed), "</details></section>"])
 
 
 def render_levels(results: Sequence[LevelResult]) -> str:
@@ -124,7 +135,10 @@ def _render_group(history: History, group: AnomalyGroup) -> Iterator[str]:
     # The note is left out if it would only say that "not linearizable" violates linearizability.
     if not repeats_headline(group) or group.primary.count > 1:
         yield f'<p class="note">This anomaly {escape(format_consequences(group))}.</p>'
-    yield from _render_list("Related anomalies", group.anomalies[1:])
+    if related := group.anomalies[1:]:
+        yield "<details><summary>Related anomalies</summary>"
+        yield from _render_items(related)
+        yield "</details>"
     yield "</section>"
 
 
@@ -147,19 +161,9 @@ def _render_edges(formatter: WitnessFormatter, witness: Witness) -> Iterator[str
     yield "</ol>"
 
 
-def _render_remaining(groups: list[AnomalyGroup]) -> Iterator[str]:
-    if groups:
-        yield "<section>"
-        yield from _render_list(f"And {len(groups):,} more", [group.primary for group in groups])
-        yield "</section>"
-
-
-def _render_list(heading: str, anomalies: list[Anomaly]) -> Iterator[str]:
-    """Render a collapsed list of anomalies with one sentence each."""
+def _render_items(anomalies: Sequence[Anomaly]) -> Iterator[str]:
     if anomalies:
-        yield f"<details><summary>{heading}</summary><ul>"
-        yield from (
-            f"<li>{escape(anomaly.name)}: {escape(anomaly.witness.sentence)}"
-            for anomaly in anomalies[:_MAX_LISTED_ANOMALIES]
-        )
-        yield "</ul></details>"
+        yield "<ul>"
+        for anomaly in anomalies[:_MAX_LISTED_ANOMALIES]:
+            yield f"<li>{escape(anomaly.name)}: {escape(anomaly.witness.sentence)}"
+        yield "</ul>"

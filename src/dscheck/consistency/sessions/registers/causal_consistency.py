@@ -73,6 +73,13 @@ def check_level(
         return Finding(stop=stop)
     if pattern is None:
         return Finding()
+    if level.name == "causal-memory" and "HB" in pattern[0]:
+        # One causally stale read reorders writes in its session's view, and so can make that session's
+        # correct reads look wrong. A pattern of the causal order names the stale read itself.
+        causal, _ = engine_accesses.pattern(
+            "causal-consistency", seconds=limits.seconds, memory=limits.memory
+        )
+        pattern = causal or pattern
     return Finding((_build_anomaly(explainer, *pattern),))
 
 
@@ -113,6 +120,10 @@ def _build_anomaly(
         sentence = f"{last}, although that value was overwritten in its causal past{view}{write}"
     else:
         sentence = f"{last}, although an earlier write was visible to it{view}: {first}"
+    if name == "WriteHBInitRead" and any(step.read >= 0 for step in steps):
+        sentence += (
+            "; that order follows from the session's other reads, so one of those may be wrong instead"
+        )
     shown = [*supporting, *(access for step in steps for access in step if access >= 0)]
     witness = explainer.build_witness(shown, sentence, edges=edges)
     return Anomaly(
