@@ -120,7 +120,6 @@ def fields(renamed: Mapping[str, str]) -> Callable[[_Class], _Class]:
 
 
 def direct(method: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a bound method without the wrapper that `keywords` added, if there is one."""
     # Only a wrapper that was defined in this module has this module's globals.
     if isinstance(method, MethodType) and getattr(method, "__globals__", None) is globals():
         return MethodType(vars(method.__func__)["__wrapped__"], method.__self__)

@@ -132,7 +132,6 @@ def iter_own_members(base: type, cls: type) -> Iterator[tuple[str, Any]]:
 
 
 def with_former_name(name: str, renamed: Mapping[str, str]) -> str:
-    """Return a `RenamedProperty` if the name is among the values of `renamed`, and otherwise the name."""
     for former, current in renamed.items():
         if current == name:
             return RenamedProperty.of(name, other=former)

@@ -55,7 +55,6 @@ def keep_former_fields(make_alternative: Callable[..., Any]) -> Callable[[_Class
         for name, preceding in _PRECEDING.items():
             index = [parameter.name for parameter in parameters].index(preceding) + 1
             default = () if name == "suspects" else None
-            # The next parameter serves as a template, for the kind of parameter.
             parameters.insert(index, parameters[index].replace(name=name, default=default))
         names = [parameter.name for parameter in parameters]
         unmoved = names.index("other_readings")  # the positions before it are the same in both signatures

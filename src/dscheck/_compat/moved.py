@@ -87,8 +87,6 @@ def current_path(name: str) -> str:
 
 
 class ForwardingImporter:
-    """A finder for `sys.meta_path`, and the loader of what it finds."""
-
     def find_spec(self, fullname: str, path: object = None, target: object = None) -> ModuleSpec | None:
         if not fullname.startswith("dscheck.") or current_path(fullname) == fullname:
             return None
@@ -123,8 +121,6 @@ class PackageFinder:
 
 
 class FormerNamesLoader(SourceFileLoader):
-    """Runs a module, and then adds the former names of its functions, classes and constants."""
-
     def exec_module(self, module: ModuleType) -> None:
         super().exec_module(module)
         for former, current in FORMER_NAMES.get(module.__name__, {}).items():

@@ -71,7 +71,6 @@ def link_methods(cls: type, renamed: Mapping[str, str], *, optional: Collection[
 
 
 def _link_method(cls: type, former: str, current: str) -> None:
-    """If the nearest class that defines either name has only one, bind the other name to the same method."""
     for base in cls.__mro__:
         defined = [name for name in (current, former) if name in vars(base)]
         if isinstance(vars(base).get(current), _Separated):
@@ -83,8 +82,6 @@ def _link_method(cls: type, former: str, current: str) -> None:
 
 
 class _OverrideRule(NamedTuple):
-    """Decides which members of a class override a name."""
-
     cls: type
     kind: _Kind
     original: Any
@@ -137,7 +134,6 @@ class _OverrideRule(NamedTuple):
         if isinstance(self.original, classmethod) and isinstance(member, FunctionType):
             return False
         parameters = inspect.signature(_unwrap(self.original)).parameters.values()
-        # An override must accept as many positional arguments as the original has.
         count = sum(parameter.kind is parameter.POSITIONAL_OR_KEYWORD for parameter in parameters)
         # `count` includes `self` or `cls`, which a static method or another callable does not receive.
         is_bound = isinstance(member, FunctionType | classmethod)
@@ -202,7 +198,6 @@ def _find_original(cls: type, name: str) -> Any:
 
 
 def _unwrap(member: Any) -> Any:
-    """Return the plain function behind a method and its decorators, or any other member as it is."""
     function = member.__func__ if isinstance(member, classmethod | staticmethod) else member
     return inspect.unwrap(function) if isinstance(function, FunctionType) else function
 

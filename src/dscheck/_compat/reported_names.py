@@ -61,7 +61,6 @@ def report_as_selected(outcome: _Outcome, model: type, reference: str, propertie
     selected = properties if isinstance(properties, Collection) else ()
     names = {renamed[name]: name for name in map(str, selected) if name in renamed}
     names = {current: former for current, former in names.items() if current not in get_restored(model)}
-    # If the reference has the former name of the class, whatever its case and separators, show that name.
     class_names = list_class_names(model)
     if len(class_names) > 1 and resolve_name(reference.rpartition(":")[2], class_names) == class_names[1]:
         names[model.__name__] = class_names[1]

@@ -51,7 +51,6 @@ def translate_names(model: type, names: Iterable[str] | None) -> tuple[str, ...]
 
 
 def translate_words(model: type, text: str) -> str:
-    """Replace each word of a text that is a former name in a model's module."""
     renamed: dict[str, str] = {}
     for base in filter(is_in_catalogue, model.__mro__):
         renamed |= read_table().get(base.__module__.rpartition(".")[2], {})
@@ -86,7 +85,6 @@ class Translator:
         return self.translate_value(label)
 
     def translate_json(self, data: Any, field: str = "") -> Any:
-        """Translate a part of a saved result. `field` is the key under which it stands."""
         if isinstance(data, dict):
             # "start" is the initial state. A property such as linearizability keeps its own variable there,
             # under the property's name, so the keys are translated too.

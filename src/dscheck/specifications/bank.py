@@ -186,7 +186,6 @@ class BalanceConstraints:
     Either one of the accounts does not exist, or the initial balance of the source was below the bound.
     """
     total: Number | None = None
-    """The sum of all balances."""
 
     def after_transfer(self, call: Call, overdraft: bool) -> BalanceConstraints | None:
         """Add a transfer's constraints; None if they are unsatisfiable.
@@ -277,7 +276,6 @@ def parse_balances(value: Any) -> Mapping[Any, Any] | None:
 
 
 def list_nil_balances(value: Any) -> list[Any]:
-    """Return the accounts that have nil in place of a balance, if all other balances are numbers."""
     accounts = _parse_accounts(value) or {}
     is_valid = all(balance is None or is_number(balance) for balance in accounts.values())
     return [account for account, balance in accounts.items() if balance is None and is_valid]
@@ -330,7 +328,6 @@ def _amount_of(amounts: TypedMap, account: Any) -> Number:
 def _apply_transfer(
     balances: Any, source: Any, target: Any, amount: Number
 ) -> tuple[tuple[Any, Number], ...]:
-    """Return the balances, or deltas, after a transfer."""
     after = typed_map(balances)
     after[typed_key(source)] = source, _amount_of(after, source) - amount
     after[typed_key(target)] = target, _amount_of(after, target) + amount

@@ -142,7 +142,6 @@ def by_name(reference: str, **options: Any) -> Specification:
 
 
 def canonical(name: str) -> str:
-    """Normalise the spelling of a data type's name, and resolve aliases."""
     normalised = name.strip().lower().replace("_", "-")
     return ALIASES.get(normalised, normalised)
 

@@ -26,7 +26,6 @@ ABSENT: Final = "did not exist"
 REMOVED: Final = "removed the value"
 """`(REMOVED, value)` is the result of a `delete` that returned the value which it removed."""
 NO_VALUE: Final = "nothing"
-"""The description of the state of a key that was deleted or never written."""
 
 
 class KeyValue(Specification):
@@ -122,7 +121,6 @@ def _has_own_step(specification: KeyValue) -> bool:
 
 
 def describes_key(result: Any) -> bool:
-    """Whether the result of a delete says if the key existed, or which value it had."""
     return result in (EXISTED, ABSENT) or (
         isinstance(result, tuple) and len(result) == 2 and result[0] == REMOVED
     )

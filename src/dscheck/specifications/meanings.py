@@ -59,7 +59,6 @@ def match_functions(names: Iterable[str], model: str | Specification) -> dict[st
 
 
 def fit_one_type(names: Collection[str]) -> bool:
-    """Whether some built-in type has all of these distinct names."""
     return any(len(match_functions(names, datatype)) == len(names) for datatype in _TYPES)
 
 
@@ -85,7 +84,6 @@ def possible_meanings(name: str) -> tuple[Function, ...]:
 
 
 def may_mean(name: str, condition: Callable[[Function], bool]) -> bool:
-    """Whether a name stands for a function that meets the condition, in some built-in type."""
     return any(map(condition, possible_meanings(name)))
 
 

@@ -61,7 +61,6 @@ def load_or_run(
 
 
 def _is_current(stored: dict[str, Any], job: Job, runner: LocalRunner | ClusterRunner) -> bool:
-    """Return whether a stored result can be reused: it is decided, and its inputs are unchanged."""
     if Verdict(stored["verdict"]) in (Verdict.UNDECIDED, Verdict.INVALID):
         return False
     if _may_be_advisory(stored):

@@ -180,7 +180,6 @@ def describe_inputs(record: Path, home: Path) -> dict[str, Any]:
 
 
 def are_unchanged(inputs: Mapping[str, Any], home: Path) -> bool:
-    """Return whether a search would now read the same files, with the same content."""
     now = _describe_environment(home)
     return all(now.get(name) == value for name, value in inputs["environment"].items()) and all(
         _hash_path(Path(os.path.normpath(home / name))) == digest for name, digest in inputs["files"].items()

@@ -50,8 +50,6 @@ class NoResultError(DscheckError):
 
 @dataclass(frozen=True)
 class Job:
-    """One search, with everything that determines its result."""
-
     arguments: list[str]
     """The arguments of `dscheck explore`. The first one names the model."""
     sources: Sources
@@ -116,7 +114,6 @@ class LocalRunner:
             return process
 
     def close(self) -> None:
-        """Kill the running searches and refuse to start new ones."""
         with self._lock:
             self._is_closed = True
             for process in self._running:
@@ -153,5 +150,4 @@ def _run_on_worker(job: Job) -> dict[str, Any]:
 
 
 def _escape_json(path: Path) -> str:
-    """Return a path as it appears within a JSON string."""
     return json.dumps(str(path))[1:-1]

@@ -59,7 +59,6 @@ def build_cells(
 
 
 def run_searches(table: SweepTable, request: SweepRequest) -> Iterator[Line]:
-    """Run the table's searches, and yield its heading and then its rows, in the order of its cells."""
     if request.into is not None:
         request.into.mkdir(parents=True, exist_ok=True)
     with connected(request.cluster) as cluster:

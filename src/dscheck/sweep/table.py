@@ -27,7 +27,6 @@ class SweepCell:
     """The model's name or path, as typed."""
     model: type[Model]
     variant: type[Model]
-    """The model, or a mutant of it."""
     params: dict[str, Any]
     """The parameter values that the user chose."""
 
@@ -83,7 +82,6 @@ class SweepTable:
         return Line(role, columns + verdict_text, hanging_indent=len(columns) or None)
 
     def add(self, result: dict[str, Any], *, is_reused: bool) -> Line:
-        """Store the result of the next cell, and return its row."""
         cell = self.cells[len(self.results)]
         self.results.append(result)
         self._reused.append(is_reused)
@@ -98,13 +96,12 @@ class SweepTable:
 
     @property
     def account(self) -> Account:
-        """The number of searches by verdict, and the assumptions of those that hold."""
         holding = [result for result in self.results if Verdict(result["verdict"]) is Verdict.HOLDS]
         assumptions = [text for result in holding for text in _get_account(result).assumptions]
         reused = list(compress(self.results, self._reused))
         if reused:
             assumptions.append(f"{plural(len(reused), 'result')} reused, as the input files are unchanged")
-        # `inputs` describes the files that a search read. Release 0.1.0 did not store it.
+        # Release 0.1.0 did not store `inputs`.
         if legacy_count := sum("inputs" not in result for result in reused):
             assumptions.append(
                 f"{legacy_count} of them stored by dscheck 0.1.0, whose input files were inferred from a "
@@ -149,7 +146,6 @@ class SweepTable:
 
     @property
     def warnings(self) -> list[str]:
-        """The distinct warnings of all searches, each with the name of its model."""
         done = zip(self.cells, self.results, strict=True)
         texts = (
             f"{cell.variant.__name__}: {text}" for cell, result in done for text in _list_warnings(result)
@@ -167,7 +163,6 @@ class SweepTable:
             yield Line("good", "every model holds, and every mutant is caught")
 
     def to_json(self) -> dict[str, Any]:
-        """Return each search's arguments and result (as in `explore --json`) as JSON data."""
         done = zip(self.cells, self.results, self._reused, strict=True)
         searches = [
             {"arguments": cell.arguments, "result": result, "reused": reused} for cell, result, reused in done
@@ -177,7 +172,6 @@ class SweepTable:
 
 
 def _list_warnings(result: dict[str, Any]) -> list[str]:
-    """Return the doubts and warnings of a result, or none if it is a violation."""
     if result["verdict"] == Verdict.VIOLATED.value:
         return []
     account = _get_account(result)

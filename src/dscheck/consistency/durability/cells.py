@@ -141,7 +141,7 @@ def _iter_steps(history: History, *, skips_early_reads: bool) -> Iterator[_Step]
 
 
 def _group_by_key(steps: Iterable[_Step]) -> Iterable[list[_Step]]:
-    """Return the steps of each key. A final scan reads the keys that it returned, or with ALL every key."""
+    """A final scan reads the keys that it returned, or with ALL every key."""
     groups, scans = defaultdict(list), []
     for step in steps:
         if step.function != _SCAN:
@@ -158,7 +158,6 @@ def _group_by_key(steps: Iterable[_Step]) -> Iterable[list[_Step]]:
 
 
 def _split_by_functions(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
-    """Split a key of transactions, which is a collection, a counter or a register."""
     functions = {step.function for step in steps}
     if functions & {"append", "add"}:
         return _split_collection(steps, initial)
@@ -172,7 +171,7 @@ def _split_register(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
             cell.reads.append(Access(step.row, step.result))
         elif step.function == CAS:
             if step.result is not False:
-                cell.writes.append(Access(step.row, step.argument[1]))  # the argument is (old, new)
+                cell.writes.append(Access(step.row, step.argument[1]))
         elif step.function in OVERWRITES:
             value = None if step.function == "delete" else step.argument
             cell.writes.append(Access(step.row, value, _removes_nothing(step)))
@@ -205,10 +204,7 @@ def _split_entry(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
 
 
 def _split_collection(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
-    """Split a list, set or sorted set into one cell for each element.
-
-    The order of the elements is ignored here, since the checks of the consistency levels cover it.
-    """
+    """The order of the elements is ignored here, since the checks of the consistency levels cover it."""
     if not isinstance(initial or (), tuple | frozenset | Mapping):
         raise _NotUnderstoodError
     changes, probes, elements = defaultdict(list), defaultdict(list), {}
@@ -253,7 +249,6 @@ def _removes_nothing(step: _Step) -> bool:
 
 
 def _reads_all_elements(step: _Step) -> bool:
-    """Return whether a step is a final read of a whole collection: of a sorted set, ranks 0 to -1."""
     is_whole = step.function in READS or (step.function == "zrange" and step.argument == (0, -1))
     return step.is_final and is_whole and isinstance(step.result, tuple | frozenset | None)
 
@@ -295,7 +290,6 @@ def _start_sum(steps: Sequence[_Step], initial: Any) -> Cell:
 
 
 def _split_bank(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
-    """Make a sum of each account that has an initial balance."""
     cells = {
         account_name(account): Cell(account, _require_integer(balance), is_sum=True)
         for account, balance in (parse_balances(initial) or {}).items()
@@ -375,7 +369,6 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
 
 
 def _get_value(entry: Mapping[str, Any]) -> Any:
-    """Return the value that a store's `get` found: None for an absent key, and UNSEEN if it is left out."""
     return entry.get("value", None if entry.get("exists") is False else UNSEEN)
 
 
@@ -393,7 +386,6 @@ def _list_absent_keys(page: Any, selection: Mapping[str, Any], keys: list[str]) 
         raise _NotUnderstoodError
     listed, prefix = {entry["key"] for entry in entries}, selection.get("prefix") or ""
     end, is_full = selection.get("end"), 0 < (selection.get("limit") or 0) <= len(entries)
-    # A page that is followed by more covers only the keys up to its last one.
     if page.get("more", is_full):
         end = max(listed, default="")
     for index in range(bisect_left(keys, max(prefix, selection.get("start") or "")), len(keys)):

@@ -103,7 +103,6 @@ class Durability(NamedTuple):
 
 
 def include_durability(interpretation: Interpretation, result: Verification) -> Verification:
-    """Add the findings on durability to a result, if its history declares complete final reads."""
     if not interpretation.history.metadata.has_whole_final_reads or DURABLE in result.requested_levels:
         return result
     # Without real time, this level compares the final reads with the writes.
@@ -118,7 +117,6 @@ def include_durability(interpretation: Interpretation, result: Verification) -> 
 
 
 def _list_promised(history: History) -> tuple[str, ...]:
-    """Return the level that the recorded system promised, such as `postgres:serializable`, if it is known."""
     promised = history.metadata.promised_level or ""
     for name in (promised, promised.rpartition(":")[2]):
         with suppress(DscheckError):

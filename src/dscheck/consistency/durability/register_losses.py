@@ -27,8 +27,6 @@ from dscheck.specifications.equality import typed_key
 
 
 class _Source(NamedTuple):
-    """The write that stored a value."""
-
     end: int
     """The event position by which the write had taken effect."""
     row: int
@@ -60,7 +58,6 @@ class RegisterLosses:
     def check(
         self, cell: Cell, required: Sequence[Access], reads: Sequence[Access], *, includes_unproven: bool
     ) -> Loss | None:
-        """Return the loss if some of the final `reads` returned a value that a `required` write replaced."""
         if len(cell.writes) == 1 and all(
             _identify(read.value) == _identify(required[0].value) for read in reads
         ):
@@ -137,7 +134,7 @@ class RegisterLosses:
         If even that write had taken effect before some call began, then all writes of the value had. The
         result is empty if the value of some write is unknown, so that no loss is then reported for the cell.
         """
-        if _identify(UNSEEN) in writers:  # it may have stored any value
+        if _identify(UNSEEN) in writers:
             return {}
         initial, sources = _identify(cell.initial), {}
         for value, rows in writers.items():
@@ -278,5 +275,4 @@ def _group_writers(cell: Cell) -> dict[Hashable, list[int]]:
 
 
 def _identify(value: object) -> Hashable:
-    """Return a hashable key for a value, under which 1 and True differ."""
     return value if value is UNSEEN else typed_key(value)

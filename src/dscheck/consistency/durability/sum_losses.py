@@ -31,7 +31,6 @@ def check_sum(
     *,
     allows_lost_updates: bool,
 ) -> Loss | None:
-    """Return the loss if some of the final `reads` cannot include all the `required` updates."""
     # An update that overlaps another may then be overwritten, so it becomes optional.
     if allows_lost_updates and not cell.element:
         concurrent = _find_concurrent(timeline, cell.writes)
@@ -76,7 +75,7 @@ def has_lagging_sum(timeline: Timeline, cells: Sequence[Cell]) -> bool:
 
 
 def _find_concurrent(timeline: Timeline, writes: Sequence[Access]) -> set[int]:
-    """Return the rows of the updates that overlap another one. `writes` is sorted by start."""
+    """`writes` must be sorted by start."""
     concurrent, latest_end = set(), -inf
     for index, write in enumerate(writes):
         begin, end = _get_span(timeline, write.row)

@@ -10,8 +10,6 @@ from dscheck.histories.history import History
 
 
 class Timeline:
-    """The columns of a history that order its calls, as lists by history row."""
-
     def __init__(self, history: History) -> None:
         assert history.final is not None
         self.history = history

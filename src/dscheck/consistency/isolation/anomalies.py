@@ -68,7 +68,6 @@ class Cycle(NamedTuple):
     edges_on_cycles: int
     """The number of edges that the engine found to be on cycles of this class."""
     interrupted: bool
-    """Whether Ctrl-C was pressed during the search."""
 
 
 DIRECT_ANOMALY_NAMES: Final = {
@@ -88,7 +87,6 @@ DIRECT_ANOMALY_NAMES: Final = {
 _LEVEL_SHAPES: Final = ("prefix", "item", "monotonic", "atomic", "causal", "lost-update")
 """The shapes that are not formal names themselves. A cycle of such a shape is named after its edges."""
 _EDGE_ORDER: Final = ("wr", "rw", "ww", "session", "real-time")
-"""The order in which a summary mentions the kinds of edges."""
 _COMMON_CYCLE_NAMES: Final = {
     "G0": "dirty write",
     "G1c": "circular information flow",
@@ -105,7 +103,6 @@ _COMMON_CYCLE_NAMES: Final = {
 def build_direct_anomalies(
     history: History, explainer: EdgeExplainer, findings: Iterable[DirectFinding]
 ) -> dict[str, Anomaly]:
-    """Return one anomaly for each kind of finding, with the first finding as its witness."""
     first: dict[str, DirectFinding] = {}
     counts: Counter[str] = Counter()
     for finding in findings:
@@ -188,7 +185,6 @@ def _explain_finding(history: History, explainer: EdgeExplainer, finding: Direct
 
 
 def build_cycle_anomaly(explainer: EdgeExplainer, shape: str, cycle: Cycle) -> Anomaly:
-    """`shape` is the one that the engine searched for."""
     steps, is_shortest, edges_on_cycles, interrupted = cycle
     if interrupted:
         explainer.abort_reason = INTERRUPT_REASON
@@ -266,7 +262,7 @@ def describe_cycle(explainer: EdgeExplainer, edges: Sequence[Edge]) -> str:
         return _describe_two_cycle(explainer, edges) or f"{join_with_and(names)} form a dependency cycle."
     names = [explainer.format_name(edge.source) for edge in edges[:4]]
     match [edge.kind for edge in edges]:
-        case ["rw", "wr", "rw", "wr"]:  # a long fork
+        case ["rw", "wr", "rw", "wr"]:
             first_reader, missed, second_reader, seen = names
         case ["wr", "rw", "wr", "rw"]:
             seen, first_reader, missed, second_reader = names
@@ -280,7 +276,7 @@ def describe_cycle(explainer: EdgeExplainer, edges: Sequence[Edge]) -> str:
 
 
 def _describe_two_cycle(explainer: EdgeExplainer, edges: Sequence[Edge]) -> str:
-    """Summarise a cycle of two transactions; return "" if there is no specific wording for its edges."""
+    """Return "" if there is no specific wording for these edges."""
     # In a history of sets, an edge's key is a pair (set, element), which these sentences do not fit.
     if explainer.is_set or any(edge.kind not in _EDGE_ORDER for edge in edges):
         return ""
@@ -330,14 +326,12 @@ def describe_lost_update(explainer: EdgeExplainer, rows: tuple[int, int], key: o
 
 
 def _has_seen_on_reread(history: History, rw_edge: Edge) -> bool:
-    """Whether the source of an rw edge also has a read of the key that saw the target's write."""
     reader, writer = history.operation(rw_edge.source), history.operation(rw_edge.target)
     written = list(iter_writes(writer, rw_edge.key))
     return any(has_observed(read, value) for _, read in iter_reads(reader, rw_edge.key) for value in written)
 
 
 def _has_common_read(history: History, edge: Edge) -> bool:
-    """Whether both ends of an edge read the same value from its key. Nil counts as the empty list."""
     source_reads, target_reads = (
         [None if read == () else read for _, read in iter_reads(history.operation(row), edge.key)]
         for row in (edge.source, edge.target)

@@ -53,7 +53,6 @@ _BASES_WITH_CONSTANT_TOTAL: Final = (
     "snapshot-isolation",
     "parallel-snapshot",
 )
-"""The levels that a wrong total violates."""
 _ALGORITHM: Final = "totals of all reads (Jepsen's bank workload)"
 _OMITTED_ACCOUNT: Final = "an account that a read omits may be empty, or may not exist"
 _Balances = dict[int, Mapping[Any, Any]]
@@ -118,7 +117,6 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
 
 
 def _explain_untested(history: History, level: str, balance_reads: int) -> str:
-    """Return why the history cannot violate a level; empty if it can."""
     reads = balance_reads + int((history.calls("total") & (history.outcome == OK)).sum())
     if level == "constant-total" and reads == 1 and _compute_initial_total(history) is None:
         return "only one total was read, and the initial one is not declared"
@@ -235,10 +233,7 @@ def _replace_results(history: History, balances: _Balances) -> History:
 
 
 def _list_nil_reads(history: History, balances: _Balances) -> dict[int, list[Any]]:
-    """Return the accounts with a nil balance, for each read that has some.
-
-    A nil balance is not valid, so such a read is not in `balances`.
-    """
+    """A nil balance is not valid, so such a read is not in `balances`."""
     rows = (row for row in _find_ok_reads(history).tolist() if row not in balances)
     results = ((row, history.values.value(int(history.result[row]))) for row in rows)
     return {row: accounts for row, result in results if (accounts := list_nil_balances(result))}
@@ -265,11 +260,8 @@ def _collect_balances(history: History) -> _Balances:
 
 
 def _explain_incomparable_totals(history: History, balances: _Balances) -> tuple[str, ...]:
-    """Return the reason why totals cannot be compared, if there is one.
-
-    Sums of floats may differ by rounding. And the total of a part of the bank changes with every transfer
-    into or out of that part.
-    """
+    """Sums of floats may differ by rounding. And the total of a part of the bank changes with every transfer
+    into or out of that part."""
     if not balances:
         return ("no balances were read, so there is nothing to check",)
     if any(type(amount) not in (int, Decimal) for value in balances.values() for amount in value.values()):
@@ -303,7 +295,6 @@ def _compute_initial_total(history: History) -> int | Decimal | None:
 
 
 def _find_wrong_total(history: History, balances: _Balances) -> Anomaly | None:
-    """Find two reads with different totals, or one that differs from the initial total."""
     sums = {row: _sum_balances(value) for row, value in balances.items()}
     for row in np.flatnonzero(history.calls("total") & (history.outcome == OK)).tolist():
         if type(total := history.values.value(int(history.result[row]))) in (int, Decimal):

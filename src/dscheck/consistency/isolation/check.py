@@ -119,7 +119,7 @@ def _check_levels(
                     budget.settle()
     except (TimeoutError, MemoryError) as error:
         abort_reason = REASON_BY_ERROR[type(error)]
-    except KeyboardInterrupt as error:  # keep the results so far
+    except KeyboardInterrupt as error:
         abort_reason = describe_abort(error)
     # The reduction makes each delete a write of nil, so a read of nil has several possible writers, and some
     # levels may be undecided. A direct search for a serial order of the transactions may decide them.
@@ -138,7 +138,6 @@ def _check_levels(
 
 
 def _resolve_levels(history: History, levels: Sequence[str] | None, *, is_bank: bool) -> list[str]:
-    """Return the canonical names of these levels; by default, all that apply to the history."""
     supported = list(LEVELS)
     if is_bank:
         supported += BANK_LEVELS
@@ -182,10 +181,7 @@ def _check_timestamped(
 def _check_lists(
     history: History, levels: Sequence[str], budget: SearchBudget, lost_initial: Sequence[Anomaly]
 ) -> Iterator[LevelResult]:
-    """Check lists with the dependency graph, or by a search if the unknown part of the order matters.
-
-    The order of appends is unknown if no read shows their elements.
-    """
+    """A search decides the levels that depend on the order of appends that no read shows."""
     limits = budget.remaining()
     dependencies = build_engine_transactions(history).appends(seconds=limits.seconds, memory=limits.memory)
     graph = DependencyGraph.build(

@@ -48,8 +48,6 @@ _ALGORITHM: Final = "dependency graph and classes of cycles (Adya 1999; Elle, VL
 
 
 class _Coverage(NamedTuple):
-    """The engine's counts of what the history shows, and of what it leaves open."""
-
     reads_of_unknown_writers: int
     keys: int
     partially_ordered_keys: int
@@ -73,7 +71,6 @@ class DependencyGraph:
     findings: dict[str, Anomaly]
     """By kind."""
     read_count: int
-    """Reads of committed transactions."""
     gaps: tuple[str, ...] = ()
     _cache: dict[Pattern, _Outcome] = field(default_factory=dict)
 
@@ -135,7 +132,6 @@ class DependencyGraph:
         )
 
     def depends_on_order(self, name: str) -> bool:
-        """Whether the verdict may depend on the order of unobserved writes."""
         level = LEVELS[name]
         if level.base not in _ORDER_SENSITIVE_BASES or not self.partially_ordered_keys:
             return False
@@ -165,7 +161,6 @@ class DependencyGraph:
 
     @property
     def _abort_reason(self) -> str:
-        """The reason why no further search may start; empty if one may."""
         return self.explainer.abort_reason or (
             REASON_BY_ERROR[TimeoutError] if self.budget.seconds_left == 0.0 else ""
         )
@@ -227,7 +222,6 @@ class DependencyGraph:
 
     @property
     def warnings(self) -> list[str]:
-        """Reasons why the verdicts are weaker than they look."""
         keys, partial = _Coverage(*self.dependencies.coverage).keys, self.partially_ordered_keys
         warnings = []
         if not self.read_count:

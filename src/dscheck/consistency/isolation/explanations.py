@@ -29,11 +29,7 @@ from dscheck.consistency.operation_formatting import (
 from dscheck.histories.history import MICRO_KINDS, OK, READ, History, Operation
 
 EDGE_KINDS: Final = {1: "ww", 2: "wr", 4: "rw", 8: "predicate", 16: "session", 32: "real-time", 128: "ww"}
-"""The name of each of the engine's kinds of edges.
-
-The engine has two kinds of ww edges, because the level read uncommitted counts kind 1 and ignores kind 128.
-Both are explained in the same way.
-"""
+"""The engine has two kinds of ww edges, because read uncommitted counts kind 1 and ignores kind 128."""
 
 Step = tuple[int, int, int, int]
 """An edge from the engine: source row, target row, kind and key code."""
@@ -156,7 +152,6 @@ class EdgeExplainer:
     def _explain_ww_by_read(
         self, first: Operation, second: Operation, key: Any, code: int
     ) -> tuple[str, int] | None:
-        """Explain a ww edge by a list read that contains both writes in order, and return that read's row."""
         earlier, later = list(iter_writes(first, key)), list(iter_writes(second, key))
         for row in self._iter_readers(code):
             for _, read in iter_reads(self.history.operation(row), key):
@@ -208,7 +203,6 @@ class EdgeExplainer:
         )
 
     def _iter_readers(self, code: int) -> Iterator[int]:
-        """Yield the rows that read a key, starting with the one that shows its version order."""
         best = self._evidence(code)
         if best >= 0:
             yield best
@@ -252,10 +246,7 @@ def iter_writes(operation: Operation, key: Any) -> Iterator[Any]:
 
 
 def iter_external_reads(operation: Operation, key: Any) -> Iterator[tuple[Any, ...]]:
-    """Yield a transaction's reads of a list, without its own trailing appends.
-
-    If it appends 3 and then reads [1 2 3], the part that comes from other transactions is (1, 2).
-    """
+    """If a transaction appends 3 and then reads [1 2 3], its external read is (1, 2)."""
     own = list(iter_writes(operation, key))
     for _, read in iter_reads(operation, key):
         elements = list(read or ())
@@ -269,7 +260,6 @@ def is_same(left: Any, right: Any) -> bool:
 
 
 def choose_write_verb(operation: Operation, key: Any) -> str:
-    """Return the past participle for a transaction's write to a key, such as "appended"."""
     words = {"append": "appended", "add": "added", "inc": "incremented", "delete": "deleted"}
     kinds = [kind for kind, micro_key, _ in operation.micro if is_same(micro_key, key) and kind in words]
     return words[kinds[-1]] if kinds else "written"

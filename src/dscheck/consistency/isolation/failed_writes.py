@@ -62,7 +62,6 @@ class FailedWrites:
         return replace(anomaly, witness=witness) if notes else anomaly
 
     def _build_notes(self, row: int, key: Any) -> Iterator[str]:
-        """Yield a note for each value that this transaction and an aborted one both wrote to the key."""
         micro, value = self._micro, self._history.values.value
         indices = range(int(micro.offsets[row]), int(micro.offsets[row + 1]))
         same_key = self._indices[np.isin(micro.key[self._indices], micro.key[indices.start : indices.stop])]

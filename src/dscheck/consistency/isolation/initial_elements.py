@@ -47,7 +47,6 @@ class AliasedValues(Values):
 
 
 def encode_initial_elements(history: History) -> tuple[int, ...]:
-    """Return the codes of the elements that every key starts with. Raise DscheckError for a non-list."""
     initial = history.metadata.initial
     if not initial:
         return ()
@@ -89,7 +88,6 @@ def strip_initial_elements(history: History) -> tuple[History, tuple[Anomaly, ..
 def _explain_missing_prefix(
     history: History, initial: tuple[int, ...], indices: npt.NDArray[np.int64]
 ) -> Anomaly:
-    """Return one anomaly for the reads at these indices of `history.micro`. It quotes the first of them."""
     micro, value = history.micro, history.values.value
     assert micro is not None
     row = int(np.searchsorted(micro.offsets, indices[0], "right")) - 1

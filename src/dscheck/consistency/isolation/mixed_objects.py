@@ -51,18 +51,15 @@ _SINGLE_OBJECT_LEVELS: Final = {
 For `serializable`, each transaction first gets its own process, so that any order is allowed.
 """
 _DEFAULT_SEARCH_SECONDS: Final = 10.0
-"""Time for the search for a serial order if no limit is set."""
 _QUICK_SEARCH_MAX_TRANSACTIONS: Final = 1_000
 _QUICK_SEARCH_SECONDS: Final = 0.5
 _MAX_CITED: Final = 3
 _UNDECIDED_REASON: Final = "the history mixes kinds of objects, so only a serial order can prove a level"
 
 LevelChecker = Callable[[History, Sequence[str], Limits], Sequence[LevelResult]]
-"""Checks levels of a history with one kind of object."""
 
 
 def is_mixed(history: History) -> bool:
-    """Whether no single dependency graph covers all the objects."""
     micro_kinds = get_micro_kinds(history)
     return not any(micro_kinds <= uniform for uniform in _UNIFORM_KINDS)
 
@@ -88,12 +85,8 @@ def check_levels(
 def decide_by_serial_order(
     history: History, results: Mapping[str, LevelResult], budget: Budget
 ) -> dict[str, LevelResult]:
-    """Decide the undecided levels that follow from whether a serial order exists.
-
-    The search is tried for the strongest level first, since an order for that proves all weaker ones too.
-    """
+    """The strongest level is searched first, since a serial order for it proves all weaker ones too."""
     by_level = {result.level: result for result in propagate_verdicts(results.values(), IMPLICATIONS)}
-    # Some transactions cannot be replayed, such as a scan whose matching keys are unknown.
     if reason := find_obstacle(history):
         return _warn_undecided(by_level, reason)
     if budget.seconds_left is None:
@@ -114,7 +107,6 @@ def decide_by_serial_order(
 
 
 def try_quick_serial_order(history: History, budget: Budget) -> LevelResult | None:
-    """Return the result of the strongest level that a brief search for a serial order proves, if any."""
     if len(history) > _QUICK_SEARCH_MAX_TRANSACTIONS or find_obstacle(history):
         return None
     budget = Budget(budget.remaining(_QUICK_SEARCH_SECONDS))
@@ -156,7 +148,6 @@ def _warn_undecided(results: Mapping[str, LevelResult], warning: str) -> dict[st
 
 
 def _remove_sessions(history: History) -> History:
-    """Give each transaction its own process."""
     clients = [history.values.code(row) for row in range(len(history))]
     return replace(history, process=np.array(clients, np.int64))
 

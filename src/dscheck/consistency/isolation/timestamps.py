@@ -71,7 +71,6 @@ class _TimestampFinding(NamedTuple):
     kind: str
     """A key of `_ANOMALY_NAMES`."""
     row: int
-    """The transaction that shows the contradiction."""
     micro_index: int
     """The index of the read or write in `history.micro`, or -1."""
     other_row: int
@@ -105,7 +104,6 @@ def drop_unclaimed_levels(results: Sequence[LevelResult]) -> list[LevelResult]:
     (serializability). If the user did not specify which, keep the interpretation under which fewer
     of the three variants are violated, or both if there is a tie. Other levels are always kept.
     """
-    # By level: "serializable" or "snapshot-isolation".
     bases = {name: name.rpartition("timestamped-")[2] for name in LEVELS}
     unviolated = Counter(
         bases.get(result.level) for result in results if result.verdict is not Verdict.VIOLATED
@@ -137,7 +135,6 @@ def _check_level(history: History, level: str) -> LevelResult:
             history.commit_stamp,
         ),
         (micro.offsets, micro.kind, micro.key, micro.value),
-        # the elements of the lists that reads have returned
         (np.array(values.offsets, np.int64), np.array(values.items, np.int64)),
         initial=values.code(history.metadata.initial),
         serializable=level.endswith("serializable"),
@@ -176,7 +173,6 @@ def _check_level(history: History, level: str) -> LevelResult:
 
 
 def _has_ties(history: History, *, reads_at_start: bool) -> bool:
-    """Whether conflicting transactions share a commit timestamp, so that their order is unknown."""
     assert history.commit_stamp is not None
     rows = np.flatnonzero((history.outcome != FAIL) & (history.commit_stamp != NEVER))
     rows = rows[np.argsort(history.commit_stamp[rows], kind="stable")]
@@ -231,7 +227,6 @@ def _build_anomaly(history: History, finding: _TimestampFinding, count: int) -> 
     key = None if index < 0 else history.values.value(int(micro.key[index]))
     sentence = _explain_finding(history, finding)
     rows = tuple(sorted({row, other} - {-1}))
-    # These findings are about an order of two transactions, so their witness has an edge between the two.
     edge_kinds = {"session": "session", "time": "real-time", "conflict": "ww"}
     edges: tuple[Edge, ...] = ()
     if kind in edge_kinds and other >= 0:

@@ -45,7 +45,6 @@ def get_micro_kinds(history: History) -> frozenset[int]:
 
 
 def count_reads(history: History) -> int:
-    """Count the reads of committed transactions."""
     micro = require_micro_operations(history)
     return int(((micro.kind == READ) & np.repeat(history.outcome == OK, np.diff(micro.offsets))).sum())
 

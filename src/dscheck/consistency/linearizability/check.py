@@ -164,7 +164,6 @@ def evict_table(specification: Specification) -> None:
 
 
 def get_table(specification: Specification) -> TransitionTable:
-    """Return the transition table of a specification, reusing this thread's as long as it is small."""
     tables = _cache.tables
     # The table references the specification, so no other object can reuse its id.
     table = tables.pop(id(specification), None)

@@ -35,7 +35,6 @@ _MAX_LISTED_STATES = 4
 MAX_STATE_CHARS: Final = 100
 _MAX_CITED: Final = 4
 _MAX_WRITERS: Final = 3
-"""The number of writers of one value that a witness shows."""
 _REGISTER_WRITES: Final = list_names(
     lambda function: function.overwrites or function.argument is ArgumentKind.OLD_AND_NEW, synonyms=False
 )
@@ -50,13 +49,6 @@ def explain_stuck(history: History, witness: Witness, states: Sequence[str]) -> 
     """Return the witness with a sentence, and with the rows that this sentence cites.
 
     `states` are the formatted states that are possible at the completion of the stuck operation.
-
-    The first of these explanations that applies is used:
-
-    1. The stuck operation observed a value that was never written.
-    2. It observed a value that was written only later. Those writes are added to the witness.
-    3. It is wrong whatever the others returned (`witness.impossible`). The sentence lists the states.
-    4. The operations of the witness contradict each other.
     """
     [stuck] = witness.stuck
     observed = get_observed_value(history.operation(stuck)) if _is_register(history, stuck) else ()
@@ -135,7 +127,6 @@ def find_stale_read(history: History, reads: Sequence[int]) -> Witness | None:
 
 
 def _format_read(history: History, row: int, value: str) -> str:
-    """Return `process 3 read 1 from key x (line 7)`."""
     operation = history.operation(row)
     process = format_process(operation.process)
     key = "" if operation.key is None else f" from key {format_value(operation.key)}"
@@ -144,7 +135,6 @@ def _format_read(history: History, row: int, value: str) -> str:
 
 
 def _format_overwrite(history: History, row: int) -> str:
-    """Return `process 1 had overwritten it with 2 (line 5)`."""
     operation = history.operation(row)
     process = format_process(operation.process)
     value = shorten(format_value(*_get_written_value(operation)), 100)
@@ -170,7 +160,6 @@ def _find_writes_between(history: History, row: int, begin: int) -> list[int]:
 
 
 def _is_register(history: History, row: int) -> bool:
-    """Whether the key of this row is only read and written."""
     used = np.unique(history.function[(history.key == history.key[row]) & (history.outcome != FAIL)])
     return _REGISTER_FUNCTIONS.issuperset(history.functions[number] for number in used)
 

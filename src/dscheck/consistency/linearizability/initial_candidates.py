@@ -72,7 +72,6 @@ def _iter_early(history: History, is_settling: Rows) -> Iterator[tuple[int, int,
     If no successful operation settles a key, its horizon is the greatest integer, and all of them are early.
     """
     key_number, is_ok = number_groups(history.key), history.outcome == OK
-    # These arrays have an entry for each row. `horizon` and `last_end` are those of the row's key.
     horizon = reduce_groups(
         np.minimum, history.returned[is_settling & is_ok], key_number[is_settling & is_ok], at=key_number
     )
@@ -114,7 +113,7 @@ def _add_registers(history: History, write: str, likely: Prelude, complete: Prel
     # A cas that found another value neither overwrites nor reveals it, and an append keeps it as a prefix.
     # Every other operation settles the key.
     for key, horizon, operations in _iter_early(history, ~is_mismatch & ~history.calls("append")):
-        first_writes: dict[int, int] = {}  # by value, when its first write began
+        first_writes: dict[int, int] = {}
         for operation in operations:
             for value in _list_written(operation):
                 first_writes.setdefault(code(value), operation.invoked)
@@ -134,7 +133,7 @@ def _add_registers(history: History, write: str, likely: Prelude, complete: Prel
             if not appended and value != ""
         ]
         if forced:
-            _, row, value = min(forced)  # the first to complete
+            _, row, value = min(forced)
             if value != NIL:  # a key starts as nil without any write
                 likely.evidence[key] = row
                 likely.groups.append(CallGroup(key, [AddedCall(write, value)]))
@@ -205,8 +204,6 @@ def _add_sets(history: History, likely: Prelude, complete: Prelude) -> None:
     """
     code = history.values.code
     for key, horizon, operations in _iter_early(history, history.calls("read")):
-        # By element: when its first add began, when the first operation on it alone completed, and the
-        # operations that found it present.
         first_adds, first_ends = dict[int, int](), dict[int, int]()
         sightings = defaultdict[int, list[Operation]](list)
         for operation in operations:
@@ -246,8 +243,6 @@ def _add_sets(history: History, likely: Prelude, complete: Prelude) -> None:
 
 
 class _CounterFromAnyValue(Counter):
-    """A counter with one more function, which sets it to any value of one of these sets."""
-
     functions = (*Counter.functions, _START)
 
     def __init__(self, starts: Sequence[frozenset[Number]]) -> None:
@@ -256,8 +251,7 @@ class _CounterFromAnyValue(Counter):
 
     def step(self, state: Any, call: Call) -> Any:
         if call.function == _START:
-            # `OneOf` makes the step nondeterministic. None stands for a counter that starts at 0, which may
-            # be read as 0 or as nil.
+            # None stands for a counter that starts at 0, which may be read as 0 or as nil.
             return OneOf.of(value or None for value in self._starts[call.argument])
         return super().step(state, call)
 

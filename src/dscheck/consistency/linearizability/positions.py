@@ -37,7 +37,6 @@ _INVOCATIONS, _PAIRS, _COMPLETIONS = range(3)
 
 
 def validate_positions(history: History) -> None:
-    """Raise HistoryError if two events share a position, or a completion precedes its invocation."""
     happened = history.outcome != FAIL
     early = happened & (history.returned <= history.invoked)
     if early.any():
@@ -90,7 +89,6 @@ class BackToBack:
 
     @property
     def is_enumerable(self) -> bool:
-        """Whether `enumerate_orderings` yields every possible order."""
         return self._count_orders() <= _MAX_ORDERINGS
 
     def enumerate_orderings(self) -> Iterator[History]:
@@ -113,7 +111,6 @@ class BackToBack:
             yield self._apply_ranks(rank)
 
     def _group_by_instant(self) -> list[_Indices]:
-        """Return the pairs of each instant that has several."""
         assert self.history.return_time is not None
         instants, sizes = np.unique(self.history.return_time[self.first], return_counts=True)
         shared = instants[sizes > 1]
@@ -131,7 +128,6 @@ class BackToBack:
         return prod(map(factorial, several))
 
     def _permute(self, group: _Indices) -> Iterator[tuple[int, ...]]:
-        """Yield the orders of one instant's pairs that respect program order."""
         process = self.history.process[self.first]
 
         # Pairs are numbered in invocation order, so those of one process must stay in ascending order.

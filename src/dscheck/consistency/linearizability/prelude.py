@@ -118,7 +118,6 @@ def _run_after(
     specification: Specification,
     run: Callable[[History, Specification], LevelResult],
 ) -> LevelResult:
-    """Check the history after this prelude, and leave the prelude out of the result."""
     extended = _prepend(prelude, mark_inferred(history))
     result, added = run(extended, specification), len(extended) - len(history)
     anomalies = tuple(_remove_prelude(anomaly, added, history, prelude) for anomaly in result.anomalies)
@@ -129,7 +128,6 @@ def _run_after(
 
 
 def _prepend(prelude: Prelude, history: History) -> History:
-    """Put the prelude before the history. All calls of a group are invoked before the first returns."""
     calls = [(key, *call) for key, group in prelude.groups for call in group]
     if not calls:
         return history
@@ -155,7 +153,6 @@ def _prepend(prelude: Prelude, history: History) -> History:
     }
     # NEVER must stay NEVER, and must not overflow.
     shifted_returned = np.where(history.returned == NEVER, NEVER - shift, history.returned) + shift
-    # The optional column `watched` is dropped, not extended.
     columns = list_columns(
         replace(history, invoked=history.invoked + shift, returned=shifted_returned, watched=None)
     )

@@ -40,7 +40,6 @@ from dscheck.consistency.operation_formatting import cite, format_value
 from dscheck.histories.history import FAIL, History
 
 _MAX_WITNESSES: Final = 3
-"""The number of violated keys that get a witness."""
 _WITNESS_SECONDS: Final = 2.0
 """The time for minimising the witness of one key that the general search has refuted."""
 _STOP_REASONS: Final = {
@@ -61,7 +60,7 @@ class _Violation(NamedTuple):
 
 
 class _Progress(NamedTuple):
-    """How far the search got with a key that it did not decide. Events are invocations and completions."""
+    """How far the search got with a key that it did not decide."""
 
     key_number: int
     events_done: int
@@ -170,7 +169,6 @@ def is_linearizable(history: History, table: TransitionTable, limits: Limits) ->
 
 
 def _run_near_linear(history: History, table: TransitionTable, limits: Limits) -> dict[int, KeyResult]:
-    """Return the results that the data type's near-linear algorithm decides, by key code."""
     specification = table.specification
     algorithm = get_exact_type(specification).near_linear
     if algorithm is None or not algorithm.applies_to(history, specification):
@@ -183,7 +181,6 @@ def _run_near_linear(history: History, table: TransitionTable, limits: Limits) -
 def _prepare_search(
     history: History, table: TransitionTable, decided: Mapping[int, object], limits: Limits
 ) -> HistorySearch | None:
-    """Prepare the general search for the undecided keys; return None if there are none."""
     if not decided:
         return HistorySearch.prepare(history, table, limits)
     remaining = ~np.isin(history.key, np.fromiter(decided, np.int64)) & (history.outcome != FAIL)

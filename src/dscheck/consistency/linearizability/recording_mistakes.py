@@ -56,10 +56,7 @@ def suggest_cause(history: History, datatype: str, rows: Sequence[int]) -> tuple
 
 
 def suggest_initial_value(history: History, datatype: str, rows: Sequence[int]) -> tuple[str, ...]:
-    """Suggest an initial value if one of these rows read it before any write could have produced it.
-
-    There is no advice if dscheck has already inferred the initial value from the history.
-    """
+    """Suggest an initial value if one of these rows read it before any write could have produced it."""
     if datatype not in _TYPES_WITH_INITIAL_VALUE or INFERRED_INITIAL in history.hints:
         return ()
     for row in rows:
@@ -142,7 +139,6 @@ def _list_observations(operation: Operation) -> list[tuple[Any, Any]]:
 
 
 def _could_be_written(history: History, row: int, key: Any, value: Any) -> bool:
-    """Whether a write of this value was invoked before the row completed."""
     earlier = (history.outcome != FAIL) & (history.invoked < history.returned[row])
     if "txn" not in history.functions:
         return any(earlier[writer] for writer in find_writers(history, row, value))

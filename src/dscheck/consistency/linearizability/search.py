@@ -53,8 +53,6 @@ def pair_arguments_with_processes(history: History) -> Codes:
 
 @dataclass(frozen=True, slots=True)
 class HistorySearch:
-    """A history and a transition table, encoded for the general search."""
-
     table: TransitionTable
     """The table that the search uses. It may merge states that this history cannot distinguish."""
     history: History
@@ -73,7 +71,6 @@ class HistorySearch:
 
         Raises DscheckError for unknown functions, and OutOfTimeError if the time limit is reached.
         """
-        # A call on such a store may span keys. So the store is one object, and keys move into the arguments.
         if isinstance(full_table.specification, VersionedKeyValue):
             from dscheck.consistency.linearizability.whole_store import prepare_store
 
@@ -84,7 +81,6 @@ class HistorySearch:
     @classmethod
     def prepare_rows(cls, history: History, rows: Rows, full_table: TransitionTable) -> HistorySearch:
         """Encode only these rows. The search numbers them from 0."""
-        # The search needs neither times nor micro-operations, so they are not copied.
         plain = replace(history, micro=None, invoke_time=None, return_time=None)
         return cls.prepare(select_rows(plain, rows), full_table)
 
@@ -160,7 +156,6 @@ class HistorySearch:
     def find_sequential_order(
         self, limits: Limits, *, objects: list[int] | None = None, weak: bytes | None = None
     ) -> SequentialReport:
-        """Search for one order of all operations on these objects that respects program order."""
         return self.table.steps.in_program_order(
             self.operations,
             self.calls.classes,

@@ -35,7 +35,6 @@ from dscheck.histories.history import FAIL, OK, History
 
 _WITNESS_SECONDS: Final = 2.0
 _LINEARIZABILITY_SECONDS: Final = 5.0
-"""The time spent on checking linearizability first, which implies both levels."""
 _MAX_WITNESSES: Final = 3
 _MAX_LISTED_STATES: Final = 8
 _MAX_CITED: Final = 3
@@ -180,7 +179,6 @@ def _format_state(search: HistorySearch, number: int, state: int) -> str:
 
 
 def _list_candidates(search: HistorySearch, objects: Sequence[int], report: SequentialReport) -> list[int]:
-    """Return the objects' successful operations: the stuck ones, then the others from latest to earliest."""
     history = search.history
     mask = history.outcome == OK
     if search.table.specification.keyed:

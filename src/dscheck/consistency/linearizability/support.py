@@ -91,7 +91,6 @@ def _list_candidates(history: History, table: TransitionTable, rows: Rows, shown
     rows = rows[(history.invoked[rows] < history.returned[completed].max()) & ~np.isin(rows, shown)]
     invoked, returned = history.invoked[rows], history.returned[rows]
     gaps = [np.maximum(history.invoked[row] - returned, invoked - history.returned[row]) for row in completed]
-    # For each of `rows`, how far it is from the nearest shown operation; 0 if they overlap.
     distance = np.maximum(np.min(gaps, axis=0), 0)
     nearest = rows[np.lexsort((-invoked, distance))][:_MAX_NEIGHBOURS]
     updates = (row for row in nearest.tolist() if not is_pure(history, table.specification, row))
@@ -132,7 +131,6 @@ class _SupportSearch:
                 return self._support, is_complete
 
     def _list_parts(self) -> Iterator[list[int]]:
-        """Yield the subsets of the completed operations: all but one of them, and then each one alone."""
         completed = [row for row in (*self._shown, *self._support) if self._history.outcome[row] == OK]
         yield from ([other for other in completed if other != row] for row in completed)
         yield from ([row] for row in completed)
@@ -187,7 +185,6 @@ def mark_impossible(
         own_table = TransitionTable(table.specification)  # an exception could corrupt the shared `table`
         search = HistorySearch.prepare_rows(replace(history, outcome=outcome), rows, own_table)
         violated = search.linearize(budget.remaining(_SECONDS)).violated
-        # Each entry of `violated` ends with the index in `rows` of the operation at which the search failed.
         if [int(rows[index]) for _, index in violated] == [stuck]:
             return replace(witness, impossible=(stuck,))
     return witness

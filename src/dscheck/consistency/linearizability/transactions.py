@@ -38,7 +38,6 @@ _Step = tuple[str, Any, Any]
 
 
 def convert_to_operations(history: History) -> History:
-    """Raises DscheckError if `find_obstacle` reports a problem."""
     micro = history.micro
     if micro is None:
         return history
@@ -85,7 +84,6 @@ class _StepNormaliser:
         """What an empty list, set or counter becomes: the initial value if that is empty or 0, or else None.
         """
         self._sets = set(micro.key[micro.kind == ADD].tolist())
-        """The codes of the keys that hold sets."""
         is_accumulating = np.isin(micro.kind, (APPEND, ADD, INCREMENT))
         self._accumulating_keys = set(micro.key[is_accumulating].tolist())
         """The codes of the keys that hold lists, sets or counters."""
@@ -126,7 +124,6 @@ class _StepNormaliser:
                 yield MICRO_KINDS[kind], name, value
 
     def _normalise_value(self, key: int, value: Any) -> Any:
-        """Sort the elements of a set, and use a single empty value for keys that accumulate updates."""
         if key not in self._accumulating_keys:
             return value
         if key in self._sets and isinstance(value, tuple | frozenset):

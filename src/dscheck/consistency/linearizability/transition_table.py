@@ -46,17 +46,14 @@ class SpecificationError(DscheckError):
     """A specification is invalid: a method raised an exception or violated its contract."""
 
 
+# The effects of calls. The numbers are the engine's.
 PURE: Final = 1
-"""The effect of a read-only operation. The numbers are the engine's."""
 BLIND: Final = 2
-"""The effect of an operation that is always legal and leads to the same state from every state."""
 _CALLS_PER_CLOCK_CHECK: Final = 1024
 
 
 @dataclass(frozen=True, slots=True)
 class EncodedCalls:
-    """The distinct calls of one history, as a transition table numbers them."""
-
     classes: list[int]
     """For each class of operations (those with equal function, argument and result), its call number."""
     effects: bytes
@@ -75,12 +72,10 @@ class TransitionTable:
         self._is_built_in = type(specification) in SPECIFICATIONS.values()
         """The declared effects of built-in specifications are trusted; those of others are checked."""
         self._may_be_none = specification.none_is_a_state
-        """Whether None is a valid state. If not, a `step` that returns None probably lacks a `return`."""
         self._states: list[Hashable] = []
         self._state_numbers: dict[Hashable, int] = {}
         self._calls: list[Call] = []
         self._effects: list[int] = []
-        """By call number: PURE, BLIND or 0."""
         self._successors: dict[int, list[int]] = {}
         """By the number of a blind call: a list with its one successor state, once that is known."""
         self._only_state: dict[int, int] = {}
@@ -89,10 +84,7 @@ class TransitionTable:
         """The call number of each (function, argument, result), with values as `_make_key` gives them."""
 
     def restrict_to(self, history: History) -> TransitionTable:
-        """Return this table, or a smaller one if the specification can merge states for this history.
-
-        States can be merged if no operation of the history distinguishes them. That speeds up the search.
-        """
+        """Return this table, or a smaller one if the specification can merge states for this history."""
 
         def count_results() -> Iterator[tuple[Any, int]]:  # lazy: most specifications ignore the results
             codes, counts = np.unique(history.result, return_counts=True)
@@ -166,9 +158,7 @@ class TransitionTable:
                 returned = values.value(result) if has_result else UNKNOWN
                 process, argument_value = None, values.value(argument)
                 if self.specification.knows_processes:
-                    # For such a specification, as of a lock with an owner, the caller has replaced each
-                    # argument by the pair (process, argument). Calls of different processes thus get
-                    # different numbers.
+                    # The argument is a pair from `search.pair_arguments_with_processes`.
                     process, argument_value = argument_value
                 call = Call(names[function], argument_value, returned, process)
                 if (problem := self._run("validate_call", call)) and isinstance(problem, str):
@@ -197,7 +187,6 @@ class TransitionTable:
         return [self._step(state, number) for state, number in queries]
 
     def _step(self, state: int, number: int) -> list[int]:
-        """Return the states that the call with this number can lead to; none if it is refused."""
         # Two shortcuts avoid running `step`: a read of a register is legal in only one state, and a trusted
         # blind call has the same successor in every state.
         only_state = self._only_state.get(number)
@@ -250,7 +239,7 @@ class TransitionTable:
                 )
 
     def _run(self, method: str, *args: Any) -> Any:
-        """Call a method of the specification. Report any exception, even SystemExit, with its location."""
+        """Any exception, even SystemExit, is reported with its location."""
         try:
             return self._methods[method](*args)
         except (DscheckError, KeyboardInterrupt):
@@ -280,7 +269,6 @@ def _find_row(history: History, function: int, argument: int, result: int | None
 
 
 def _format_call(call: Call) -> str:
-    """Format a call: `write(3)`, `cas((1, 2)) -> False`."""
     argument = "" if call.argument is None else repr(call.argument)
     result = "" if call.result is None else f" -> {call.result!r}"
     return f"{call.function}({argument}){result}"

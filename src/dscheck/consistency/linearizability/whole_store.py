@@ -19,10 +19,7 @@ from dscheck.specifications.versioned_kv.calls import ParsedCall, expand_argumen
 
 
 def prepare_store(history: History, specification: VersionedKeyValue) -> tuple[History, VersionedKeyValue]:
-    """Return the history with its keys in the arguments, and the specification for its calls.
-
-    Raises HistoryError at a call that is malformed, or not sequential.
-    """
+    """Raises HistoryError at a call that is malformed, or not sequential."""
     arguments, calls = history.argument.copy(), []
     for row in np.flatnonzero(history.outcome != FAIL).tolist():
         operation = history.operation(row)

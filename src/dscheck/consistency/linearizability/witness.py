@@ -102,8 +102,6 @@ def _minimise(search: HistorySearch, object_: int, stuck: int, budget: Budget, s
 
 
 class _PrefixSummary(NamedTuple):
-    """An object's longest linearizable prefix, and the formatted states that are possible after it."""
-
     prefix: Prefix | None
     states: tuple[str, ...]
 
@@ -138,7 +136,6 @@ def _list_rows(search: HistorySearch, object_: int) -> Rows:
 
 
 def _list_candidates(search: HistorySearch, object_: int, stuck: int) -> list[int]:
-    """Return the object's successful operations that completed no later than `stuck`, latest first."""
     history, rows = search.history, _list_rows(search, object_)
     rows = rows[(history.outcome[rows] == OK) & (history.returned[rows] <= history.returned[stuck])]
     return [int(row) for row in rows[np.argsort(-history.returned[rows], kind="stable")]]

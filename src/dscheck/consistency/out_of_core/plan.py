@@ -56,7 +56,7 @@ class PartitionPlan:
 
     @classmethod
     def from_sample(cls, partitioned: PartitionedHistory, request: Request) -> PartitionPlan:
-        """Interpret the sample. Raises DscheckError if the history cannot be checked in partitions."""
+        """Raises DscheckError if the history cannot be checked in partitions."""
         if isinstance(request.model, str) and ".py" in request.model:
             request = replace(request, model=by_name(request.model))
         interpretation = interpret(partitioned.sample, request)
@@ -123,7 +123,6 @@ def refuse(history: History, problem: str, fix: str) -> HistoryError:
 
 
 def _check_levels(sample: History, levels: Sequence[str]) -> None:
-    """Raise HistoryError if the levels of a workload are more than partitions can decide."""
     others = [level for level in levels if level != LEVEL]
     # Availability requires that each function succeeds at least once. The sample has each function with each
     # of its outcomes, so if the sample is available, the whole history is.

@@ -99,10 +99,7 @@ def choose_partition_sizes(memory: int | None) -> tuple[int, int]:
 
 
 def _sum_accounts(accounts: Sequence[Account]) -> Account:
-    """Merge the guesses of the partitions, and add up the counts of equal omissions.
-
-    "2 calls of qsize" and "3 calls of qsize" become "5 calls of qsize".
-    """
+    """The omissions "2 calls of qsize" and "3 calls of qsize" become "5 calls of qsize"."""
     counts, may_hide_violation = Counter[Omission](), set[Omission]()
     for omission in (omission for account in accounts for omission in account.left_out):
         # With a count of 1 and without the flag, omissions of the same kind are equal.
@@ -120,7 +117,6 @@ def _sum_accounts(accounts: Sequence[Account]) -> Account:
 
 
 def _recount(omission: Omission, count: int) -> Omission:
-    """Change the count of an omission, also in a text such as "3 calls of qsize"."""
     what = _COUNTED.sub(lambda match: plural(count, match[1]), omission.what)
     return replace(omission, what=what, count=count)
 
@@ -176,7 +172,6 @@ class _Aggregator:
             if budget.exhausted_reason or result.level_result.interrupted:
                 self.abort_reason = budget.exhausted_reason or INTERRUPT_REASON
                 return
-        # The check is complete only if every partition was submitted, and has a result.
         if next(pending, None) is None and submitted == len(self.results):
             self.abort_reason = ""
 
@@ -209,10 +204,7 @@ class _Aggregator:
         )
 
     def _report_availability(self) -> Iterator[LevelResult]:
-        """Report the level `available`, if the history's workload requires it.
-
-        It needs no check here: the plan has refused the history unless the sample satisfies that level.
-        """
+        """This needs no check: the plan has refused the history unless the sample satisfies the level."""
         if availability.LEVEL in self.plan.decisions.levels:
             covered = plural(self.partitioned.operations, "operation")
             algorithm = "counting of successful operations"
@@ -221,11 +213,7 @@ class _Aggregator:
             )
 
     def _merge_accounts(self) -> Account:
-        """Return the account of the whole history: that of the sample, with the counts of all partitions.
-
-        One partition may test nothing although the history does. So each reports its `activity`, the counts
-        that show what was tested, and the doubts come from their sum.
-        """
+        """A partition may test nothing although the history does, so doubts come from the sum of all."""
         sample_account = build_account(self.partitioned.sample, self.plan.decisions)
         activity = sum((result.activity for result in self.results), Activity())
         untested = activity.list_doubts(self.plan.decisions)
@@ -293,7 +281,6 @@ class _Aggregator:
         return keys, sum(violated)
 
     def _list_undecided_reasons(self) -> list[str]:
-        """Return the reasons why the verdict cannot be "holds" even without a violation."""
         reasons = [self.abort_reason, TRUNCATED_REASON if self.plan.metadata.hints.get("incomplete") else ""]
         results = (result.level_result for result in self.results)
         undecided = [

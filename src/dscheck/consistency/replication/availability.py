@@ -37,7 +37,6 @@ def parse_share(level: str) -> Fraction:
 
 
 def check_availability(history: History, level: str) -> Finding:
-    """Find the functions that never succeeded, or else too small a share of successful operations."""
     is_ok = history.outcome == OK
     anomalies = []
     for name in history.functions:

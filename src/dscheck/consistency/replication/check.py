@@ -44,7 +44,7 @@ _ALGORITHMS: Final = {
 
 
 def is_supported(level: str) -> bool:
-    """Whether this checker has the level. Raises DscheckError for an invalid share of `available`."""
+    """Raises DscheckError for an invalid share of `available`."""
     if level.startswith(f"{availability.LEVEL}:"):
         availability.parse_share(level)
         return True
@@ -52,7 +52,6 @@ def is_supported(level: str) -> bool:
 
 
 def check_availability(history: History, levels: Sequence[str]) -> list[LevelResult]:
-    """Check levels of availability, which apply to any data type."""
     results = _check_each(history, levels, lambda level: availability.check_availability(history, level))
     return [mark_untested(result, "" if len(history) else "there is no call") for result in results]
 
@@ -87,7 +86,6 @@ def check_sets(history: History, levels: Sequence[str]) -> list[LevelResult]:
 
 
 def check_logs(history: History, levels: Sequence[str]) -> list[LevelResult]:
-    """Check `lossless` and `session-ordered`."""
     log = LogChecker(history)
 
     def find(level: str) -> Finding:

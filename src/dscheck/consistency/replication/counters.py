@@ -27,7 +27,6 @@ from dscheck.specifications.numbers import is_number
 _MAX_SUMS: Final = 1 << 21
 """Subset sum is NP-hard: beyond this many distinct sums, only the least and the greatest are used."""
 _MAX_WITNESS_UPDATES: Final = 19
-"""A report lists the updates only if there are at most this many."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,8 +101,6 @@ def _to_integer(value: Any) -> int | None:
 
 
 def _add_up(history: History, updates: Sequence[int], read: int) -> _Totals:
-    """Sum the updates that completed before `read` began. The others are optional."""
-
     def require_integer(value: Any, row: int) -> int:
         if (integer := _to_integer(value)) is None:
             raise DscheckError(

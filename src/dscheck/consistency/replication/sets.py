@@ -50,14 +50,11 @@ class GrowOnlySet:
         self._initial = {history.values.code(element) for element in history.metadata.initial or ()}
         self._adds = [row for row in rows if not is_read[row]]
         self._first_adds = {int(history.argument[row]): row for row in reversed(self._adds)}
-        """By element, its first add, even if that failed."""
         self._first_possible_adds = {
             int(history.argument[row]): row for row in reversed(self._adds) if history.outcome[row] != FAIL
         }
-        """By element, its first add that did not fail."""
         acknowledged = (row for row in self._adds if history.outcome[row] == OK)
         self._acknowledged = sorted(acknowledged, key=history.returned.__getitem__)
-        """The successful adds, in the order of their completion."""
 
     def get_elements(self, read: int) -> set[int]:
         """Return the value codes in a read's result. Raises DscheckError unless it is a collection or nil."""
@@ -72,12 +69,10 @@ class GrowOnlySet:
         return set(values.item_codes(code))
 
     def has_added_element(self, read: int) -> bool:
-        """Whether a read returned an element that some operation tried to add."""
         return not self.get_elements(read).isdisjoint(self._first_adds)
 
     @property
     def has_ordered_adds(self) -> bool:
-        """Whether some add began after another was acknowledged."""
         invoked, returned = self.history.invoked, self.history.returned
         return bool(self._acknowledged) and bool(returned[self._acknowledged[0]] < invoked[self._adds].max())
 
@@ -134,7 +129,6 @@ class GrowOnlySet:
         yield _Occurrence("lost", "missing element", sentence, (source, read) if source >= 0 else (read,))
 
     def find_unexpected(self, read: int) -> Iterator[_Occurrence]:
-        """Yield an occurrence if a final read has an element that cannot have been added."""
         if unexpected := self.get_elements(read) - self._initial - self._first_possible_adds.keys():
             element = min(unexpected)
             failed = [self._first_adds[element]] if element in self._first_adds else []
@@ -158,8 +152,6 @@ class GrowOnlySet:
         added = history.argument[self._acknowledged].tolist()
         for read in self.reads:
             elements = self.get_elements(read)
-            # Of the elements read, take the one whose add began last. All adds acknowledged before that must
-            # be visible.
             newest = max(
                 (adds[element] for element in elements - self._initial if element in adds), default=None
             )
@@ -203,7 +195,6 @@ def check_loss(sets: Sequence[GrowOnlySet]) -> Finding:
 
 
 def check_prefixes(sets: Sequence[GrowOnlySet]) -> Finding:
-    """Check that a read with an element b has all elements that were acknowledged before add(b) began."""
     is_tested = any(each_set.has_added_element(read) for each_set in sets for read in each_set.reads)
     occurrences = (occurrence for each_set in sets for occurrence in each_set.find_reversals())
     return _summarise(sets, occurrences, None if is_tested else "no read returned an added element")
@@ -212,10 +203,7 @@ def check_prefixes(sets: Sequence[GrowOnlySet]) -> Finding:
 def _summarise(
     sets: Sequence[GrowOnlySet], occurrences: Iterable[_Occurrence], untested_reason: str | None
 ) -> Finding:
-    """Return one anomaly per kind, with its first occurrence as the witness.
-
-    Without any, the finding is undecided if `untested_reason` is given.
-    """
+    """Without any occurrence, the finding is undecided if `untested_reason` is given."""
     by_name: dict[str, list[_Occurrence]] = {}
     for occurrence in occurrences:
         by_name.setdefault(occurrence.name, []).append(occurrence)

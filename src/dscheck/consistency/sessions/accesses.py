@@ -93,9 +93,7 @@ class SessionAccesses:
     processes: IntArray
     """The value code of each session's process. The extra sessions of `session_order` come last."""
     initial: int
-    """The code of every key's initial value."""
     failed_comparisons: int
-    """The number of compare-and-sets whose comparison failed."""
     rejected_values: dict[int, set[int]]
     """By key, the codes of the values that unsuccessful compare-and-sets tried to write."""
     has_lists: bool
@@ -116,8 +114,6 @@ class _Accesses(NamedTuple):
 
 
 class _AccessBatches:
-    """Collects the accesses, one kind at a time."""
-
     def __init__(self) -> None:
         self._batches: list[_Accesses] = []
 
@@ -135,7 +131,6 @@ class _AccessBatches:
         self._batches.append(_Accesses(row, zeros + step, zeros + int(is_write), key, value, zeros + flags))
 
     def sort(self, session_by_row: IntArray, invoked: IntArray) -> _Accesses:
-        """Return all accesses, sorted by session and then in the session's order."""
         columns = zip(*self._batches, strict=True)
         joined = _Accesses(*(np.concatenate([np.zeros(0, np.int64), *parts]) for parts in columns))
         order = np.lexsort((joined.step, invoked[joined.row], session_by_row[joined.row]))
@@ -196,7 +191,6 @@ def _validate_functions(history: History) -> None:
 def _select_calls(
     history: History, names: frozenset[str], *, include_failed: bool = False
 ) -> npt.NDArray[np.bool_]:
-    """Return the mask of the non-transactional calls of these functions."""
     mask: npt.NDArray[np.bool_] = history.calls(*names) & (include_failed | (history.outcome != FAIL))
     if history.micro is not None:
         mask &= np.diff(history.micro.offsets) == 0
@@ -233,7 +227,6 @@ def _add_compare_and_sets(history: History, batches: _AccessBatches) -> tuple[in
         rejected_values.setdefault(key_code, set()).add(value)
     happened = history.outcome[cas_rows] != FAIL
     rows, old, new = cas_rows[happened], old[happened], new[happened]
-    # An indeterminate compare-and-set may have matched. One that returned False did not.
     is_match = (history.result[rows] != history.values.code(False)) | (history.outcome[rows] == INFO)
     swap_rows, key = rows[is_match], history.key[rows]
     read_flags = np.where(history.outcome[swap_rows] == INFO, PENDING_CAS_READ, 0)
@@ -259,7 +252,6 @@ def _split_cas_arguments(history: History, rows: IntArray) -> tuple[IntArray, In
 
 
 def _add_micro_operations(history: History, batches: _AccessBatches) -> None:
-    """Add the reads of committed transactions, and the writes of all that did not fail."""
     micro = history.micro
     if micro is None:
         return

@@ -31,7 +31,6 @@ _LINEARIZABLE: Final = "linearizable"
 def decide_remaining(
     results: Mapping[BoundedLevel, LevelResult], history: History, implications: Implications, limits: Limits
 ) -> dict[BoundedLevel, LevelResult]:
-    """Decide the undecided levels that follow from other results or from linearizability."""
     # `propagate_verdicts` sets `implied_by` where another level decides the verdict, but not the measures.
     decided = dict(zip(results, propagate_verdicts(results.values(), implications), strict=True))
     for level, result in decided.items():
@@ -65,7 +64,6 @@ def _mark_implied(level: BoundedLevel, result: LevelResult, stronger: str) -> Le
 
 
 def _is_linearizable(history: History, limits: Limits) -> bool:
-    """Whether a non-transactional history is proved linearizable within a short time."""
     if not history.ordered_in_time or history.micro is not None:
         return False
     seconds = (

@@ -45,7 +45,6 @@ class AccessExplainer:
         return self.accesses.history.values.value(int(self.accesses.columns["key"][access]))
 
     def format_key(self, access: int) -> str:
-        """Return `key x`, or `the register` if there is only one."""
         key = self.get_key(access)
         return "the register" if key is None else f"key {format_value(key)}"
 
@@ -61,7 +60,6 @@ class AccessExplainer:
         return f"process {name}" if name.isdigit() else name
 
     def format_action(self, access: int) -> str:
-        """Describe an access without its process: `wrote 3 to key x (line 5)`."""
         line = f"({format_location(self.accesses.history, self.get_row(access))})"
         value = abridge(self.format_value(access), _MAX_VALUE_CHARS)
         flags = int(self.accesses.columns["flags"][access])
@@ -79,7 +77,6 @@ class AccessExplainer:
         return f"{verb} {value} to {self.format_key(access)}{method}{outcome} {line}"
 
     def describe(self, access: int) -> str:
-        """Describe an access: `process 3 wrote 3 to key x (line 5)`."""
         return f"{self.format_process(access)} {self.format_action(access)}"
 
     def describe_cycle(self, accesses: Iterable[int]) -> str:
@@ -110,7 +107,6 @@ class AccessExplainer:
         )
 
     def is_session_ordered(self, earlier: int, later: int) -> bool:
-        """Return whether one access precedes another in session order, as `session_order` defines it."""
         session, before = self.accesses.columns["session"], self.accesses.columns["before"]
         if session[earlier] == session[later]:
             return earlier < later

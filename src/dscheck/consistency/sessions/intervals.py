@@ -68,11 +68,9 @@ def _subdivide_nanoseconds(
     """
     count = len(history)
     times = np.concatenate([invoke_times, return_times])
-    # The arrays below are parallel to `order`.
     order = sort_events(history)
     sorted_times, is_invocation = times[order], order < count
     time_steps = np.diff(sorted_times)
-    # An invocation needs a new tick if it directly follows a completion with the same timestamp.
     needs_tick = np.append(False, is_invocation[1:] & ~is_invocation[:-1] & (time_steps == 0))
     if not len(sorted_times) or bool((time_steps < 0).any()) or not needs_tick.any():
         return invoke_times, return_times, 1

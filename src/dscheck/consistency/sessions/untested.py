@@ -84,7 +84,6 @@ class AccessPattern:
         return ""
 
     def _explain_loose_bounds(self, level: BoundedLevel) -> str:
-        """Return why no read could have exceeded the bounds of staleness; empty if one could."""
         reasons, reads = [], ~self.is_write
         if level.versions is not None:
             last_read = reduce_groups(

@@ -23,7 +23,6 @@ from dscheck.histories.values import NIL
 
 
 def add_advice(interpretation: Interpretation, results: list[LevelResult]) -> list[LevelResult]:
-    """Add the advice to each witness that observes a value from before the history."""
     history, decisions = interpretation.history, interpretation.decisions
     if decisions.is_versioned:  # the checker of stores with versions adds the advice itself
         return results

@@ -27,12 +27,10 @@ class Lists:
     """Proposes initial lists, as a map from key code to list code. A key that is not in it starts empty."""
 
     initial: Any = None
-    """The initial value of every key after `apply`: None, so that every list starts empty."""
 
     def __init__(self, history: History) -> None:
         self._values = history.values
         first_appends = _find_first_appends(history)
-        # By key: the lists that reads returned, and the earliest completion of such a read.
         reads, first_read_ends = defaultdict[int, set[int]](set), dict[int, int]()
         seen = list_observed(history)
         read_ends = history.returned[seen.row].tolist()
@@ -66,12 +64,7 @@ class Lists:
         return [self._encode(prefix[:size]) for size in range(self._shortest.get(key, 0), len(prefix) + 1)]
 
     def apply(self, history: History, chosen: Mapping[int, int]) -> History:
-        """Return the history in which the reads lack the `chosen` initial elements.
-
-        If x starts as [1, 2], then `r(x) = [1, 2, 3]` becomes `r(x) = [3]`, and the checker can assume that x
-        starts empty. `AliasedValues` gives the shortened list a new code, which messages still show as [1, 2,
-        3].
-        """
+        """If x starts as [1, 2], then `r(x) = [1, 2, 3]` becomes `r(x) = [3]`, except in messages."""
         micro = history.micro
         assert micro is not None
         sizes = {key: len(self.list_items(code)) for key, code in chosen.items()}
@@ -91,7 +84,6 @@ class Lists:
         return [column[0] for column in takewhile(lambda column: len(set(column)) == 1, columns)]
 
     def list_items(self, code: int) -> Sequence[int]:
-        """Return the codes of a list's elements; none for any other value."""
         return self._values.item_codes(code) if COMPOUND <= code < ATOM else ()
 
     def _encode(self, items: Sequence[int]) -> int:

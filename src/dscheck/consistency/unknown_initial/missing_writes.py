@@ -121,13 +121,11 @@ def _mark_new_results(history: History, late: Rows) -> Rows:
     """
     seen, written = list_observed(history), list_written(history)
     if history.micro is None:
-        # Without transactions, also count the results of other calls than reads, such as `contains`.
         rows = np.flatnonzero((history.outcome == OK) & (history.result != NIL))
         seen = seen.join(Accesses(rows, history.key[rows], history.result[rows]))
     rows, keys, values = seen.join(written)
     # An observation is a key and a value, and for `contains` also the element that it tests.
     elements = np.where(history.calls("contains"), history.argument, NIL)[rows]
-    # Equal observations and writes get equal ids.
     observed_ids, written_ids = np.split(number_groups(keys, values, elements), [len(seen.row)])
     is_late = late[seen.row]
     is_new = is_late & ~np.isin(observed_ids, np.concatenate([written_ids, observed_ids[~is_late]]))

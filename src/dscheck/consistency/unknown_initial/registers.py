@@ -61,7 +61,6 @@ class Registers:
     """
 
     initial: Any = UNSEEN
-    """The initial value of every key after `apply`."""
 
     def __init__(self, history: History) -> None:
         self._unseen = history.values.code(UNSEEN)
@@ -69,7 +68,6 @@ class Registers:
         # An indeterminate swap may not have happened, so it is no evidence for its old value.
         seen = Accesses(*(column[history.outcome[seen.row] == OK] for column in seen))
         rank = _rank_as_initial(history, seen)
-        # For each key, take the observation with the best rank; of equal ones, the first.
         order = np.lexsort((seen.row, rank))
         _, first_of_key = np.unique(seen.key[order], return_index=True)
         best = order[first_of_key]
@@ -77,7 +75,6 @@ class Registers:
         self.likely: dict[int, int] = dict(
             zip(seen.key[best].tolist(), seen.value[best].tolist(), strict=True)
         )
-        """The likeliest initial value of each key that has one."""
         self.forced = {key: self.likely[key] for key in seen.key[rank == _Rank.NEVER_WRITTEN].tolist()}
         """The keys with a certain initial value: it was observed, but no operation tried to write it."""
 
@@ -93,7 +90,6 @@ class Registers:
         return list(dict.fromkeys([self._unseen, *seen.value[seen.key == key].tolist()]))
 
     def apply(self, history: History, chosen: Mapping[int, int]) -> History:
-        """Return the history with each key's chosen value renamed to UNSEEN, the initial value."""
         # The final NEVER keeps the result of each binary search in range.
         keys = np.array([*sorted(chosen), NEVER], np.int64)
         values = np.array([*(chosen[key] for key in keys[:-1].tolist()), NEVER], np.int64)
@@ -196,7 +192,6 @@ def _with_steps(history: History, accesses: Accesses, *, is_read: bool) -> Acces
 
 
 def _mark_stepless(history: History) -> npt.NDArray[np.bool_]:
-    """Return a mask of the operations without micro-operations."""
     return np.ones(len(history), np.bool_) if history.micro is None else np.diff(history.micro.offsets) == 0
 
 
@@ -209,6 +204,6 @@ def _list_swaps(history: History) -> tuple[Codes, Codes, Codes]:
     """Return the rows of the well-formed compare-and-sets, and their old and new values."""
     rows = np.flatnonzero(history.calls(CAS) & (history.argument >= COMPOUND) & (history.argument < ATOM))
     swaps = ((row, *history.values.item_codes(int(history.argument[row]))) for row in rows.tolist())
-    well_formed = [swap for swap in swaps if len(swap) == 3]  # (row, old, new)
+    well_formed = [swap for swap in swaps if len(swap) == 3]
     rows, old, new = np.array(well_formed, np.int64).reshape(-1, 3).T
     return rows, old, new

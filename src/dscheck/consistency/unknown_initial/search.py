@@ -99,7 +99,6 @@ class _Search:
     run: Check
 
     def check(self, history: History, chosen: _Choice, levels: Sequence[str]) -> list[LevelResult]:
-        """Check the history, or a part of it, with the chosen initial values."""
         known = mark_inferred(self.candidates.apply(history, chosen))
         specification = self.interpretation.decisions.specification
         if specification is not None:
@@ -151,7 +150,6 @@ class _Search:
             values = set(list_observed(history).value.tolist())
             if not is_violated(part := _select_part(history, keys, values)):
                 return _list_keys(history), values
-        # Drop each key that the violation does not need.
         for key in sorted(keys):
             if len(keys) > 1 and is_violated(_select_part(part, keys - {key}, values)):
                 keys.remove(key)
@@ -179,7 +177,6 @@ class _Search:
         return verdict, chosen
 
     def explain(self, result: LevelResult, chosen: _Choice) -> LevelResult:
-        """Name the initial values in the witnesses."""
         return replace(
             result, anomalies=tuple(self._explain(anomaly, chosen) for anomaly in result.anomalies)
         )

@@ -21,7 +21,6 @@ _OPTIONS: Final = frozenset((*CONDITIONS, "ttl", "lease"))
 
 
 def has_store_arguments(history: History) -> bool:
-    """Return whether the argument of a `put` is a map with a value, and a condition or a lifetime."""
     is_compound = history.calls("put") & (history.argument >= COMPOUND) & (history.argument < ATOM)
     arguments = map(history.values.value, np.unique(history.argument[is_compound]).tolist())
     return any(

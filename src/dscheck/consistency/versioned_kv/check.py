@@ -162,7 +162,6 @@ def _check_time_unit(history: History, ttl: float) -> None:
 def _build_account(
     history: History, store: VersionedKeyValue, compiled: StoreHistory, *, is_initial_unknown: bool
 ) -> Account:
-    """List the rule for versions, if the engine has inferred it, and what it could not check."""
     guesses, assumptions = [], []
     if compiled.versions not in (None, store.versions):
         guesses.append(Guess("versions", str(compiled.versions), "--model"))

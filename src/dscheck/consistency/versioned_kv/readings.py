@@ -82,7 +82,6 @@ def _format_rule(rule: str) -> str:
 
 
 def _with_revisions(interpretation: Interpretation) -> list[Interpretation]:
-    """Read the whole of an etcd report, of which only the values were checked."""
     assert interpretation.source.versioned is not None
     whole = replace(interpretation.source.versioned(), account=Account())
     return [Decisions(account=Account(allow_vacuous=True)).apply_to(whole)]

@@ -34,7 +34,6 @@ def read_zero_as_absent(history: History) -> History | None:
 
 
 def _has_version_zero(result: Any) -> bool:
-    """Return whether a result has an entry, at any depth, that is present and has the version 0."""
     if isinstance(result, Mapping):
         is_absent = result.get("value", True) is None or result.get("exists") is False
         return (result.get("version") == 0 and not is_absent) or _has_version_zero(tuple(result.values()))

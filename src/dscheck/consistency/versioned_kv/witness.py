@@ -151,7 +151,6 @@ def _find_concurrent_calls(history: History, rows: set[int]) -> list[int]:
 
 
 def _may_write(call: Operation, key: object) -> bool:
-    """Whether it is a write of this one key that was not refused."""
     argument = call.argument if isinstance(call.argument, Mapping) else {}
     succeeded = call.result.get("succeeded") if isinstance(call.result, Mapping) else call.result
     is_write = call.function in ("put", "cas", "delete", "expire")
@@ -264,7 +263,6 @@ class _Wording:
         return _Explanation(anomaly, sentence)
 
     def _choose_template(self) -> str:
-        """Return the conflict's kind, or the name of a special case that has its own sentence."""
         conflict = self._conflict
         cell_kind = conflict.cell[0] if conflict.cell else None
         if cell_kind == "compaction":
@@ -278,8 +276,7 @@ class _Wording:
         _, is_other_an_expiry = conflict.other or (None, False)
         if conflict.kind == "Stale" and is_other_an_expiry:
             return "Expired"
-        # A tag is a version that identifies a value, like an ETag. With a `writer`, the subject shows an old
-        # tag after that call has changed the value.
+        # With a `writer`, the subject shows an old tag after that call has changed the value.
         if conflict.kind == "ReusedTag" and conflict.writer:
             return "ReplacedTag"
         return conflict.kind

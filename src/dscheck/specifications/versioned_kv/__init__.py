@@ -115,11 +115,7 @@ class VersionedKeyValue(Specification):
 
     @cached_property
     def choices(self) -> Choices:
-        """The versions and other choices of the store that `step` tries.
-
-        A real store could pick any of infinitely many versions. But only those that some call mentions can be
-        distinguished, so finitely many suffice. `for_history` replaces this attribute.
-        """
+        """The choices of the store that `step` tries. `for_history` replaces this attribute."""
         from dscheck.specifications.versioned_kv.choices import Choices
 
         return Choices.for_model(self.versions or "tags", self._known_versions)

@@ -32,7 +32,6 @@ Map = dict[str, Any]
 
 ENTRY_FIELDS: Final = ("value", "exists", "version", "created", "writes")
 _SELECTION: Final = ("key", "keys", "prefix", "start", "end")
-"""The fields by which a call selects its keys."""
 _ARGUMENTS: Final = {
     "get": ("key", "at"),
     "put": ("key", "value", *CONDITIONS, "ttl", "lease"),
@@ -94,7 +93,6 @@ class ParsedCall:
             self.result = self._parse_result(self.function, self.argument, call.result)
 
     def list_values(self, *names: str) -> list[Any]:
-        """Return the values of the fields with these names, at every depth."""
         return [value for name, value in self._fields if name in names and value is not None]
 
     def _parse_map(self, what: str, value: Any, allowed: tuple[str, ...]) -> Map:
@@ -206,7 +204,6 @@ class ParsedCall:
 
 
 def expand_argument(function: str, argument: Any, key: Any = None) -> Map:
-    """Return an argument as a map, which includes the operation's key if it has one."""
     if function == "cas" and not isinstance(argument, dict | Fields):
         if not isinstance(argument, tuple) or len(argument) != 2:
             raise DscheckError(f"cas needs [old, new] or a map, not {format_literal(argument)}")
@@ -242,7 +239,6 @@ def expand_result(function: str, result: Any) -> Any:
 
 
 def _find_contradiction(function: str, argument: Map, result: Map) -> str | None:
-    """Return why a result does not fit its argument or itself."""
     # A lease may not exist, and the revision `at` may be discarded or not yet reached.
     possible_errors: tuple[str, ...] = ()
     if "lease" in argument:

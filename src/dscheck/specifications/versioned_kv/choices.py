@@ -34,7 +34,6 @@ class Choices:
     """What the calls of one history or model can distinguish."""
 
     rule: str
-    """The option `versions`: "tags", "reusable", "revisions" or "consecutive"."""
     versions: tuple[Any, ...]
     """The versions that calls mention."""
     values: tuple[Any, ...] | None = None
@@ -63,8 +62,6 @@ class Choices:
 
     @classmethod
     def for_history(cls, rule: str | None, calls: Sequence[ParsedCall]) -> Choices:
-        """Collect what the calls mention. Without a `rule`, infer it from their versions."""
-
         def collect(*names: str) -> tuple[Any, ...]:
             return deduplicate(value for call in calls for value in call.list_values(*names))
 

@@ -31,14 +31,11 @@ _MAX_EXPIRY_STATES: Final = 10_000
 
 
 class Execution:
-    """All the ways in which one call can run."""
-
     def __init__(self, call: ParsedCall, choices: Choices) -> None:
         self._call, self._choices = call, choices
         self._recorded = call.result or {}
 
     def list_successors(self, store: Store) -> tuple[Store, ...]:
-        """Return the stores that the call can leave, given its result."""
         recorded = self._call.result
         outcomes = self.iter_outcomes(store)
         return deduplicate(
@@ -46,7 +43,6 @@ class Execution:
         )
 
     def iter_outcomes(self, store: Store) -> Iterator[Outcome]:
-        """Yield every possible result of the call, with the store that it leaves."""
         for before in self._let_time_pass(store):
             for result, changed in self._run(before, self._call.function, self._call.argument):
                 after = self._commit(changed)
@@ -155,10 +151,7 @@ class Execution:
                 yield {"error": "future" if argument["at"] > store.revision else "compacted"}, store
 
     def _run_steps(self, store: Store, steps: list[tuple[str, Map]]) -> list[tuple[tuple[Map, ...], Store]]:
-        """Return each way to run the steps of a transaction: their results, and the store afterwards.
-
-        A way in which a step has an error is left out.
-        """
+        """A way to run the steps in which one of them has an error is left out."""
         runs: list[tuple[tuple[Map, ...], Store]] = [((), store)]
         for function, argument in steps:
             runs = [
@@ -170,7 +163,7 @@ class Execution:
         return runs
 
     def _put(self, store: Store, argument: Map) -> Iterator[Outcome]:
-        """Yield the outcomes of a put. If its lease is missing and its condition is false, there are two."""
+        """If the lease is missing and the condition is false, there are two outcomes."""
         old, lease = store.get(argument["key"]), argument.get("lease")
         refusal = {"succeeded": False, "previous": old.to_map()}
         if lease is not None and store.find_lease(lease) is None:
@@ -195,7 +188,6 @@ class Execution:
                 yield {"succeeded": True, "version": version, "previous": old.to_map()}, after
 
     def _list_values(self, argument: Map) -> list[Any]:
-        """Return the values that a put may write: its own, or any if that was not recorded."""
         if argument.get("value") is not None:
             return [argument["value"]]
         if self._choices.values is None:

@@ -116,7 +116,6 @@ class Store(NamedTuple):
         ]
 
     def rewind(self, revision: int) -> Store:
-        """Return the store with the entries that it had at an earlier revision."""
         earlier = (entries for at, entries in reversed(self.snapshots) if at <= revision)
         return self._replace(entries=next(earlier, ()))
 
@@ -137,12 +136,10 @@ class Store(NamedTuple):
         return self._replace(leases=sort_canonically([*others, lease]))
 
     def revoke(self, id: Any) -> Store:
-        """Remove a lease, and the keys that are attached to it."""
         store = self.delete(entry for entry in self.entries if same(entry.lease, id))
         return store._replace(leases=tuple(lease for lease in self.leases if not same(lease.id, id)))
 
     def list_expiries(self) -> list[Store]:
-        """Return the store after the expiry of each key or lease that has a ttl."""
         of_keys = [self.delete([entry]) for entry in self.entries if entry.has_ttl]
         return of_keys + [self.revoke(lease.id) for lease in self.leases if lease.has_ttl]
 

@@ -41,7 +41,6 @@ CommitCycle = list[CommitEdge]
 
 
 def list_commit_cycles(report: _engine.WeakLevelReport) -> list[CommitCycle]:
-    """Return the proof of a weak level's violation: a cycle for each choice of writers."""
     return [[CommitEdge(Link(*link), to_links(path)) for link, path in cycle] for _, cycle in report.cases]
 
 

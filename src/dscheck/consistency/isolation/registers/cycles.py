@@ -162,7 +162,6 @@ def choose_mildest_name(
 
 
 def _find_all_violated_levels(name: str, everyday: str) -> set[str]:
-    """Return the levels that forbid an anomaly, and the stronger ones that imply any of those."""
     direct = find_violated_levels(name, everyday)
     return {level for level in LEVELS if direct & {level, *collect_implied(level, IMPLICATIONS)}}
 

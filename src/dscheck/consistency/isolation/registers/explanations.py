@@ -56,8 +56,6 @@ class ExcludedWriters(NamedTuple):
 
 
 class LinkExplainer:
-    """Converts the engine's links between numbered transactions into explained edges between rows."""
-
     def __init__(self, facts: TransactionFacts) -> None:
         self._facts = facts
 
@@ -74,7 +72,6 @@ class LinkExplainer:
         return None if number < 0 else self._facts.history.values.value(self._facts.keys[number])
 
     def classify(self, link: Link) -> str:
-        """Return the kind of an edge: `predicate` for an rw edge from an unmatched read, else its own."""
         source, _, kind, key, _ = link
         facts = self._facts
         is_absent = kind == "rw" and (self.get_row(source), facts.keys[key]) in facts.unmatched_reads
@@ -123,7 +120,6 @@ class LinkExplainer:
                 return f"{read}, although {visible}. So {earlier} committed before {later}."
 
     def _format_read(self, number: int, key: int) -> str:
-        """Return `1 from key x`; just `key x` if the transaction read several values from that key."""
         operation = self._facts.history.operation(self.get_row(number))
         values = {format_value(value) for _, value in iter_reads(operation, self.get_key(key))}
         key_text = f"key {format_value(self.get_key(key))}"
@@ -147,7 +143,6 @@ class LinkExplainer:
                 )
 
     def explain_stale_read(self, reader: int, older: int, newer: int, key: int) -> str:
-        """Explain that `reader` read the write of `older`, although that of `newer` was visible to it."""
         reader_name, writer = self.format_name(reader), self.format_name(newer)
         if self._facts.is_set:
             name, element = self.get_key(key)
@@ -228,7 +223,6 @@ class LinkExplainer:
         return f"{value} from key {format_value(self.get_key(key))}, written by {self.format_name(writer)}"
 
     def format_last_write(self, number: int, key: int) -> str:
-        """Format the last value that a transaction wrote to a key; for number 0, the initial value."""
         history = self._facts.history
         row = self.get_row(number)
         if row < 0 or history.micro is None:

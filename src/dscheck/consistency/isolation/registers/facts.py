@@ -48,12 +48,9 @@ _SET_TEMPLATES: Final = {
     "aborted": "found {element} in set {set}, but it was added by {writer}, which aborted",
     "garbage": "found {element} in set {set}, but no transaction added it",
 }
-"""The explanations for registers that represent set elements."""
 
 
 class _Finding(NamedTuple):
-    """A read that no committed write explains."""
-
     kind: str
     """A key of `_FINDINGS`."""
     row: int
@@ -65,14 +62,11 @@ class _Finding(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class TransactionFacts:
-    """A history with the engine's numbers for its transactions and keys."""
-
     history: History
     facts: Facts
     keys: Sequence[int]
     """The code of each key, by key number."""
     read_count: int
-    """Reads of committed transactions."""
     findings: tuple[Anomaly, ...] = ()
     """They violate read committed and all stronger levels."""
     unmatched_reads: frozenset[tuple[int, int]] = frozenset()
@@ -192,10 +186,7 @@ def _format_previous_write(history: History, row: int, index: int) -> str:
 
 
 def _suggest_initial_value(history: History, value: object) -> tuple[str, ...]:
-    """Suggest that a value without a committed write is the initial one.
-
-    There is no suggestion if the initial value is known, or if a read of nil shows that keys start empty.
-    """
+    """Suggest nothing if the initial value is known, or if a read of nil shows that keys start empty."""
     micro = history.micro
     assert micro is not None
     is_read = (micro.kind == READ) & np.repeat(history.outcome == OK, np.diff(micro.offsets))

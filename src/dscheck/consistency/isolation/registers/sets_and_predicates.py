@@ -65,8 +65,6 @@ _MAX_MICRO_OPERATIONS: Final = 50_000_000
 
 
 class _LostElement(NamedTuple):
-    """An initial element that a read of a set lacks."""
-
     row: int
     key: int
     element: int
@@ -122,7 +120,6 @@ def _reduce_sets(history: History) -> ReducedHistory:
     lacking: list[_LostElement] = []
     elements_by_set = _collect_elements(history)
     value_of, code = history.values.value, history.values.code
-    # By set and element, the code of its register's key.
     registers = {
         (key, element): code((value_of(key), value_of(element)))
         for key, elements in elements_by_set.items()
@@ -163,7 +160,6 @@ def _reduce_sets(history: History) -> ReducedHistory:
 
 
 def _collect_elements(history: History) -> dict[int, set[int]]:
-    """Return the elements that were added to each set, or read from it."""
     elements: dict[int, set[int]] = {}
     for row in range(len(history)):
         for _, kind, key, value in _iter_micro_operations(history, row, {READ, ADD}):
@@ -255,7 +251,6 @@ def _reduce_scans(history: History) -> ReducedHistory:
 
 
 def _collect_matching_values(history: History) -> dict[tuple[int, int], set[int]]:
-    """Map each (predicate, key) to the values that are known to match."""
     matching: dict[tuple[int, int], set[int]] = {}
     for row in np.flatnonzero(history.outcome == OK):
         for _, kind, key, value in _iter_micro_operations(history, int(row), _SCAN_KINDS):
@@ -277,7 +272,6 @@ def _iter_micro_operations(history: History, row: int, allowed: Set[int]) -> Ite
 
 
 def _decode_map(history: History, row: int, code: int) -> dict[int, int]:
-    """Return the key and value codes of a scan's result."""
     index = code - COMPOUND
     if code != NIL and not (COMPOUND <= code < ATOM and history.values.kinds[index] == MAP):
         raise history.error_at(

@@ -50,7 +50,6 @@ NEAR_LINEAR: Final = ("causal", "read-atomic", "monotonic-atomic-view", "read-co
 """Levels that need no search over version orders, strongest first."""
 SEARCHED: Final = ("serializable", "repeatable-read", "snapshot-isolation", "prefix", "parallel-snapshot")
 ENGINE_ORDERS: Final = {Order.NONE: "nothing", Order.SESSION: "sessions", Order.REAL_TIME: "time"}
-"""The names by which the engine's two searches take an order."""
 
 _ALGORITHMS = {
     **dict.fromkeys(NEAR_LINEAR, "AWDIT (PLDI 2025)"),
@@ -66,9 +65,7 @@ _MINIMIZE_SECONDS = 5.0
 class _SearchResult(NamedTuple):
     anomalies: tuple[Anomaly, ...] = ()
     abort_reason: str | None = None
-    """Why the search stopped before it had a verdict, if it did."""
     interrupted: bool = False
-    """Whether Ctrl-C stopped the search or its explanation."""
 
 
 def check_levels(
@@ -136,7 +133,6 @@ def _saturate(transactions: TransactionFacts, level: Level, limits: Limits) -> _
     if report.verdict == "holds":
         return _SearchResult()
     if report.verdict != "violated":
-        # By key, the number of reads whose value several transactions wrote.
         ambiguous_reads = Counter(key for _, key, _ in transactions.facts.open).most_common()
         reason = STOP_REASONS[report.verdict] + _describe_ambiguous_reads(transactions, ambiguous_reads)
         return _SearchResult(abort_reason=reason, interrupted=report.verdict == "interrupted")
@@ -189,7 +185,7 @@ def _search(transactions: TransactionFacts, level: Level, limits: Limits) -> _Se
 
 
 def _describe_ambiguous_reads(transactions: TransactionFacts, reads: Sequence[tuple[int, int]]) -> str:
-    """Describe the reads with several possible writers, given as (key, count), and suggest a remedy."""
+    """`reads` has the number of ambiguous reads of each key, as (key, count)."""
     if not reads:
         return ""
     names = [

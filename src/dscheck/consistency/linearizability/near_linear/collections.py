@@ -106,7 +106,6 @@ def _explain_bad_nesting(history: History, rows: Sequence[int]) -> str:
 
 
 def _format_element(history: History, row: int) -> str:
-    """Format the element of an operation: the argument of a put, or the result of a take or peek."""
     operation = history.operation(row)
     return format_value(operation.result if operation.argument is None else operation.argument)
 
@@ -156,10 +155,7 @@ _OBSTACLES: dict[int, Explainer] = {
 
 
 def _build_rules(engine_name: str, put: str, take: str, *observers: str) -> DatatypeRules:
-    """Describe a type by the engine's name for it, and by the names of its functions.
-
-    Here, `observers` are only the functions that return an element without removing it.
-    """
+    """Here, `observers` are only the functions that return an element without removing it."""
     roles = {put: PUTS, take: TAKES, **dict.fromkeys(observers, OBSERVES)}
     return DatatypeRules(engine_name=engine_name, roles=roles, rules=_RULES, obstacles=_OBSTACLES)
 

@@ -36,8 +36,6 @@ SCANS: Final = 4
 
 
 class Rule(IntEnum):
-    """A kind of violation, by the engine's number. Here it only selects an explanation."""
-
     UNWRITTEN = 0
     OBSERVED_EARLY = 1
     OVERLAPPING_ZONES = 2
@@ -59,8 +57,6 @@ class Rule(IntEnum):
 
 
 class Obstacle(IntEnum):
-    """A reason why one of the engine's algorithms cannot decide a key."""
-
     UNSUPPORTED_CALL = 0
     DUPLICATE_VALUE = 1
     FAILED_COMPARISON = 2
@@ -73,16 +69,12 @@ class Obstacle(IntEnum):
 
 
 Explainer = Callable[[History, Sequence[int]], str]
-"""Builds one sentence about the rows that the engine cites."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DatatypeRules:
-    """How the engine checks one data type, and how its findings are explained."""
-
     engine_name: str
     roles: Mapping[str, int]
-    """By function name: OBSERVES, PUTS, TAKES, SWAPS or SCANS."""
     rules: Mapping[int, Explainer]
     obstacles: Mapping[int, Explainer]
     has_boolean_results: bool = False
@@ -108,18 +100,14 @@ class KeyResult:
     verdict: Verdict | None
     """HOLDS or VIOLATED; None if the algorithm does not apply and the general search is needed."""
     witness: Witness | None = None
-    """Set if the key is violated."""
     position: int | None = None
     """If violated: the event position of the completion that establishes the violation; None if unknown."""
     cited_rows: tuple[int, ...] = ()
     """If violated: the rows that the witness's sentence cites."""
     reason: str = ""
-    """Why the algorithm does not apply, if it does not."""
 
 
 class Algorithm(ABC):
-    """A near-linear check of linearizability."""
-
     def applies_to(self, history: History, specification: Specification) -> bool:
         """Whether the algorithm would give the same verdicts as the specification on this history."""
         return True
@@ -158,7 +146,6 @@ class PerKeyAlgorithm(Algorithm):
     ) -> list[KeyResult]:
         selected = np.arange(len(history)) if rows is None else np.sort(rows)
         selected = selected[history.outcome[selected] != FAIL]
-        # `keys` has the sorted codes of the keys, and `rows_by_key` is parallel.
         keys, first_index = np.unique(history.key[selected], return_index=True)
         order = np.argsort(history.key[selected], kind="stable")
         rows_by_key = np.split(selected[order], np.searchsorted(history.key[selected][order], keys)[1:])

@@ -43,11 +43,8 @@ class _EngineResult(NamedTuple):
     reason: int
     """The number of the rule that is violated, or of the obstacle that keeps the algorithm from applying."""
     cited_rows: list[int]
-    """The operations that the sentence about `reason` names."""
     witness_rows: list[int]
-    """A set of operations that proves the violation."""
     is_minimal: bool
-    """Whether each of those operations is needed."""
     violating_row: int
     """The operation whose completion causes the violation; beyond all rows if that is unknown."""
 
@@ -132,11 +129,8 @@ def _decode_result(
 
 
 def _assign_roles(history: History, rules: DatatypeRules) -> list[int]:
-    """Return the role of each function of the history.
-
-    A function that the rules lack gets `_NO_ROLE`, so the algorithm does not apply to the keys that use it.
-    So does the read of a set if one of its results is a map, which is not a collection of elements.
-    """
+    """The algorithm does not apply to the keys that use a function with `_NO_ROLE`. The read of a set gets
+    that too if one of its results is a map, which is not a collection of elements."""
     roles = [rules.roles.get(name, _NO_ROLE) for name in history.functions]
     if SCANS in roles and MAP in history.values.kinds:
         results = np.unique(history.result[history.function == roles.index(SCANS)])

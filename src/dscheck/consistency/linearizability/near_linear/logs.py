@@ -67,7 +67,6 @@ class _PartitionChecker:
         )
 
     def _parse_poll(self, row: int) -> list[tuple[int, int]]:
-        """Return the offset and the value code of each record that a poll returned."""
         value, result = self._history.values.value, int(self._history.result[row])
         pairs = () if result == NIL else self._get_items(result)
         records = [self._get_items(pair) for pair in pairs or ()]
@@ -78,7 +77,6 @@ class _PartitionChecker:
         return [(value(pair[0]), pair[1]) for pair in records if pair]
 
     def _get_items(self, code: int) -> Sequence[int] | None:
-        """Return the item codes of a list; None if the value is not a list."""
         values = self._history.values
         is_list = COMPOUND <= code < ATOM and values.kinds[code - COMPOUND] == LIST
         return values.item_codes(code) if is_list else None
@@ -97,7 +95,7 @@ class _PartitionChecker:
             elif (other := self._senders.setdefault(offset, row)) != row:
                 sends = f"{cite(history, other)} and {cite(history, row)}"
                 return (other, row), f"{sends} were both assigned offset {offset}"
-        unmatched_polls: dict[int, _PolledRecord] = {}  # the offsets that no send returned
+        unmatched_polls: dict[int, _PolledRecord] = {}
         for row, records in self._polls.items():
             for offset, value in records:
                 if offset in self._senders:

@@ -61,8 +61,6 @@ def _is_payment(argument: object) -> bool:
 
 
 class _Payment:
-    """All requests with one idempotency key."""
-
     def __init__(self, history: History, rows: Sequence[int]) -> None:
         self._history = history
         refusal = history.values.code(False)
@@ -79,7 +77,6 @@ class _Payment:
         return to_number(self._history.values.value(int(self._history.argument[row]))[1])
 
     def get_amount(self) -> Number:
-        """Return the amount. Raises NotApplicableError if the accepted requests have different amounts."""
         if len({int(self._history.argument[row]) for row in self._accepted}) > 1:
             raise NotApplicableError("one id has requests for different amounts, and the sum was read")
         return self._parse_amount(self._accepted[0])
@@ -124,11 +121,9 @@ class _Payment:
 
 
 def _find_wrong_sum(history: History, payments: Sequence[_Payment], reads: Sequence[int]) -> Violation | None:
-    """Find a read that did not return the sum of the payments before it."""
     made = sorted(
         (payment for payment in payments if payment.latest < NEVER), key=lambda payment: payment.latest
     )
-    # `sums[n]` is the total of the first n payments that were made.
     sums = [*accumulate(chain([to_number(0)], (payment.get_amount() for payment in made)))]
     ends, begins = [payment.latest for payment in made], sorted(payment.earliest for payment in payments)
     for row in reads:

@@ -70,7 +70,6 @@ def _explain_overlapping_zones(history: History, rows: Sequence[int]) -> str:
 
 
 def _explain_nested_zone(history: History, rows: Sequence[int]) -> str:
-    """Explain a value that must be written within the period in which the register must hold another."""
     zone_start, zone_end, inner_first, inner_last = rows[:4]
     first = cite(history, inner_first)
     # The outer zone is that of the initial value, and the inner one has a single operation.

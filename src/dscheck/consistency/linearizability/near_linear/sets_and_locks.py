@@ -60,7 +60,7 @@ def _explain_held(history: History, rows: Sequence[int]) -> str:
 
 
 def explain_double_acquire(history: History, rows: Sequence[int]) -> str:
-    """Explain a witness of exactly two successful acquires; return an empty string for any other witness."""
+    """Return "" unless the witness is exactly two successful acquires."""
     calls = [history.operation(row) for row in rows]
     if len(calls) != 2 or any(call.function != "acquire" or call.result is False for call in calls):
         return ""
@@ -75,7 +75,6 @@ def _explain_unknown_membership(history: History, rows: Sequence[int]) -> str:
 
 
 def _explain_never_added(history: History, rows: Sequence[int]) -> str:
-    """Name an element that the operation observed, and that no add in the history has as its argument."""
     operation, added = history.operation(rows[0]), np.unique(history.argument[history.calls("add")])
     added_texts = {format_value(history.values.value(code)) for code in added.tolist()}
     is_full_read = isinstance(operation.result, frozenset | tuple)

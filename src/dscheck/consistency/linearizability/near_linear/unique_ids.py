@@ -68,7 +68,6 @@ def _find_duplicate(history: History, rows: Codes, results: Codes) -> _Conflict 
     """Find the two operations with equal `results` whose second completes first."""
     order = np.lexsort((history.returned[rows], results))
     rows, results = rows[order], results[order]
-    # The indices whose result equals the next one.
     same = np.flatnonzero(results[1:] == results[:-1])
     if not len(same):
         return None
@@ -130,7 +129,6 @@ def _find_decrease(history: History, rows: Codes, ranks: Mapping[int, int]) -> _
 
 
 def _rank_results(history: History, rows: Codes) -> dict[int, int] | None:
-    """Map the code of each result to its numeric rank; None if some result is not a number."""
     codes = np.unique(history.result[rows])
     if history.metadata.initial is not None:
         codes = np.union1d(codes, [history.values.code(history.metadata.initial)])

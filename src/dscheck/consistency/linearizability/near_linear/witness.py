@@ -39,15 +39,12 @@ from dscheck.histories.values import ATOM, COMPOUND, NIL
 from dscheck.specifications.meanings import PUTS_AND_TAKES, list_names
 
 _MAX_CANDIDATES: Final = 300
-"""With more related operations than this, the witness is not minimised."""
 _MINIMISE_SECONDS: Final = 0.2
 _MAX_PREFIX_OPERATIONS: Final = 5_000
-"""With more operations on the key than this, the longest linearizable prefix is not computed."""
 _PREFIX_SECONDS: Final = 0.1
 _PUTS: Final = list_names(lambda function: function.overwrites, synonyms=False) | {
     put for put, _ in PUTS_AND_TAKES.values()
 }
-"""The functions that store their argument."""
 
 
 def build_witness(
@@ -87,7 +84,7 @@ def build_witness(
 def _minimise(
     history: History, table: TransitionTable, rows: Rows, witness: Witness, budget: Budget
 ) -> Witness:
-    """Return the witness with as few operations as can be found quickly. `rows` are all those of its key."""
+    """`rows` are all those of the witness's key."""
     name, initial_contents = table.specification.name, table.specification.beginning
     data_type = get_data_type(name)
     if isinstance(data_type.near_linear, PerKeyAlgorithm):
@@ -185,7 +182,6 @@ def _find_related(history: History, rows: Rows, witness_rows: Sequence[int]) -> 
     Indeterminate calls without an argument, such as a dequeue that timed out, are included too, because they
     may have removed any value. If the witness has no values, all of `rows` are returned.
     """
-    # For each of `rows`, the code of its argument, or else of its result.
     row_values = np.where(history.argument == NIL, history.result, history.argument)[rows]
     related = np.array(sorted(witness_rows), np.int64)
     values: set[int] = set()
@@ -216,14 +212,12 @@ def _drop_failed_comparisons(history: History, rows: Rows) -> Rows:
 
 
 def _flatten_values(history: History, codes: Rows) -> set[int]:
-    """Return the non-nil codes of these values, with lists and sets replaced by their elements."""
     item_codes = history.values.item_codes
     groups = (item_codes(code) if COMPOUND <= code < ATOM else (code,) for code in codes.tolist())
     return {code for codes in groups for code in codes if code != NIL}
 
 
 def _add_containers(history: History, values: set[int]) -> Rows:
-    """Return these codes and those of the lists and sets that contain one of them."""
     codes = np.fromiter(values, np.int64)
     item_indices = np.flatnonzero(np.isin(np.frombuffer(history.values.items, np.int64), codes))
     owners = np.searchsorted(np.frombuffer(history.values.offsets, np.int64), item_indices, "right") - 1

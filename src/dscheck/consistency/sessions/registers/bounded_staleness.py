@@ -130,7 +130,6 @@ def _check_bound(
     by_key, stop = engine_accesses.staleness(measure, seconds=limits.seconds, memory=limits.memory)
     if stop:
         return Finding(stop=stop)
-    # The history needs as much as its worst key.
     minimum = 1 if measure == "versions" else 0
     lower = max([minimum, *(low for _key, low, _high, _proof, _versions in by_key)])
     upper = max([minimum, *(high for _key, _low, high, _proof, _versions in by_key)])
@@ -161,7 +160,6 @@ def _check_bound(
 def _explain_undecided(
     explainer: AccessExplainer, measure: str, lower: int, upper: int, allowed: int
 ) -> str | None:
-    """Explain why the bounds on the minimal staleness do not decide `allowed`; None if they do."""
     if upper > allowed:
         format_bound = format_span if measure == "time" else str
         upper_text = "infinity" if upper == INFINITE_STALENESS else format_bound(upper)

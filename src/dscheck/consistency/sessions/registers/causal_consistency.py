@@ -67,7 +67,6 @@ class _Step(NamedTuple):
 def check_level(
     engine_accesses: _engine.Accesses, explainer: AccessExplainer, level: BoundedLevel, limits: Limits
 ) -> Finding:
-    """Report the first bad pattern found, if any."""
     pattern, stop = engine_accesses.pattern(level.name, seconds=limits.seconds, memory=limits.memory)
     if stop:
         return Finding(stop=stop)
@@ -106,7 +105,6 @@ def _build_anomaly(
     successors = [*accesses[1:], accesses[0]]
     steps = [_Step(*step) for step in zip(accesses, successors, step_reads, strict=True)]
     if not is_cyclic:
-        # A path has no step from its last access back to its first.
         steps.pop()
     newer = _find_overwrite(explainer, accesses) if name == "WriteCORead" else -1
     steps = _merge_session_steps(explainer, steps, keep=newer)
@@ -169,10 +167,8 @@ def _is_session_step(explainer: AccessExplainer, step: _Step) -> bool:
 
 
 def _build_edge(explainer: AccessExplainer, source: int, target: int, read: int) -> Edge:
-    """Explain one step. With a `read`, both accesses are writes of one key, and the edge is a "version".
-
-    The read returned the value of `target` although `source` was visible to it, so `target` is the newer one.
-    """
+    """With a `read`, both accesses are writes of one key. It returned the value of `target` although `source`
+    was visible to it, so `target` is the newer one."""
     if read >= 0:
         reason = f"{explainer.describe(read)} although the first write was visible to it"
         return explainer.build_edge(source, target, "version", reason)

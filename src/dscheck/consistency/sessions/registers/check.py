@@ -39,10 +39,9 @@ from dscheck.histories.history import History
 
 _REPLICATION_LEVELS: Final = ("bounded-staleness", "consistent-prefix", "eventual")
 LEVELS: Final = (*causal_consistency.CAUSAL_LEVELS, *guarantees.GUARANTEES, *_REPLICATION_LEVELS, *COSMOS)
-"""The supported levels. Bounded staleness, eventual consistency and their presets take bounds."""
+"""Bounded staleness, eventual consistency and their presets take bounds."""
 
 DEFAULT_LEVELS: Final = tuple(level for level in LEVELS if level not in COSMOS)
-"""The levels that are checked if none is requested. They need no bounds."""
 IMPLICATIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "linearizable": ("cosmos-strong",),
     "sequentially-consistent": ("causal-memory", "causal-convergence", "cosmos-session"),
@@ -108,7 +107,6 @@ def check(
 
 
 def is_supported(name: str) -> bool:
-    """Whether `check` supports this level, ignoring any bounds."""
     return bounds.parse_name(name) in LEVELS
 
 

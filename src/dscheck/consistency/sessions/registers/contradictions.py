@@ -60,7 +60,6 @@ def _is_evidence_conclusive(accesses: SessionAccesses) -> bool:
 
 
 def find_internal_inconsistency(engine_accesses: _engine.Accesses, explainer: AccessExplainer) -> str | None:
-    """Describe a read that contradicts its own transaction, if there is one."""
     if explainer.accesses.history.micro is None:
         return None
     bad_reads = _find_future_reads(engine_accesses, explainer.accesses)
@@ -72,7 +71,6 @@ def find_internal_inconsistency(engine_accesses: _engine.Accesses, explainer: Ac
 
 
 def _find_future_reads(engine_accesses: _engine.Accesses, accesses: SessionAccesses) -> IntArray:
-    """Find reads of values that their own transaction wrote only later."""
     access, source = Sources.of(engine_accesses)
     reads, writes = access[source >= 0], source[source >= 0]
     row = accesses.columns["row"]
@@ -149,7 +147,6 @@ def find_impossible_list(explainer: AccessExplainer) -> str | None:
     key, lists = (columns[name].astype(np.int64) for name in ("key", "list"))
     length = np.diff(offsets)[lists[reads]]
     order = reads[np.lexsort((length, key[reads]))]
-    # For each key, the read of its longest list.
     longest = order[np.append(np.diff(key[order]) != 0, True)]
     longest_length = np.diff(offsets)[lists[longest]]
     # `item` has the elements of all these lists, one list after another, and `positions` the index in each.

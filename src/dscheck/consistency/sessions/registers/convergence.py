@@ -51,8 +51,7 @@ def check_level(
     if level.time is not None and history.invoke_time is None:
         return Finding(inconclusive="the history has no timestamps")
     columns = explainer.accesses.columns
-    # The arrays from here to `is_late` are parallel to `access`, which lists the accesses that count. It
-    # omits indeterminate writes that no read saw, since those need not have happened.
+    # The arrays from here to `is_late` are parallel to `access`.
     access, source = Sources.of(engine_accesses)
     key = columns["key"][access].astype(np.int64)
     pending = columns["flags"][access].astype(np.int64) & PENDING != 0
@@ -62,7 +61,6 @@ def check_level(
     end = columns[end_column][access].astype(np.int64)
     row = columns["row"][access].astype(np.int64)
     quiescent_at = _compute_quiescence_times(key, pending, row, access, source, end)
-    # An access is late if it began after its key's last write, and after any deadline.
     is_late = (quiescent_at >= 0) & (begin > quiescent_at + (level.time or 0))
     late_reads = np.flatnonzero(is_late & (source != NOT_A_READ))
     if history.final is not None and level.time is None:
@@ -104,10 +102,8 @@ def check_level(
 
 
 def _mark_last_reads(key: IntArray, session: IntArray, begin: IntArray) -> npt.NDArray[np.bool_]:
-    """Mark each session's last read of each key."""
     order = np.lexsort((begin, session, key))
     is_last = np.empty(len(order), np.bool_)
-    # In this order, a read is the last of its group if the next one has another session or key.
     is_last[order] = np.append((np.diff(session[order]) != 0) | (np.diff(key[order]) != 0), True)
     return is_last
 
@@ -129,7 +125,6 @@ def _compute_quiescence_times(
     """
     is_write = source == NOT_A_READ
     effective_by = np.where(is_write, end, 0)
-    # By access, its index in the arrays.
     index_of = np.full(int(access.max(initial=0)) + 1, -1, np.int64)
     index_of[access] = np.arange(len(access))
     reads = np.flatnonzero(source >= 0)
@@ -175,7 +170,6 @@ def _report_not_converged(
     everyday: str,
     measures: dict[str, int],
 ) -> Finding:
-    """Return a violation if there is a deadline or a marked final read, and otherwise no verdict."""
     if level.time is None and explainer.accesses.history.final is None:
         return Finding(
             inconclusive=f"the history ends before the reads converge: {sentence}", measures=measures

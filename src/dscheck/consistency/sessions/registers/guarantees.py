@@ -61,7 +61,6 @@ class _SessionViolation(NamedTuple):
 
     session: int
     access: int
-    """The access that violates the guarantee."""
     prior: int
     """The session's earlier access that it conflicts with."""
     cycle: list[int]
@@ -143,7 +142,6 @@ def _build_anomaly(
 def _explain_violation(
     explainer: AccessExplainer, level: str, pair: tuple[int, int], cycle: list[int], source: Mapping[int, int]
 ) -> str:
-    """Explain why two accesses of a session violate a guarantee. Name the writes if the values are equal."""
     prior, access = pair
     if prior == access:  # the cycle has no step of a session
         return f"the history shows the writes in contradictory orders, so none respects {level}"

@@ -50,7 +50,6 @@ _COMMON_NAME: Final = "each level can be satisfied separately, but no single exe
 
 
 def expand_preset(preset: BoundedLevel) -> tuple[BoundedLevel, ...]:
-    """Return the levels of a preset. Raise DscheckError for bounded staleness without bounds."""
     prefix = BoundedLevel("consistent-prefix")
     match preset.name:
         case "cosmos-strong":
@@ -162,7 +161,6 @@ def _explain_step(
 
 
 def _find_previous_access(explainer: AccessExplainer, sources: Mapping[int, int], read: int) -> int:
-    """Return the previous access to the same key in the read's session, or -1."""
     key, before = explainer.accesses.columns["key"], explainer.accesses.columns["before"]
     access = int(before[read])
     while access != NO_ACCESS and (key[access] != key[read] or access not in sources):

@@ -41,8 +41,6 @@ class Version(NamedTuple):
 
 
 class KeyBounds(NamedTuple):
-    """The bounds on the staleness of one key."""
-
     key_number: int
     """The keys are numbered in the order of their first access."""
     lower: int
@@ -94,7 +92,6 @@ def _format_lag(lower: int, *, is_time: bool) -> str:
 
 
 def _describe_stale_read(explainer: AccessExplainer, worst: KeyBounds, age: str, *, is_time: bool) -> str:
-    """Say that a newer write had taken effect before the stale read."""
     stale, newer = worst.versions[0], worst.versions[-1]
     write = explainer.describe(newer.write)
     if newer.first_completed not in (newer.write, -1):
@@ -104,7 +101,6 @@ def _describe_stale_read(explainer: AccessExplainer, worst: KeyBounds, age: str,
 
 
 def _describe_two_reads(explainer: AccessExplainer, worst: KeyBounds, age: str, *, is_time: bool) -> str:
-    """Say that each of two versions was read after the other had taken effect."""
     one, other = worst.versions[0], worst.versions[-1]
     claim = age if is_time else "did not return the latest version"
     return (
@@ -136,7 +132,6 @@ def _select_witness_accesses(
     accesses = [stale.write, stale.last_read]
     for version in newer:
         accesses.append(version.write)
-        # If a write overlaps the stale read, another access must show that it had taken effect.
         if is_time or end[version.write] >= begin[stale.last_read]:
             accesses.append(version.first_completed)
         if proof == "either":
@@ -145,7 +140,6 @@ def _select_witness_accesses(
         newer_begin = begin[newer[0].last_read]
     else:
         newer_begin = min(begin[version.write] for version in newer)
-    # Likewise, if the stale write overlaps the newer accesses, another must show that it came first.
     if stale.write >= 0 and end[stale.write] >= newer_begin:
         accesses.append(stale.first_completed)
     return [access for access in accesses if access >= 0]
@@ -170,7 +164,6 @@ def _select_versions(
 
 
 def _describe_excess(measure: str, allowed: int, lower: int) -> tuple[str, ...]:
-    """State the requested and the minimal k, if they differ by more than one."""
     if measure == "time" or lower == allowed + 1:
         return ()
     return (f"the bound is k={allowed}, but the reads need at least k={lower}",)
@@ -179,7 +172,6 @@ def _describe_excess(measure: str, allowed: int, lower: int) -> tuple[str, ...]:
 def _build_exhaustive_anomaly(
     explainer: AccessExplainer, measure: str, worst: KeyBounds, allowed: int, key_count: int
 ) -> Anomaly:
-    """Build the anomaly for a key whose orders were all tried, so that there is no small witness."""
     lower = worst.lower
     accesses = find_accesses_of_key(explainer, worst.key_number)
     is_time = measure == "time"
@@ -202,7 +194,6 @@ def _build_exhaustive_anomaly(
 
 
 def _build_unbounded_anomaly(explainer: AccessExplainer, worst: KeyBounds, key_count: int) -> Anomaly:
-    """Build the anomaly for a key whose reads no amount of staleness explains."""
     proof, versions = worst.proof, worst.versions
     shown = [access for version in versions for access in version if access >= 0]
     if proof == "future":
@@ -235,7 +226,6 @@ def _build_unbounded_anomaly(explainer: AccessExplainer, worst: KeyBounds, key_c
 
 
 def find_accesses_of_key(explainer: AccessExplainer, key_number: int) -> list[int]:
-    """Return all accesses of a key, given its number in the order of the keys' first accesses."""
     key = explainer.accesses.columns["key"]
     codes, first = np.unique(key, return_index=True)
     accesses: list[int] = np.flatnonzero(key == codes[np.argsort(first)[key_number]]).tolist()

@@ -63,7 +63,6 @@ def measure_staleness(engine_accesses: _engine.Accesses, accesses: SessionAccess
 def _compute_distribution(
     engine_accesses: _engine.Accesses, accesses: SessionAccesses, measure: str
 ) -> dict[str, Any]:
-    # For each read: its index among the accesses, and the bounds on its lag.
     access, lower, upper = (np.frombuffer(part, np.int64) for part in engine_accesses.lags(measure))
     is_completed = accesses.columns["end"][access] != NEVER
     access, lower, upper = access[is_completed], lower[is_completed], upper[is_completed]
@@ -158,12 +157,7 @@ def _compute_curve(lower: IntArray, upper: IntArray) -> list[tuple[int, float, f
 
 
 def format_measures(measures: Mapping[str, Any]) -> Iterator[str]:
-    """Format the `measures` of a bounded-staleness result for the terminal.
-
-    For registers, the entry `staleness` is the result of `measure_staleness`. Each measure gets two lines,
-    without the quantiles that equal the maximum. A history of sets has no such entry, but may have
-    `enough_t`, an upper bound on the lag in time, which gets one line.
-    """
+    """Format the measures of bounded staleness. Those of a history of sets have no entry `staleness`."""
     if "staleness" not in measures and measures.get("enough_t") is not None:
         yield f"stale by time: at most {format_span(measures['enough_t'])}"
     for measure, distribution in measures.get("staleness", {}).items():
@@ -198,7 +192,6 @@ def format_percent(share: float) -> str:
 
 
 def _format_range(bounds: tuple[Any, Any], format_bound: Callable[[Any], str]) -> str:
-    """Return `3` or `3 to 5`."""
     low, high = bounds
     return (
         format_bound(low)

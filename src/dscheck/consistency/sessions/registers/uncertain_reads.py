@@ -49,7 +49,6 @@ class PossibleWorlds:
 
     @classmethod
     def from_history(cls, history: History) -> PossibleWorlds:
-        """Create the worlds. Raise DscheckError unless the history is of registers."""
         return cls(extract_accesses(history))
 
     def with_times_of(self, history: History) -> PossibleWorlds:
@@ -84,7 +83,6 @@ class PossibleWorlds:
         reads = reads[flags[source[reads]] & PENDING != 0]
         seen_by: dict[int, int] = {}
         indeterminate = set(row[flags & PENDING != 0].tolist())
-        # Each read of an indeterminate write, with the reader's row and the writer's row.
         candidates = [
             (int(access[index]), int(row[access[index]]), int(row[source[index]])) for index in reads.tolist()
         ]
@@ -143,7 +141,6 @@ class PossibleWorlds:
 
     @cached_property
     def thin_air(self) -> IntArray:
-        """The reads of values that were never written."""
         thin_air, _ = self.certain.unknown()
         return np.frombuffer(thin_air, np.int64)
 
@@ -164,7 +161,6 @@ class PossibleWorlds:
         return _engine.Accesses(columns, offsets, items, initial=accesses.initial, guess=guess, tick=tick)
 
     def is_aborted_read(self, access: int) -> bool:
-        """Whether a failed operation tried to write the value that this access read."""
         history = self.accesses.history
         key, value = (int(self.accesses.columns[name][access]) for name in ("key", "value"))
         failed = history.outcome == FAIL
@@ -183,7 +179,6 @@ class PossibleWorlds:
         return bool((is_failed & (micro.key == key) & (micro.value == value) & (micro.kind != READ)).any())
 
     def list_warnings(self, level: BoundedLevel, *, is_violated: bool = False) -> tuple[str, ...]:
-        """List the reasons why a verdict is weaker than it looks."""
         counts, warnings = self.counts, []
         if counts["reads"] and counts["writes"]:
             written = np.unique(self.accesses.columns["key"][self.accesses.columns["write"] != 0])

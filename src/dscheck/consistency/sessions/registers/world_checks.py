@@ -2,8 +2,8 @@
 
     ann: write(1); write(2); write(1); read() -> 1
 
-This satisfies read-your-writes only if the read saw the last write, so the certain world cannot prove the
-level.
+This satisfies read-your-writes only if the read saw the last write. The certain world omits that read, so it
+can only refute a level. The proof comes from the likely world.
 
 An upper bound on staleness comes with the proof that the level holds, so it is cleared whenever that proof is
 in doubt.
@@ -39,8 +39,6 @@ from dscheck.consistency.sessions.registers.uncertain_reads import PossibleWorld
 
 @dataclass(frozen=True, slots=True)
 class Checker:
-    """The algorithm of one level: its description for the report, and the function that runs it."""
-
     algorithm: str
     run: Callable[[_engine.Accesses, AccessExplainer, BoundedLevel, Limits], Finding]
     forbids_thin_air: bool = True
@@ -56,7 +54,6 @@ class _Conclusion(NamedTuple):
 def check_in_worlds(
     worlds: PossibleWorlds, level: BoundedLevel, checker: Checker, limits: Limits
 ) -> LevelResult:
-    """Check a level in the order of events that `worlds` has."""
     start = time.perf_counter()
     explainer = AccessExplainer(worlds.accesses, worlds.seen_by)
     of_worlds, measures = _run_in_worlds(worlds, explainer, level, checker, limits)
@@ -83,11 +80,10 @@ def check_in_worlds(
 def _run_in_worlds(
     worlds: PossibleWorlds, explainer: AccessExplainer, level: BoundedLevel, checker: Checker, limits: Limits
 ) -> tuple[_Conclusion, dict[str, Any]]:
-    """Return the conclusion and the measures."""
     certain = checker.run(worlds.certain, explainer, level, limits)
     verdict, reason, anomalies = certain.verdict, certain.reason, certain.anomalies
     measures = dict(certain.measures)
-    # This is the exception to the rule that a violation in the certain world is real.
+    # Only for this level, a violation in the certain world may not be real.
     if verdict is Verdict.VIOLATED and level.name == "eventual" and worlds.may_miss_pending_write:
         verdict, anomalies = Verdict.UNDECIDED, ()
         reason = "an indeterminate write of a repeated value may have been the last write"

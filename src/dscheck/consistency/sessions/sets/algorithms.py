@@ -63,7 +63,6 @@ class SetHistory:
 
     @classmethod
     def from_history(cls, history: History) -> SetHistory:
-        """Extract the changes and reads. Raise DscheckError for other data types, or TooLargeError."""
         changes = extract_changes(history)
         has_result = (history.outcome == OK) & ((history.result != NIL) | history.calls("read"))
         bytes_per_read = changes.bit_count // 8 * _BIT_SETS_PER_READ
@@ -89,7 +88,6 @@ class SetHistory:
         return SetFormatter(self.changes, self.reads)
 
     def build_anomaly(self, name: str, everyday: str, row: int, witness: Witness, count: int = 1) -> Anomaly:
-        """Build an anomaly whose key is the set of the operation at `row`."""
         history = self.changes.history
         key = history.values.value(int(history.key[row]))
         return Anomaly(name=name, everyday=everyday, witness=witness, key=key, count=count)
@@ -103,16 +101,11 @@ class SetHistory:
 
     @cached_property
     def chains(self) -> list[Chain | tuple[SetRead, SetRead]]:
-        """For each set, its reads ordered by inclusion, or two reads of which neither contains the other."""
         return [*build_chains(self.changes, self.reads)]
 
 
 def _check_visibility(sets: SetHistory, level: BoundedLevel, budget: Budget) -> Finding:
-    """Find reads that lack a change that the level requires them to see.
-
-    Read-your-writes, for example, requires a read to see the earlier changes of its session. A level that is
-    one guarantee gets an anomaly for each session, and one that combines several gets a single anomaly.
-    """
+    """A level that is one guarantee gets an anomaly for each session. Any other gets a single anomaly."""
     guarantees = GUARANTEES_BY_LEVEL[level.name]
     if violations := RequiredVisibility(sets.changes, sets.reads, guarantees).find_violations(budget):
         builder = WitnessBuilder(sets.changes, sets.reads, guarantees)
@@ -148,7 +141,6 @@ def _check_visibility(sets: SetHistory, level: BoundedLevel, budget: Budget) -> 
 
 
 def _find_incomparable_reads(sets: SetHistory) -> Finding | None:
-    """Find two reads that no single order of the additions explains."""
     pairs = [chain for chain in sets.chains if not isinstance(chain, Chain)]
     if not pairs:
         return None
@@ -222,7 +214,6 @@ def _check_staleness(sets: SetHistory, level: BoundedLevel, _budget: Budget) -> 
 
 
 def _find_worst_inversion(sets: SetHistory, history: History) -> Inversion | None:
-    """Find the greatest conflict between the order that the reads show and this history's real time."""
     finder = InversionFinder(
         sets.changes, sets.reads, AccessTimes.from_history(history, np.arange(len(history)))
     )
@@ -231,7 +222,6 @@ def _find_worst_inversion(sets: SetHistory, history: History) -> Inversion | Non
 
 
 def _check_convergence(sets: SetHistory, level: BoundedLevel, _budget: Budget) -> Finding:
-    """Check that the final reads contain every element that was certainly added and never removed."""
     history = sets.changes.history
     if not history.ordered_in_time:
         return Finding(inconclusive="the history has no real-time order, so the last addition is unknown")

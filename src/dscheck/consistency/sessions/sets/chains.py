@@ -66,8 +66,7 @@ def build_chains(changes: SetChanges, reads: Sequence[SetRead]) -> Iterator[Chai
             yield states[earlier][0], states[later][0]
             continue
         elements = tuple(changes.list_permanent_elements(key))
-        # One bit represents each element: that of its only addition, or else an extra bit that stands for any
-        # of its additions, and is listed last.
+        # The last bit represents the element: that of its only addition, or else its presence bit.
         bits = [changes.elements[key][element][-1] for element in elements]
         # The states that lack an element come first, so their count is the index of the first that has it.
         first_state = np.zeros(len(bits), np.int64)
@@ -110,7 +109,6 @@ def find_cycle(changes: SetChanges, chains: Sequence[Chain], *, choose: bool) ->
 def _iter_constraints(
     changes: SetChanges, chains: Sequence[Chain], *, choose: bool
 ) -> Iterator[tuple[_Node, _Node]]:
-    """Yield the pairs (earlier, later) that the order must respect."""
     # Session order. An addition whose outcome is unknown may take effect late, so it precedes no other.
     for begin, end in changes.sessions:
         last_acknowledged = -1

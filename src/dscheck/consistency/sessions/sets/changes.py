@@ -89,7 +89,6 @@ class SetChanges:
         return [bit for bit in self.elements.get(key, {}).get(element, ()) if bit < len(self.rows)]
 
     def list_permanent_elements(self, key: int) -> list[int]:
-        """List the elements that were added to a set, and are neither initial nor ever removed."""
         return [
             element
             for element in self.elements.get(key, ())
@@ -98,7 +97,6 @@ class SetChanges:
 
     @cached_property
     def session_of(self) -> IntArray:
-        """The session of each change."""
         return np.repeat(np.arange(len(self.sessions)), [end - begin for begin, end in self.sessions])
 
     @cached_property
@@ -124,7 +122,6 @@ def pack_bits(bits: npt.ArrayLike, count: int) -> int:
 
 
 def unpack_bits(bits: int, count: int) -> npt.NDArray[np.bool_]:
-    """Return the first `count` bits of a bit set as a boolean array."""
     data = np.frombuffer(bits.to_bytes(count // 8 + 1, "little"), np.uint8)
     return np.unpackbits(data, count=count, bitorder="little").astype(np.bool_)
 

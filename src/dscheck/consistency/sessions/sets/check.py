@@ -46,8 +46,6 @@ from dscheck.specifications.sets import Set
 LEVELS: Final = (*GUARANTEES_BY_LEVEL, "consistent-prefix", "bounded-staleness", "eventual")
 """The last two take a time bound. Only those of `GUARANTEES_BY_LEVEL` are checked for removals too."""
 _FORBIDDING_THIN_AIR: Final = frozenset(LEVELS) - set(GUARANTEES)
-"""The levels that require every element read to have been added: all but the four single session guarantees.
-"""
 
 
 def check(
@@ -122,11 +120,8 @@ def _validate_level(level: BoundedLevel) -> BoundedLevel:
 
 
 def _check_level(sets: SetHistory, level: BoundedLevel, budget: Budget) -> LevelResult:
-    """Run a level's algorithm.
-
-    A pass does not stand if some read matches no state of the set, or if the algorithm ignores removals and
-    the history has some.
-    """
+    """A pass does not stand if some read matches no state of the set, or if the algorithm ignores removals
+    and the history has some."""
     start = time.perf_counter()
     algorithm, find = CHECKERS[level.name]
     finding = find(sets, level, budget)

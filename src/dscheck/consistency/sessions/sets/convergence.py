@@ -30,8 +30,6 @@ from dscheck.histories.history import INFO, NEVER, OK
 
 @dataclass(frozen=True, slots=True)
 class FinalReads:
-    """The reads after the last change."""
-
     count: int
     """The number of final reads, including any that `find_final_reads` does not check."""
     incomplete: tuple[tuple[SetRead, int], ...]
@@ -86,7 +84,6 @@ def find_final_reads(changes: SetChanges, reads: Sequence[SetRead], time: int | 
 
 
 def _find_indeterminate_elements(changes: SetChanges) -> int:
-    """Return the bits of the elements whose additions are all indeterminate."""
     outcome_of_change = changes.history.outcome[changes.rows]
     indeterminate = [
         bits[-1]

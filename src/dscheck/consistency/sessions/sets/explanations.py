@@ -22,7 +22,6 @@ class SetFormatter:
         return format_process(history.values.value(int(history.process[row])))
 
     def format_location(self, row: int) -> str:
-        """Return `(line 5)`."""
         return f"({format_location(self.changes.history, row)})"
 
     def format_element(self, bit: int) -> str:
@@ -36,29 +35,24 @@ class SetFormatter:
         return int(self.changes.rows[bit])
 
     def format_change(self, bit: int) -> str:
-        """Return `added 3 (line 4)` or `removed 3 (line 4)`."""
         return (
             f"{self._choose_verb(self.get_row(bit))} {self.format_element(bit)} "
             f"{self.format_location(self.get_row(bit))}"
         )
 
     def format_read(self, read: SetRead) -> str:
-        """Return `read the set x`, or `found the set x` for a read of a single element."""
         history = self.changes.history
         name = history.values.value(int(history.key[read.row]))
         verb = "read" if history.functions[history.function[read.row]] == "read" else "found"
         return f"{verb} the set" + ("" if name is None else f" {format_value(name)}")
 
     def describe(self, row: int) -> str:
-        """Describe an operation: `process 3 added 2 (line 4)`."""
         history = self.changes.history
         element = format_value(history.values.value(int(history.argument[row])))
         action = f"{verb} {element}" if (verb := self._choose_verb(row)) else "read the set"
         return f"{self.format_process(row)} {action} {self.format_location(row)}"
 
     def explain_incomparable(self, left: SetRead, right: SetRead) -> Witness:
-        """Explain two reads that each contain an element that the other lacks."""
-        # `absent` is an addition that only `left` lacks, and `present` is one that only `right` lacks.
         absent = find_lowest_bit(left.observation.missing & ~right.observation.missing)
         present = find_lowest_bit(right.observation.missing & ~left.observation.missing)
         first = self._describe_partial_read(left, present, absent)
@@ -132,7 +126,6 @@ class SetFormatter:
         return self._choose_verb(row) == "removed"
 
     def _choose_verb(self, row: int) -> str:
-        """Return "added" or "removed"; empty for a read."""
         history = self.changes.history
         return {"add": "added", "remove": "removed"}.get(history.functions[history.function[row]], "")
 
@@ -144,7 +137,6 @@ class SetFormatter:
         )
 
     def _get_element_bits(self, row: int) -> int:
-        """Return all bits of the element that an operation added."""
         history = self.changes.history
         by_element = self.changes.elements[int(history.key[row])]
         return sum(1 << bit for bit in by_element[int(history.argument[row])])

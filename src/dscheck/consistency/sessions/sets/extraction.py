@@ -30,7 +30,6 @@ _FUNCTIONS = ("add", "remove", "contains", "read")
 
 
 def extract_changes(history: History) -> SetChanges:
-    """Number the changes of a history. Raise DscheckError if it has a function other than `_FUNCTIONS`."""
     _validate_functions(history)
     processes, session = np.unique(history.process, return_inverse=True)
     # The result False means that the set did not change.
@@ -176,7 +175,6 @@ class ReadDecoder:
         """The index and the removals of each initial element that has any."""
 
     def decode_full_read(self, result: int) -> Observation:
-        """Decode a read of the whole set. Raise DscheckError if the result is not a collection."""
         items = self._decode_elements(result)
         # For each element read: its index, and whether it is one that the set can contain. NIL only pads the
         # array, for an element that is greater than all known ones.
@@ -190,7 +188,6 @@ class ReadDecoder:
         # `_session_of` has an entry for each change, so the bits from its length on are presence bits.
         certain = visible[visible < len(self._session_of)]
         sessions = self._session_of[certain]
-        # Sort these additions by session, to find the last one of each.
         order = np.lexsort((certain, sessions))
         is_last = np.append(np.diff(sessions[order]) != 0, True)[: len(certain)]
         return Observation(
@@ -251,7 +248,6 @@ class ReadDecoder:
 
     @cached_property
     def _repeated_elements(self) -> frozenset[int]:
-        """The non-initial elements that several operations added."""
         added = self._elements.items()
         return frozenset(code for code, bits in added if len(bits) > 1 and code not in self._initial)
 

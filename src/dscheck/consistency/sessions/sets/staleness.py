@@ -30,8 +30,6 @@ from dscheck.histories.history import NEVER
 
 
 class _Event(NamedTuple):
-    """The start or the end of an operation."""
-
     time: int
     row: int
 
@@ -48,7 +46,6 @@ class Inversion:
     """Nanoseconds from the other operation's completion to this operation's start; at least 1."""
     row: int
     completed_row: int
-    """The row of the other operation."""
     is_read: bool
     """Whether the late operation is a read. If not, no bound suffices, because only reads may start earlier.
     """
@@ -79,15 +76,12 @@ class _Extremes:
 
 @dataclass(frozen=True)
 class InversionFinder:
-    """Finds conflicts between the order of a chain and real time."""
-
     changes: SetChanges
     reads: Sequence[SetRead]
     times: AccessTimes
     """Indexed by history row."""
 
     def find_worst(self, chain: Chain) -> Inversion | None:
-        """Return the inversion in one set that needs the largest bound, if there is any."""
         # Chain position 2n has the additions that state n is the first to contain, and 2n + 1 has its reads.
         # The last position has the additions that no read saw. Each operation must precede all those at later
         # positions.
@@ -145,7 +139,6 @@ class InversionFinder:
         return _Event(int(self.times.columns["ended"][row]), row)
 
     def _find_inversions(self, before: _Extremes, end: _Event) -> Iterator[Inversion]:
-        """Yield the operations in `before` that started after the end of one that must follow them."""
         for start, is_read in ((before.last_add_start, False), (before.last_read_start, True)):
             if start.time > end.time:
                 lag = start.time // self.times.ticks_per_ns - end.time // self.times.ticks_per_ns

@@ -83,16 +83,14 @@ class RequiredVisibility:
         self._required_so_far: list[list[int]] = [[] for _ in changes.sessions]
         """By session, the changes required by each read and all earlier ones."""
         self._index_in_session: list[int] = []
-        """For each read, the number of earlier reads in its session."""
         self.required = [0] * len(reads)
-        """The changes that must be visible to each read."""
         for read in reads:
             self._index_in_session.append(len(self._next_changes[read.session]))
             self._next_changes[read.session].append(read.next_change)
             self._required_so_far[read.session].append(0)
 
     def find_violations(self, budget: Budget) -> list[Violation]:
-        """Find the reads that violate the level. Raise TimeoutError if the budget expires."""
+        """Raises TimeoutError if the budget expires."""
         while self._propagate(budget) and self._needs_iteration:
             pass
         violations = []

@@ -38,8 +38,6 @@ _Path = list[int | SetRead]
 
 
 class WitnessBuilder:
-    """Explains the violations of one level."""
-
     def __init__(self, changes: SetChanges, reads: Sequence[SetRead], guarantees: Guarantees) -> None:
         self._changes, self._reads, self._guarantees = changes, reads, guarantees
         self._formatter = SetFormatter(changes, reads)
@@ -100,7 +98,6 @@ class WitnessBuilder:
         return f"{cause} and then {formatter.format_change(seen)}; {effect}"
 
     def _describe_read(self, read: SetRead, preposition: str, change: int) -> str:
-        """Describe a read by the element of a change: `process 3 read the set with 2 (line 5)`."""
         formatter = self._formatter
         return (
             f"{formatter.format_process(read.row)} {formatter.format_read(read)} {preposition} "
