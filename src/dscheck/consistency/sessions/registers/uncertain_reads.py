@@ -178,7 +178,7 @@ class PossibleWorlds:
         is_failed = np.repeat(failed, np.diff(micro.offsets))
         return bool((is_failed & (micro.key == key) & (micro.value == value) & (micro.kind != READ)).any())
 
-    def list_warnings(self, level: BoundedLevel, *, is_violated: bool = False) -> tuple[str, ...]:
+    def list_warnings(self, level: BoundedLevel, untested_reason: str) -> tuple[str, ...]:
         counts, warnings = self.counts, []
         if counts["reads"] and counts["writes"]:
             written = np.unique(self.accesses.columns["key"][self.accesses.columns["write"] != 0])
@@ -186,8 +186,8 @@ class PossibleWorlds:
                 warnings.append(f"no write was recorded for {unwritten:,} of {plural(counts['keys'], 'key')}")
         if counts["sessions"] == 1:
             warnings.append("the history has only one process, so no anomaly between processes was possible")
-        if not is_violated and (reason := self.explain_untested(level)):
-            warnings.append(format_untested(str(level), reason))
+        if untested_reason:
+            warnings.append(format_untested(str(level), untested_reason))
         ambiguous_reads = len(self.ambiguous) - self.accesses.failed_comparisons
         if count := len(self.thin_air):
             warnings.append(f"{plural(count, 'read')} returned a value that was never written")

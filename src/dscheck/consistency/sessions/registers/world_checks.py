@@ -60,7 +60,7 @@ def check_in_worlds(
     verdict, reason, anomalies = _apply_impossible_reads(worlds, explainer, level, checker, of_worlds)
     if verdict is not of_worlds.verdict:
         measures = bounded_staleness.clear_upper_bounds(measures)
-    is_violated = verdict is Verdict.VIOLATED
+    untested_reason = "" if verdict is Verdict.VIOLATED else worlds.explain_untested(level)
     counts = worlds.counts
     covered = f"{plural(counts['reads'], 'read')} and {plural(counts['writes'], 'write')}"
     scope = f"of {plural(counts['keys'], 'key')} in {plural(counts['sessions'], 'session')}"
@@ -70,11 +70,11 @@ def check_in_worlds(
         covered=f"{covered} {scope}" + (f"; {reason}" if reason else ""),
         algorithm=checker.algorithm,
         anomalies=anomalies,
-        warnings=worlds.list_warnings(level, is_violated=is_violated),
+        warnings=worlds.list_warnings(level, untested_reason),
         measures=measures,
         seconds=time.perf_counter() - start,
     )
-    return mark_untested(result, worlds.explain_untested(level))
+    return mark_untested(result, untested_reason)
 
 
 def _run_in_worlds(
