@@ -14,6 +14,7 @@ things differ:
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -91,15 +92,9 @@ def _check(task: PartitionTask) -> PartitionResult:
         return check_interpreted(variant, LEVEL, budget.remaining())
 
     [result] = check(interpretation)
-    back_to_back = np.isin(history.line, back_to_back_lines)
-    # The first check treats back-to-back calls as concurrent, so a violation there is certain. A pass needs
-    # the shared order if some process changed keys between such calls (`has_ties`). A violation under that
-    # order proves nothing, because another shared order might pass.
-    if result.verdict is Verdict.HOLDS and plan.has_ties and back_to_back.any():
-        [by_line] = check(
-            interpretation.change(lambda original: _break_ties_by_line(original, back_to_back, plan))
-        )
-        result = undecided_if_holds(result, _TIES) if by_line.verdict is Verdict.VIOLATED else by_line
+    # That check treats back-to-back calls as concurrent, so a violation is certain, but a pass may not be.
+    if result.verdict is Verdict.HOLDS and plan.has_ties:
+        result = _confirm_in_line_order(result, interpretation, back_to_back_lines, plan, check)
     readings = list(iter_readings(interpretation, [result], has_beginning=not partition.continues))
     [result] = add_advice(*check_readings(interpretation, [result], readings, check))
     activity = measure_activity(history, plan.decisions, lambda rows: check(interpretation.without(rows)))
@@ -140,6 +135,21 @@ def _check_agreement(plan: PartitionPlan, recorded: History) -> None:
         raise refuse(recorded, ALL_ARGUMENTS, IN_MEMORY_FIX)
 
 
+def _confirm_in_line_order(
+    passed: LevelResult,
+    interpretation: Interpretation,
+    back_to_back_lines: npt.NDArray[np.int64],
+    plan: PartitionPlan,
+    check: Callable[[Interpretation], list[LevelResult]],
+) -> LevelResult:
+    back_to_back = np.isin(interpretation.recorded.line, back_to_back_lines)
+    if not back_to_back.any():
+        return passed
+    [by_line] = check(interpretation.change(lambda history: _break_ties_by_line(history, back_to_back, plan)))
+    # A violation proves nothing, because another order that all partitions share might pass.
+    return undecided_if_holds(passed, _TIES) if by_line.verdict is Verdict.VIOLATED else by_line
+
+
 def _break_ties_by_line(
     history: History, back_to_back: npt.NDArray[np.bool_], plan: PartitionPlan
 ) -> History:
@@ -155,10 +165,10 @@ def _break_ties_by_line(
        has a call of the same process from 5 to 5. The longer call must still begin last.
     """
     is_instantaneous = back_to_back & (history.invoke_time == history.return_time)
-    late = np.concatenate([back_to_back, is_instantaneous])
+    in_group_2 = np.concatenate([back_to_back, is_instantaneous])
     is_early = np.isin(history.line, plan.metadata.early_lines)
-    latest = np.concatenate([is_early, np.zeros_like(is_early)]).astype(np.int64)
-    return break_ties(history, np.where(late, np.tile(history.line, 2), 0), latest)
+    in_group_3 = np.concatenate([is_early, np.zeros_like(is_early)]).astype(np.int64)
+    return break_ties(history, np.where(in_group_2, np.tile(history.line, 2), 0), in_group_3)
 
 
 def _qualify_by_cut(history: History, anomaly: Anomaly) -> Anomaly:
