@@ -5,11 +5,9 @@ each read identifies its write. A key that does not meet such a condition is lef
 
     datatype         the interface: `Algorithm`, and the `KeyResult` that it gives for each key
     dispatch         runs the algorithm that a data type declares
-    engine           calls the algorithms in Rust, which these three configure:
-      registers
-      collections
-      sets_and_locks
-    logs, payments, unique_ids   the algorithms in Python
+    engine           calls the algorithms in Rust
+    registers        configures them for registers; so do `collections` and `sets_and_locks` for their types
+    logs             an algorithm in Python, as are `payments` and `unique_ids`
     witness          reduces a violation to a few operations
 
 The engine works on numbers. It gets the *function role* of each function: for a queue, `enqueue` PUTS,
