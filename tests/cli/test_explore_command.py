@@ -73,13 +73,13 @@ def test_exit_codes(code: int, args: list[object]) -> None:
     assert result.exit_code == code, result.output
 
 
-def test_the_verdict_comes_first_then_numbers_then_the_trace() -> None:
+def test_the_verdict_comes_first_then_the_reason_the_trace_and_the_numbers() -> None:
     lines = dscheck("explore", f"{FILE}:Overshoots").output.splitlines()
     assert lines[0] == "Overshoots violates never_above for c = c1, after 2 steps"
     assert lines[1] == "  climbers 1, top 3"
-    assert lines[3].startswith("  covered   5 states, ")
+    assert lines[-4].startswith("  covered   5 states, ")
     assert "  1  climb(c1)" in lines
-    assert lines[-3:] == ["     c.height != rung", "       rung = 4", "       c.height = 4"]
+    assert lines[4:7] == ["     c.height != rung", "       rung = 4", "       c.height = 4"]
 
 
 def test_help_lists_the_parameters_of_the_model() -> None:

@@ -15,7 +15,9 @@ from command import dscheck, popen
 def test_a_proof_exits_with_0() -> None:
     done = dscheck("prove", "two_phase_commit", "--nodes", 2)
     assert done.exit_code == 0
-    assert done.output.startswith("TwoPhaseCommit is proved: consistent holds in every state\n  nodes 2\n")
+    assert done.output.startswith(
+        "TwoPhaseCommit is proved by induction: consistent holds in every state\n  nodes 2\n"
+    )
 
 
 def test_a_mutant_exits_with_1() -> None:

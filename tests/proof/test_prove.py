@@ -88,10 +88,42 @@ def test_a_missing_lemma_gives_a_cti() -> None:
     assert "reachable no: the trace's first state is not among the model's 3 states" in str(proof)
 
 
+def test_a_complete_search_is_reported_beside_a_cti() -> None:
+    proof = prove(Pair())
+    expect_cti(proof)
+    assert "not proved by induction, although unspoiled holds in all its 3 states" in proof.sentence()
+    assert proof.to_json()["holds_by_search"]
+
+
+@pytest.mark.slow
+def test_a_partial_search_proves_nothing() -> None:
+    class Bounded(Pair):
+        @bound
+        def near(self) -> bool:
+            return self.a < 1
+
+    assert not prove(Pair(), search=2).holds_by_search
+    assert not prove(Bounded()).holds_by_search
+
+
+@pytest.mark.slow
+def test_a_complete_search_replaces_an_expensive_induction_unless_that_was_asked_for(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    for limit in ("_MIN_QUERIES", "_QUERIES_PER_STATE"):
+        monkeypatch.setattr(f"dscheck.checker.search.proof.prove.{limit}", 0)
+    proof = prove(Pair())
+    assert (proof.verdict, proof.stop) == (Verdict.HOLDS, "exhausted")
+    assert proof.sentence() == "Pair is proved by search: unspoiled holds in all its 3 states"
+    assert prove(Helped()).stop == "proved"
+    assert {prove(Pair(), **options).stop for options in ({"time": 3600}, {"search": 2})} == {"gap"}
+    assert prove(Pair(), k=2).stop != "exhausted"
+
+
 def test_a_lemma_makes_the_invariant_inductive() -> None:
     proof = prove(Helped())
     assert (proof.verdict, proof.exit_code, proof.lemmas) == (Verdict.HOLDS, 0, ("equal",))
-    assert proof.sentence() == "Helped is proved: unspoiled holds in every state"
+    assert proof.sentence() == "Helped is proved by induction: unspoiled holds in every state"
     assert proof.audited > 0
 
 
@@ -240,7 +272,7 @@ def test_a_bound_limits_the_proof_and_is_reported() -> None:
             return self.a <= 4
 
     proof = prove(Bounded())
-    assert proof.sentence().endswith("Bounded is proved: small holds in every state within its bound")
+    assert proof.sentence().endswith("is proved by induction: small holds in every state within its bound")
 
     class TooFar(Bounded):
         def small(self) -> bool:

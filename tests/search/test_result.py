@@ -59,16 +59,16 @@ def test_a_large_or_missing_state_graph_is_refused() -> None:
         explore(Ladder(), walks=2).to_networkx()
 
 
-def test_text_has_the_verdict_first_and_the_reason_last() -> None:
+def test_text_has_the_verdict_first_and_then_the_reason() -> None:
     lines = str(explore(Anywhere(top=4))).splitlines()
     assert lines[0] == "Anywhere violates never_above for c = c1, after 2 steps"
-    assert lines[-3:] == ["     c.height != rung", "       rung = 5", "       c.height = 5"]
+    assert lines[4:7] == ["     c.height != rung", "       rung = 5", "       c.height = 5"]
     assert "  0  set-up" in lines
 
 
 def test_time_in_python_is_reported_if_it_dominates() -> None:
     result = explore(Ladder())
-    slow = replace(result, seconds=2.8, python_seconds=2.7)
+    slow = replace(result, shows_states=True, seconds=2.8, python_seconds=2.7)
     assert f"2.8 s, {result.python_calls} Python calls and 2.7 s in Python" in str(slow)
     for cheap in (replace(slow, python_seconds=1.3), replace(slow, seconds=0.5, python_seconds=0.4)):
         assert "in Python" not in str(cheap)

@@ -68,7 +68,7 @@ def test_usage_errors_give_advice(args: list[str], advice: str) -> None:
 def test_a_layered_search_prints_the_same_as_an_explicit_one() -> None:
     explicit, symbolic = (
         dscheck("explore", "two_phase_commit", "--property", "consistent", *more).output.splitlines()
-        for more in ([], [*SYMBOLIC, "--layers"])
+        for more in (["--verbose"], [*SYMBOLIC, "--layers", "--verbose"])
     )
     assert [line for line in symbolic if "  cost  " not in line] == [
         line for line in explicit if "  cost  " not in line

@@ -7,7 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.traces.trace import Change, format_addition
+from dscheck.checker.traces.changes import format_addition
+from dscheck.checker.traces.trace import Change
 
 
 @pytest.mark.parametrize(
@@ -33,8 +34,8 @@ def test_growth_is_shown_as_an_addition(before: str, after: str, addition: str) 
         ("0", "1"),
         ("()", "(1,)"),
         ("''", "'a'"),
-        ("(1, 2)", "(1, 25)"),
-        ("(1, 2)", "(0, 1, 2)"),
+        ("(1, 2)", "(3, 25)"),
+        ("(1,)", "(0, 1)"),
         ("(1, 2)", "(1,)"),
         ("{a, b}", "{b, c, d}"),
         ("(1,)", "{1, 2}"),

@@ -119,7 +119,7 @@ def double_negation(p: Point) -> bool:
         (early, (Point(6),), [("y != y", {"y": "1"})]),
         (over_lines, (Point(1),), [("p.x == 2", {"p.x": "1"})]),
         (choosy, (Point(1, 1),), [("p.x == 2", {"p.x": "1"})]),
-        (none_there, ([Point(2)],), [("any(p.x == 1 for p in points)", {})]),
+        (none_there, ([Point(2)],), [("any(p.x == 1 for p in points)", {"points": "[<2>]"})]),
         (double_negation, (Point(0),), [("p.x", {"p.x": "0"})]),
     ],
 )
@@ -129,6 +129,89 @@ def test_finds_the_deciding_subexpression(
     assert run_explain(function, *args) == expected
 
 
+def total(points: list[Point]) -> int:
+    return sum(p.x for p in points)
+
+
+def via_helper(points: list[Point]) -> bool:
+    return total(points) == 0
+
+
+def via_predicate(q: Point) -> bool:
+    return positive(q)
+
+
+def via_variable(sizes: dict[str, int]) -> bool:
+    largest = max(sizes[name] for name in sizes)
+    return largest < 2
+
+
+def via_early_return(points: list[Point]) -> bool:
+    for p in points:  # noqa: SIM110
+        if p.x > 1:
+            return False
+    return True
+
+
+def short_circuits(p: Point) -> bool:
+    return (p.x if p.y is None else p.y + 1) == 5
+
+
+def pops(stack: list[int]) -> bool:
+    return stack.pop() == 1
+
+
+def take(stack: list[int]) -> int:
+    return stack.pop()
+
+
+def pops_in_helper(stack: list[int]) -> bool:
+    return take(stack) == 1
+
+
+def exhausts(sizes: list[int]) -> bool:
+    doubled = (2 * size for size in sizes)
+    return sum(doubled) == 1
+
+
+def rebinds(n: int) -> bool:
+    return (n := n + 1) == 0
+
+
+def cleans_up(sizes: list[int]) -> bool:
+    try:
+        return len(sizes) == 1
+    finally:
+        sizes.clear()
+
+
+@pytest.mark.parametrize(
+    ("function", "argument", "expected"),
+    [
+        (via_helper, [Point(3)], [("total(points) == 0", {"total(points)": "3", "points": "[<3>]"})]),
+        (via_predicate, Point(0), [("positive(q)", {"q": "<0>"}), ("p.x > 0", {"p": "<0>", "p.x": "0"})]),
+        (
+            via_variable,
+            {"a": 1, "b": 2},
+            [("largest < 2", {"largest": "2", "sizes['a']": "1", "sizes['b']": "2"})],
+        ),
+        (via_early_return, [Point(1), Point(2)], [("not (p.x > 1)", {"p": "<2>", "p.x": "2"})]),
+        (short_circuits, Point(1), [("(p.x if p.y is None else p.y + 1) == 5", {"p.y": "None", "p.x": "1"})]),
+    ],
+)
+def test_shows_where_a_value_comes_from(
+    function: Callable[..., Any], argument: Any, expected: Explained
+) -> None:
+    assert run_explain(function, argument) == expected
+
+
+@pytest.mark.parametrize("function", [pops, pops_in_helper, exhausts, rebinds, cleans_up])
+def test_shows_no_value_that_a_side_effect_has_changed(function: Callable[..., Any]) -> None:
+    reasons = explain(function, 1 if function is rebinds else [7, 8, 9])
+    assert not any(reason.values for reason in reasons)
+    assert reasons or function is cleans_up
+
+
 def test_classes_functions_and_literals_are_not_listed() -> None:
     def is_odd(p: Point) -> bool:
         return isinstance(p, str | bytes) or p.x in {1,3} or max([p], key=positive) is None  # fmt: skip
@@ -136,7 +219,7 @@ def test_classes_functions_and_literals_are_not_listed() -> None:
     assert [values for _, values in run_explain(is_odd, Point(2))] == [
         {"p": "<2>"},
         {"p.x": "2"},
-        {"[p]": "[<2>]"},
+        {"max([p], key=positive)": "<2>", "[p]": "[<2>]"},
     ]
 
 

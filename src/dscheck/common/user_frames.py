@@ -50,14 +50,18 @@ def frames_of(error: BaseException) -> list[traceback.FrameSummary]:
     return traceback.extract_tb(error.__traceback__)[::-1]
 
 
+def is_generated(frame: traceback.FrameSummary) -> bool:
+    """Whether a frame has no line that the user could look at, as in `exec` or a method of a `dataclass`."""
+    return frame.filename.startswith("<") and not frame.line
+
+
 def last_user_frame(error: BaseException) -> traceback.FrameSummary | None:
     """Return the innermost frame in the user's code.
 
     Without one, the user's code may be an installed package: return the innermost frame outside dscheck.
     """
     outside = [frame for frame in frames_of(error) if not is_dscheck(frame.filename)]
-    # The methods that `dataclass` generates have no file, and neither has the code of `python -c`.
-    outside.sort(key=lambda frame: frame.filename == "<string>")
+    outside.sort(key=is_generated)
     return next((frame for frame in outside if is_user_code(frame.filename)), outside[0] if outside else None)
 
 

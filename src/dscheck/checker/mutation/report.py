@@ -160,7 +160,7 @@ class MutationReport(Outcome):
         listing = [Preformatted(list(format_mutant(mutant, verbose))) for mutant in (*ranking, *others)]
         blocks: list[Block] = [
             Figure(lambda: page.render_index(ranking, list(self.sources)), fallback=listing),
-            Facts([*self._list_facts(), *self._list_advice()]),
+            Facts([*self._list_facts(verbose), *self._list_advice()]),
             Figure(lambda: page.render_sources(self.sources, self.mutants)),
         ]
         return Report(self.sentence(), self.verdict, blocks)
@@ -174,7 +174,7 @@ class MutationReport(Outcome):
         for file, line in self.stale_comments:
             yield f"{Path(file).name}:{line}: `{MARKER} REASON` accepts no mutant at this size"
 
-    def _list_facts(self) -> Iterator[Fact]:
+    def _list_facts(self, verbose: bool) -> Iterator[Fact]:
         params = ", ".join(f"{name} {value}" for name, value in self.original.params.items())
         yield Fact("original", self.original.sentence() + (f" ({params})" if params else ""), "note")
         if catches := [f"{name} {count}" for name, count in self.catches.items() if count]:
@@ -182,8 +182,8 @@ class MutationReport(Outcome):
         if not self.strict:  # otherwise they are among the doubts
             yield from map(Fact.warning, self._find_warnings())
         yield from self.account.facts(self.verdict, without="checked")
-        cost = f"{format_duration(self.seconds)}, at most {self.max_states:,} states for each mutant"
-        yield Fact("cost", cost, "note")
+        limit = f", at most {self.max_states:,} states for each mutant" if verbose or self.undecided else ""
+        yield Fact("cost", format_duration(self.seconds) + limit, "note")
 
     def _list_advice(self) -> Iterator[Fact]:
         advice = []

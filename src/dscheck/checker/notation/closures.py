@@ -79,10 +79,15 @@ def is_same_closure(first: FunctionType, second: FunctionType) -> bool:
 
 
 def needs_arguments(function: Callable[..., Any]) -> bool:
+    return not can_call(function)
+
+
+def can_call(function: Callable[..., Any], *args: object) -> bool:
+    """Return whether these arguments fit a function's signature."""
     try:
-        signature(function).bind()
+        signature(function).bind(*args)
     except TypeError:
-        return True
+        return False
     except ValueError:  # a built-in function without a signature
         pass
-    return False
+    return True

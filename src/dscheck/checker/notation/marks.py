@@ -16,6 +16,7 @@ import inspect
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from dataclasses import dataclass
+from linecache import getline
 from types import FrameType
 from typing import Any, Final, TypeVar
 
@@ -119,6 +120,13 @@ def mark(function: F, kind: str, **options: Any) -> F:
     if not inspect.isfunction(function):
         raise ModelError(
             f"@{kind}: {function!r} is not a method; write `@{kind}` right above `def name(self, ...)`"
+        )
+    code = function.__code__
+    if code.co_name == "<lambda>" and getline(code.co_filename, code.co_firstlineno).lstrip().startswith("@"):
+        # The lambda would be called with the method below, and its result would replace that method.
+        raise ModelError(
+            f"@{kind} takes no function as an argument; write `@{kind}` right above `def name(self, ...)`, "
+            "and the condition in that method"
         )
     if inspect.isgeneratorfunction(function) or inspect.iscoroutinefunction(function):
         raise ModelError(f"{function.__qualname__}: a method marked @{kind} {_ATOMICITY_ADVICE}")

@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, NoReturn, TypeAlias, TypeVar
 
 from dscheck._compat.catalogue import list_renamed_methods, with_former_name
 from dscheck._compat.translation import translate_name
-from dscheck.checker.notation.closures import needs_arguments
+from dscheck.checker.notation.closures import can_call, needs_arguments
 from dscheck.checker.notation.conditions import describe_value, to_bool
 from dscheck.checker.notation.formulas import Formula, FormulaScope, Operand, combine
 from dscheck.checker.notation.held_objects import Target
@@ -274,12 +274,16 @@ def specification_of(declared: Declared, model: Model) -> Specification:
     from dscheck.specifications.specification import Specification
 
     with user_code(declared):
-        specification = spec() if isinstance(spec, type) else spec
-        if not isinstance(specification, Specification) and callable(specification):
+        specification = spec() if isinstance(spec, type) and can_call(spec) else spec
+        is_function = callable(specification) and not isinstance(specification, Specification | type)
+        if is_function and can_call(specification, model):
             specification = specification(model)
     if not isinstance(specification, Specification):
+        given = getattr(spec if isinstance(spec, type) else specification, "__name__", repr(specification))
+        if isinstance(specification, type) and issubclass(specification, Specification):
+            raise ModelError(f"{declared}: pass an instance, as in @{declared.kind}({given}(...))")
         raise ModelError(
-            f"{declared}: {specification!r} is not a specification; pass one, as in "
+            f"{declared}: {given} is not a specification; pass one, as in "
             f"@{declared.kind}(Register()), or a function of the model that returns one"
         )
     return specification

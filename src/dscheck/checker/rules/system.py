@@ -20,6 +20,7 @@ from time import monotonic
 from typing import TYPE_CHECKING
 
 from dscheck._compat.translation import translate_name
+from dscheck.checker.notation.closures import can_call
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import requesting
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
@@ -233,8 +234,8 @@ class System(CompiledModel):
 
 def _create_abstract_model(declared: Declared, model: Model) -> Model:
     create = declared.options["spec"]
-    if _is_model_class(create) or not callable(create):
-        raise ModelError(f"{declared}: @refines takes a function; {_suggest_refines(create)}")
+    if isinstance(create, type) or not callable(create) or not can_call(create, model):
+        raise ModelError(f"{declared}: @refines takes a function of the model; {_suggest_refines(create)}")
     # A mapping assigns by value, so the abstract states cannot have shared containers.
     with (
         user_code(declared),

@@ -161,7 +161,7 @@ def explore(
         allow_vacuous: report "holds" even if a @bound kept a property from being tested.
         strict: report "undecided" instead of "holds" after any warning, or if a property was left out.
         profile: print the time of each method with the result, and include it in the JSON.
-        verbose: print the full first and last state of a counterexample.
+        verbose: also report the first and last state, every failing guard, and internal statistics.
         all_steps: print a long counterexample without folding its repeated rounds.
         raise_on_interrupt: on Ctrl-C, save the checkpoint and raise KeyboardInterrupt instead of returning.
             A reached limit still returns a result.

@@ -22,9 +22,10 @@ from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.revisions import find_revision
 from dscheck.common.account import Account
 from dscheck.common.outcome import Outcome
+from dscheck.common.report.text import render_lines
 from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted, Report
 from dscheck.common.stored import Format
-from dscheck.common.text import escape_unprintable
+from dscheck.common.text import Line, escape_unprintable
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
@@ -97,7 +98,7 @@ class ModelOutcome(Outcome):
     revision_note: str = ""
     """A warning about the revision of the catalogue model, if another one may give another verdict."""
     shows_states: bool = False
-    """Whether the report has the full first and last state of the trace."""
+    """Whether the report is verbose, and so has the full first and last state of the trace."""
     folds_rounds: bool = False
     """Whether the report folds the repeated rounds of a long trace."""
 
@@ -131,8 +132,8 @@ class ModelOutcome(Outcome):
         return self.finding, self.trace
 
     @abstractmethod
-    def summary_rows(self) -> Iterator[tuple[str, str]]:
-        """Yield the statistics as (label, text) rows."""
+    def summary_rows(self, *, verbose: bool = False) -> Iterator[tuple[str, str]]:
+        """Yield the statistics as (label, text) rows; `verbose` adds those of the checker's own work."""
 
     def account_rows(self) -> Iterator[tuple[str, str]]:
         """Yield the rows of the account, except "checked", which `summary_rows` covers.
@@ -148,14 +149,22 @@ class ModelOutcome(Outcome):
             yield self._format_parameters()
         yield from (f"{title} {text}" for title, text in (*self.summary_rows(), *self.account_rows()))
 
-    def report(self) -> Report:
-        facts = [Fact(title, text) for title, text in self.summary_rows()]
+    def report(self, *, verbose: bool = False) -> Report:
+        """Return the report. `verbose` adds whole states, all failing guards, and internal statistics."""
+        if verbose and not self.shows_states:
+            return replace(self, shows_states=True).report()
+        facts = [Fact(title, text) for title, text in self.summary_rows(verbose=self.shows_states)]
         facts += [Fact(title, text, "note") for title, text in self.account_rows()]
         facts += [Fact(title, text, "warning") for title, text in self.account.doubt_rows(self.verdict)]
         if not self.account.strict:  # otherwise the warnings are among the doubts
             facts += map(Fact.warning, self.warnings)
-        blocks = [Facts([*facts, *self._describe_finding()]), *self._build_details()]
+        rows, details = Facts([*facts, *self._describe_finding()]), list(self._build_details())
+        finding, _ = self.evidence
+        blocks = [rows, *details] if finding is None else [details[0], rows, *details[1:]]
         return Report(self.sentence(), self.verdict, blocks, subtitle=self._format_parameters())
+
+    def lines(self, *, verbose: bool = False) -> Iterator[Line]:
+        return render_lines(self.report(verbose=verbose))
 
     def _describe_finding(self) -> list[Fact]:
         """Return the rows that a bug report needs besides the trace."""
@@ -169,7 +178,7 @@ class ModelOutcome(Outcome):
         return ", ".join(f"{name} {escape_unprintable(str(value))}" for name, value in self.params.items())
 
     def _build_details(self) -> Iterator[Block]:
-        """Yield the blocks of the report that follow its facts."""
+        """Yield the evidence, and then any further blocks of the report."""
         lines = []
         if self.trace is not None:
             from dscheck.checker.traces.terminal import format_counterexample

@@ -206,7 +206,7 @@ class RunOptions:
     profile: Annotated[
         bool, Option("Output", "flag", "Print the time that each method of the model took.")
     ] = False
-    verbose: Annotated[bool, VERBOSE.adapt("They include the whole first and last state.")] = False
+    verbose: Annotated[bool, VERBOSE.adapt("They include whole states and every failing guard.")] = False
     all_steps: Annotated[bool, ALL_STEPS] = False
 
 

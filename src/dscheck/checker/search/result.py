@@ -63,8 +63,8 @@ class Result(SearchOutcome):
     def sentence(self) -> str:
         return format_headline(self)
 
-    def summary_rows(self) -> Iterator[tuple[str, str]]:
-        return format_summary(self)
+    def summary_rows(self, *, verbose: bool = False) -> Iterator[tuple[str, str]]:
+        return format_summary(self, verbose=verbose or self.shows_profile)
 
     def _describe_finding(self) -> list[Fact]:
         facts = super()._describe_finding()

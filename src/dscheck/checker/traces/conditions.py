@@ -17,8 +17,10 @@ from typing import Any
 
 from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.traces.explain import MAX_LISTED_VALUES, Explainer, explain
+from dscheck.checker.traces.explain import Explainer, explain
 from dscheck.checker.traces.finding import Bindings, Reason
+from dscheck.checker.traces.operands import MAX_LISTED_VALUES, UNEXPLAINED
+from dscheck.checker.traces.scope import Scope
 
 _VARIABLE_OR_STRING = re.compile(r"""(?<![\w.])\w+\b(?!=[^=])|"[^"]*"|'[^']*'""")
 """A name that is no attribute and no keyword argument. Strings match as a whole, so their words do not."""
@@ -35,13 +37,12 @@ def describe_condition(function: Callable[[], Any]) -> str:
 def list_condition_values(function: Callable[[], Any], *, value: bool) -> Bindings:
     """Return the operands that give a condition this value in the state that the model currently reads."""
     reasons: Iterable[Reason] = ()
-    with suppress(Exception):  # as in `explain`
+    with suppress(*UNEXPLAINED):
         if (source := _find_lambda_body(function)) is not None:
             body = ast.parse(source, mode="eval").body
-            explainer = Explainer(source, {**function.__globals__, **_list_captured_and_defaults(function)})
-            # The second argument of `explain_true` gives only the text of a reason and its operands. The text
-            # is not used here, and a condition has the same operands as its negation.
-            reasons = list(explainer.explain_true(body, body) if value else explainer.explain_false(body))
+            scope = Scope(source, {**function.__globals__, **_list_captured_and_defaults(function)})
+            # Only the values are shown, so they must not come from a helper's own variables.
+            reasons = list(Explainer(scope, depth=0).explain(body, value))
         elif not value:
             reasons = explain(function)
     # An operand that is itself a node would be listed as `j1 = j1`, so the last line drops such pairs.

@@ -24,10 +24,12 @@ from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import state_at
-from dscheck.checker.traces.explain import MAX_LISTED_VALUES, explain
+from dscheck.checker.traces.explain import explain
 from dscheck.checker.traces.finding import Bindings, Failure, Finding, Location, Reason, locate
 from dscheck.checker.traces.from_engine import format_variables
-from dscheck.common.user_frames import last_user_frame
+from dscheck.checker.traces.operands import MAX_LISTED_VALUES
+from dscheck.checker.traces.stopped_steps import explain_raised, explain_raising, list_disabled_steps
+from dscheck.common.user_frames import frames_of, last_user_frame
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -54,7 +56,9 @@ def build_finding(system: System, path: Sequence[EngineStep], engine_finding: En
         return explain_step(system, tree, state_at(path, -2), state)
     if kind == "fault":
         raised = system.rerun(tree, state, picks).exception
-        return _explain_exception(instance, raised) if raised else Finding(kind, instance.label())
+        if raised is None:
+            return Finding(kind, instance.label())
+        return _explain_exception(instance, raised, explain_raising(system, tree, state, picks, raised))
     return explain_state(system, instance, state)
 
 
@@ -71,13 +75,14 @@ def _explain_deadlock(system: System, state: State) -> Finding:
             suffix = f" for {ends.arguments_text}" if ends.arguments else ""
             reasons += (Reason(f"{ends.name} is false{suffix}:"), *ends.reasons)
             location = location or ends.location
-    return Finding("deadlock", "deadlock", reasons=tuple(reasons), location=location)
+    disabled = list_disabled_steps(system, state)
+    return Finding("deadlock", "deadlock", reasons=tuple(reasons), location=location, disabled=disabled)
 
 
-def _explain_exception(instance: Instance, raised: BaseException) -> Finding:
+def _explain_exception(instance: Instance, raised: BaseException, reasons: tuple[Reason, ...]) -> Finding:
     frame = last_user_frame(raised)
     location = Location(frame.filename, frame.lineno) if frame and frame.lineno else None
-    return Finding("fault", instance.label(), failure=describe_failure(raised), location=location)
+    return Finding("fault", instance.label(), (), reasons, describe_failure(raised), location=location)
 
 
 def describe_violation(instance: Instance, reasons: tuple[Reason, ...] = ()) -> Finding:
@@ -100,9 +105,11 @@ def explain_step(system: System, tree: int, before: State, after: State) -> Find
     """Describe an @every_step property that is false for a step, or that raises."""
     instance = system.instances[tree]
     _, raised = system.check_step(tree, before, after)
-    if raised is not None:
-        return _explain_exception(instance, raised)
     with system.reading_step(before, after):
+        if raised is not None:
+            # The error may be in a function that `before` has evaluated, which reads the other state.
+            is_in_before = any(frame.name == "before" for frame in frames_of(raised))
+            return _explain_exception(instance, raised, () if is_in_before else explain_raised(raised))
         reasons = explain(instance.source, system.model, *instance.args)
     return describe_violation(instance, reasons)
 

@@ -1,4 +1,4 @@
-"""Explanation of a false property: the subexpression that decides it, and the values in it.
+"""Explanation of a false property, a failed guard or an exception: the deciding expression and its values.
 
     >>> def all_small(sizes):
     ...     return len(sizes) > 0 and all(size < 3 for size in sizes)
@@ -7,232 +7,292 @@
 
 The property is run again under a profiler, to capture the `return` that it takes and its local variables. The
 returned expression is decomposed while a single part decides it: a false conjunct, an element that fails
-`all(...)`, or one that satisfies a negated `any(...)`. Without source code, the explanation is empty.
+`all(...)`, the `return` of a helper, or the `if` around a `return False`. Every reason is a false condition.
 
-`explain_guard` does the same for a failed `require`.
-
-A `Reason` is the text of a false condition, with `Bindings`: pairs of an operand's text and its formatted
-value. The expressions read the model's variables, so the caller must first make the model read the state in
-question.
+The expressions read the model's variables, so the caller must first make the model read the state in
+question. Without source code, the explanation is empty. A condition with side effects is shown without
+values.
 """
 
 from __future__ import annotations
 
 import ast
 import inspect
-import linecache
-import sys
-import textwrap
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import suppress
-from types import CodeType, FrameType, UnionType
-from typing import Any
+from itertools import islice, takewhile
+from types import FrameType, TracebackType
+from typing import Any, Final
 
-from dscheck.checker.notation.network import InFlight
-from dscheck.checker.notation.values import format_value
+from dscheck.checker.notation.model import Model
+from dscheck.checker.traces.effects import has_effects
 from dscheck.checker.traces.finding import Bindings, Reason
-from dscheck.common.errors import ControlFlow
+from dscheck.checker.traces.operands import (
+    MAX_LISTED_VALUES,
+    UNEXPLAINED,
+    find_returned,
+    format_operand,
+    has_clean_up,
+    list_bindings,
+    list_inputs,
+    list_spanning,
+    list_values,
+)
+from dscheck.checker.traces.scope import NotRepeatable, Scope, capture_return
 
-MAX_LISTED_VALUES = 12
-"""A condition with more values than this is shown without any. `list_condition_values` cuts its list here."""
-_MAX_LISTED_ENTRIES = 8
-"""The size up to which a dict, or a collection of messages, is shown in full.
-
-For a larger dict, a condition `key in d` shows only `d.get(key)`. For more messages, their number is shown.
-"""
+MAX_DEPTH: Final = 3
+"""The number of nested helpers and local variables that an explanation looks into."""
 
 
 def explain(function: Callable[..., Any], *args: Any) -> tuple[Reason, ...]:
     """Return the reasons why ``function(*args)`` is false in the state that the model currently reads."""
-    try:
-        returned, names = _capture_return(function, *args)
-        source = textwrap.dedent(inspect.getsource(inspect.unwrap(function)))
-        statement = _find_return(ast.parse(source), returned)
-        if statement is None or statement.value is None:
-            return ()
-        return tuple(Explainer(source, names).explain_false(statement.value))
-    except Exception:  # the explanation is optional, so no property may make it fail
-        return ()
-
-
-def explain_guard(frame: FrameType, line: int) -> tuple[Reason, ...]:
-    """Return the reasons why the `require` at this line of a frame has failed."""
-    try:
-        source = "".join(linecache.getlines(frame.f_code.co_filename, frame.f_globals))
-        for node in ast.walk(ast.parse(source)):
-            match node:
-                case ast.Call(func=ast.Name(id="require") | ast.Attribute(attr="require"), args=[condition]):
-                    if node.lineno <= line <= (node.end_lineno or node.lineno):
-                        names = {**frame.f_globals, **frame.f_locals}
-                        return tuple(Explainer(source, names).explain_false(condition))
-    except (Exception, ControlFlow):  # as for properties; evaluating the condition again may fail a guard too
-        pass
+    with suppress(*UNEXPLAINED):
+        code = inspect.unwrap(function).__code__
+        if scope := capture_return(code, lambda: function(*args), is_read_only=True):
+            return tuple(Explainer(scope).explain_return(False))
     return ()
 
 
-def _capture_return(function: Callable[..., Any], *args: Any) -> tuple[int, dict[str, Any]]:
-    """Run a function. Return the line of its `return`, relative to its first line, and the names in scope."""
-    returns: list[tuple[int, dict[str, Any]]] = []
-    code = inspect.unwrap(function).__code__
+def explain_guard(frame: FrameType, line: int, depth: int = 0) -> tuple[Reason, ...]:
+    """Return the reasons why the `require` at this line of a frame has failed.
 
-    def on_event(frame: FrameType, event: str, _: object) -> None:
-        if event == "return" and frame.f_code is code:
-            returns.append((frame.f_lineno - code.co_firstlineno, {**frame.f_globals, **frame.f_locals}))
-
-    previous = sys.getprofile()
-    sys.setprofile(on_event)
-    try:
-        function(*args)
-    finally:
-        if previous is not None and hasattr(previous, "enable"):  # a cProfile profiler is not callable
-            previous.enable()
-        else:
-            sys.setprofile(previous)
-    # If the function is recursive, the outermost call returns last.
-    return returns[-1]
+    With `depth` 0, they are the alternatives of an `or`; otherwise they include conditions within helpers.
+    """
+    with suppress(*UNEXPLAINED):
+        scope = Scope.of_frame(frame, line, is_read_only=False)
+        spanning = list_spanning(scope.tree, line)
+        for call in _find_calls(spanning, "require"):
+            if has_clean_up(spanning):
+                return (Reason(scope.format(call.args[0])),)
+            if reasons := tuple(Explainer(scope, depth=depth).explain(call.args[0], False)):
+                return reasons
+    return ()
 
 
-def _find_return(source: ast.AST, line: int) -> ast.Return | None:
-    """Return the `return` statement that spans the 0-based `line`."""
-    for node in ast.walk(source):
-        if isinstance(node, ast.Return) and node.lineno <= line + 1 <= (node.end_lineno or node.lineno):
-            return node
+def explain_empty_choice(frame: FrameType, line: int) -> tuple[Reason, ...]:
+    """Return the `choose` at this line of a frame that has no option."""
+    with suppress(*UNEXPLAINED):
+        scope = Scope.of_frame(frame, line, is_read_only=False)
+        spanning = list_spanning(scope.tree, line)
+        [call] = _find_calls(spanning, "choose")
+        values = {} if has_clean_up(spanning) else list_values(scope, call.args[0], 0)
+        return (Reason(f"an option in {scope.format(call)}", _limit(values)),)
+    return ()
+
+
+def _find_calls(spanning: list[ast.stmt], name: str) -> Iterator[ast.Call]:
+    """Yield the calls of a function in the innermost statements. A line may have several statements."""
+    for statement in spanning:
+        parts = (part for part in ast.iter_child_nodes(statement) if isinstance(part, ast.expr))
+        for node in (node for part in parts for node in ast.walk(part)):
+            match node:
+                case ast.Call(func=ast.Name(id=called) | ast.Attribute(attr=called), args=[_]):
+                    if called == name:
+                        yield node
+
+
+def explain_exception(entry: TracebackType) -> tuple[Reason, ...]:
+    """Return the false condition of an `assert`, or the operands of the expression that has raised."""
+    with suppress(*UNEXPLAINED):
+        scope = Scope.of_frame(entry.tb_frame, entry.tb_lineno, is_read_only=False)
+        spanning = list_spanning(scope.tree, scope.line)
+        if has_clean_up(spanning):
+            return ()
+        statement, explainer = spanning[-1], Explainer(scope).in_loops(spanning)
+        if isinstance(statement, ast.Raise):
+            return tuple(explainer.explain_branch(spanning))
+        if isinstance(statement, ast.Assert):
+            with suppress(*UNEXPLAINED):  # the condition itself may have raised
+                return tuple(explainer.explain(statement.test, False))
+        node = _find_raising(entry, statement)
+        if node is not None and (values := list_inputs(scope, node)):
+            return (Reason(scope.format(node), _limit(values)),)
+    return ()
+
+
+def _find_raising(entry: TracebackType, statement: ast.stmt) -> ast.expr | None:
+    """Return the expression of the instruction that has raised, if it cannot have changed its operands."""
+    code = entry.tb_frame.f_code
+    position = next(islice(code.co_positions(), entry.tb_lasti // 2, None))  # an instruction has two bytes
+    for node in ast.walk(statement):
+        # Since Python 3.12 these have no frame of their own, and an exception discards their variables.
+        if isinstance(node, ast.ListComp | ast.SetComp | ast.DictComp) and not code.co_name.endswith("comp>"):
+            return None
+        if isinstance(node, ast.expr) and position == _locate(node):
+            parts = (part for part in ast.walk(node) if part is not node)
+            return None if any(map(_is_changing_call, parts)) else node
     return None
 
 
+def _locate(node: ast.expr) -> tuple[int | None, ...]:
+    return node.lineno, node.end_lineno, node.col_offset, node.end_col_offset
+
+
+def _is_changing_call(node: ast.AST) -> bool:
+    return isinstance(node, ast.Call | ast.NamedExpr) and has_effects(node)
+
+
 class Explainer:
-    """Decomposes Boolean expressions, evaluating their parts with the captured names."""
+    """Decomposes Boolean expressions.
 
-    def __init__(self, source: str, names: Mapping[str, Any], bound: Bindings = ()) -> None:
-        self._source = source
-        self._names = dict(names)  # a single scope: generators see only the globals of `eval`
-        self._bound = bound
-        """The variables of the enclosing `all(...)` and `any(...)`, with their formatted values."""
+    `bound` has the variables of the enclosing loops, and the parameters of a helper.
+    """
 
-    def explain_false(self, node: ast.expr) -> Iterator[Reason]:
-        """Yield the reasons why `node` is false.
+    def __init__(self, scope: Scope, bound: Bindings = (), depth: int = MAX_DEPTH) -> None:
+        self._scope, self._bound, self._depth = scope, bound, depth
 
-        expression          explained by
-        a and b             the first false operand
-        a or b              every operand, since all are false
-        not a               why `a` is true
-        a if c else b       the branch that was taken
-        all(a for x in s)   `a`, for the first `x` that makes it false
-        anything else       itself, with the values of its operands
+    def explain(self, node: ast.expr, value: bool) -> Iterator[Reason]:
+        """Yield the reasons why an expression has this truth value; nothing if it has the other."""
+        try:
+            if bool(self._scope.evaluate(node)) != value:
+                return
+        except NotRepeatable:
+            yield Reason(self._scope.format(_negate(node) if value else node), self._bound)
+            return
+        yield from self._explain_true(node, _negate(node)) if value else self._explain_false(node)
+
+    def explain_return(self, value: bool) -> Iterator[Reason]:
+        """Yield the reasons why the scope's function has returned this truth value."""
+        returned, function = find_returned(self._scope), self._scope.function
+        if returned is None or function is None:
+            return
+        spanning = list_spanning(function, self._scope.line)
+        explainer = self.in_loops(spanning)
+        match returned:
+            # A @leads_to property returns (cause, effect), and is violated where the effect stays false.
+            case ast.Tuple(elts=[_, effect]):
+                yield from explainer.explain(effect, value)
+            case ast.Constant():
+                if reasons := list(explainer.explain_branch(spanning)):
+                    yield from reasons
+                elif not value:
+                    yield Reason(f"the result in line {returned.lineno}", explainer._list_locals(function))
+            case _:
+                yield from explainer.explain(returned, value)
+
+    def in_loops(self, spanning: list[ast.stmt]) -> Explainer:
+        """Return an explainer that also shows the variables of the `for` statements around a line."""
+        loops = (node for node in spanning if isinstance(node, ast.For))
+        names = [part.id for loop in loops for part in ast.walk(loop.target) if isinstance(part, ast.Name)]
+        return self._bind({name: self._scope.names[name] for name in names if name in self._scope.names})
+
+    def explain_branch(self, spanning: list[ast.stmt]) -> Iterator[Reason]:
+        """Yield the conditions that have led to the last of these statements, a `return` or a `raise`.
+
+        These are the `if` that it is the first statement of, or else the early exits right before it.
         """
+        if len(spanning) < 2:
+            return
+        *_, parent, statement = spanning
+        if isinstance(parent, ast.If) and statement in (parent.body[0], *parent.orelse[:1]):
+            yield from self.explain(parent.test, statement is parent.body[0])
+            return
+        block = getattr(parent, "body", [])
+        earlier = block[: block.index(statement)] if statement in block else []
+        for early_exit in reversed(list(takewhile(_is_early_exit, reversed(earlier)))):
+            assert isinstance(early_exit, ast.If)
+            yield from self.explain(early_exit.test, False)
+
+    def _explain_false(self, node: ast.expr) -> Iterator[Reason]:
+        evaluate = self._scope.evaluate
         match node:
             case ast.BoolOp(op=ast.And()):
-                yield from self.explain_false(next(part for part in node.values if not self._evaluate(part)))
+                yield from self._explain_false(next(part for part in node.values if not evaluate(part)))
             case ast.BoolOp(op=ast.Or()):
                 for part in node.values:
                     if not _is_identity_test(part):
-                        yield from self.explain_false(part)
+                        yield from self._explain_false(part)
             case ast.UnaryOp(op=ast.Not()):
-                yield from self.explain_true(node.operand, node)
+                yield from self._explain_true(node.operand, node)
             case ast.IfExp():
-                yield from self.explain_false(node.body if self._evaluate(node.test) else node.orelse)
-            case ast.Call(func=ast.Name(id="all"), args=[ast.GeneratorExp() as loop]):
-                inner = self._bind_first_match(loop, ast.UnaryOp(op=ast.Not(), operand=loop.elt))
-                yield from inner.explain_false(loop.elt) if inner else self._explain_leaf(node)
-            # A @leads_to property returns (cause, effect), and is violated where the effect stays false.
-            case ast.Tuple(elts=[_, effect]):
-                yield from self.explain_false(effect)
+                yield from self._explain_false(node.body if evaluate(node.test) else node.orelse)
+            case ast.Call(func=ast.Name(id="all"), args=[(ast.GeneratorExp() | ast.ListComp()) as loop]):
+                inner = self._bind_first_match(loop, _negate(loop.elt))
+                yield from inner._explain_false(loop.elt) if inner else self._explain_leaf(node, node, False)
             case _:
-                yield from self._explain_leaf(node)
+                yield from self._explain_leaf(node, node, False)
 
-    def explain_true(self, node: ast.expr, negation: ast.expr) -> Iterator[Reason]:
-        """Yield the reasons why `node` is true, and thus its `negation` is false.
-
-        A reason always shows a false condition, so `negation` is shown if `node` cannot be decomposed. For
-        example, `not any(s.down for s in servers)` gives the reason `not s.down`, with the first `s` that is
-        down.
-        """
+    def _explain_true(self, node: ast.expr, negation: ast.expr) -> Iterator[Reason]:
+        """For `not any(s.down for s in servers)`, yield `not s.down` with the first `s` that is down."""
         match node:
             case ast.UnaryOp(op=ast.Not()):
-                yield from self.explain_false(node.operand)
+                yield from self._explain_false(node.operand)
             case ast.BoolOp(op=ast.Or()):
-                part = next(part for part in node.values if self._evaluate(part))
-                yield from self.explain_true(part, ast.UnaryOp(op=ast.Not(), operand=part))
-            case ast.Call(func=ast.Name(id="any"), args=[ast.GeneratorExp() as loop]):
-                inner = self._bind_first_match(loop, loop.elt)
-                negated = ast.UnaryOp(op=ast.Not(), operand=loop.elt)
-                yield from inner.explain_true(loop.elt, negated) if inner else self._explain_leaf(negation)
+                part = next(part for part in node.values if self._scope.evaluate(part))
+                yield from self._explain_true(part, _negate(part))
+            case ast.Call(func=ast.Name(id="any"), args=[(ast.GeneratorExp() | ast.ListComp()) as loop]) if (
+                inner := self._bind_first_match(loop, loop.elt)
+            ):
+                yield from inner._explain_true(loop.elt, _negate(loop.elt))
             case _:
-                yield from self._explain_leaf(negation)
+                yield from self._explain_leaf(node, negation, True)
 
-    def _bind_first_match(self, loop: ast.GeneratorExp, condition: ast.expr) -> Explainer | None:
+    def _explain_leaf(self, node: ast.expr, shown: ast.expr, value: bool) -> Iterator[Reason]:
+        """Yield `shown`, which is `node` or its negation, and the reasons within a helper or variable."""
+        inner: list[Reason] = []
+        with suppress(*UNEXPLAINED):
+            inner = list(self._look_into(node, value))
+            if value and isinstance(node, ast.BoolOp):  # a true conjunction, whose parts may call helpers
+                shallow = Explainer(self._scope, depth=min(self._depth, 1))
+                inner = [reason for part in node.values for reason in shallow._look_into(part, True)]
+        values = list_values(self._scope, shown, 0 if inner else self._depth)
+        if inner and values.get(self._scope.format(node)) == str(value):
+            del values[self._scope.format(node)]
+        yield Reason(self._scope.format(shown), _limit(dict(self._bound) | values))
+        yield from inner
+
+    def _look_into(self, node: ast.expr, value: bool) -> Iterator[Reason]:
+        scope = self._scope
+        if not self._depth or type(scope.evaluate(node)) is not bool:
+            return
+        if isinstance(node, ast.Name):
+            if definition := scope.find_definition(node.id):
+                yield from Explainer(scope, depth=self._depth - 1).explain(definition, value)
+        elif (inner := scope.enter(node)) and inner.code:
+            # A parameter is shown if its name means something else to the caller.
+            names = inner.code.co_varnames[: inner.code.co_argcount + inner.code.co_kwonlyargcount]
+            renamed = {
+                name: inner.names[name]
+                for name in names
+                if inner.names[name] is not scope.names.get(name) and not isinstance(inner.names[name], Model)
+            }
+            yield from Explainer(inner, depth=self._depth - 1)._bind(renamed).explain_return(value)
+
+    def _bind_first_match(
+        self, loop: ast.GeneratorExp | ast.ListComp, condition: ast.expr
+    ) -> Explainer | None:
         """Return an explainer with the loop variables bound to the first element that meets `condition`."""
-        # For `all(s.up for s in nodes)`, this evaluates `({"s": s} for s in nodes if not s.up)`.
-        parts = (part for clause in loop.generators for part in ast.walk(clause.target))
-        targets = [part.id for part in parts if isinstance(part, ast.Name)]
-        keys: list[ast.expr | None] = [ast.Constant(target) for target in targets]
-        values: list[ast.expr] = [ast.Name(target, ast.Load()) for target in targets]
         *outer, last = loop.generators
         last = ast.comprehension(last.target, last.iter, [*last.ifs, condition], last.is_async)
-        search = ast.GeneratorExp(ast.Dict(keys, values), [*outer, last])
-        bindings = next(self._evaluate(search), None)
-        if bindings is None:
-            return None
-        return Explainer(
-            self._source,
-            {**self._names, **bindings},
-            (*self._bound, *((name, _format_operand(bindings[name])) for name in targets)),
-        )
+        matches = list_bindings(self._scope, [*outer, last], first=True)
+        return self._bind(matches[0]) if matches else None
 
-    def _explain_leaf(self, node: ast.expr) -> Iterator[Reason]:
-        """Yield an expression that cannot be decomposed further, with the values of its operands."""
+    def _bind(self, names: dict[str, Any]) -> Explainer:
+        shown = ((name, format_operand(value)) for name, value in names.items())
+        return Explainer(self._scope.with_names(names), (*self._bound, *shown), self._depth)
+
+    def _list_locals(self, function: ast.AST) -> Bindings:
+        stored = (part for part in ast.walk(function) if isinstance(part, ast.Name))
+        local = self._scope.code.co_varnames + self._scope.code.co_cellvars if self._scope.code else ()
         values = dict(self._bound)
-        for part in _find_operands(node):
-            with suppress(Exception):  # a part that was not reached, as `x.y` in `x is not None and x.y`
-                text, value = self._format(part), self._evaluate(part)
-                if isinstance(value, dict):
-                    value = dict(value)
-                    if len(value) > _MAX_LISTED_ENTRIES and (key := _find_tested_key(node, part)):
-                        text, value = f"{text}.get({self._format(key)})", value.get(self._evaluate(key))
-                if not _is_definition(text, value) and (shown := _format_operand(value)) != text:
-                    values[text] = shown
-        pairs = tuple(values.items())
-        yield Reason(self._format(node), pairs if len(pairs) <= MAX_LISTED_VALUES else ())
-
-    def _format(self, node: ast.expr) -> str:
-        """Return the source text of a node. Unparse it if it spans several lines or is synthetic."""
-        segment = ast.get_source_segment(self._source, node) if hasattr(node, "lineno") else None
-        if segment is not None and "\n" not in segment:
-            return segment
-        if isinstance(node, ast.UnaryOp) and isinstance(node.operand, ast.Compare | ast.BoolOp):
-            return f"not ({self._format(node.operand)})"
-        return ast.unparse(node)
-
-    def _evaluate(self, node: ast.expr) -> Any:
-        code: CodeType = compile(ast.fix_missing_locations(ast.Expression(node)), "<property>", "eval")
-        return eval(code, self._names)  # evaluates only the model's own source
+        for name in stored:
+            if isinstance(name.ctx, ast.Store) and name.id in local:
+                values |= list_values(self._scope, name, 0)
+        return _limit(values)
 
 
-def _is_definition(text: str, value: Any) -> bool:
-    """Return whether an operand is a function, or the name of a class. Its value would explain nothing."""
-    if isinstance(value, type):  # a variable that holds a class has another name
-        return text.rpartition(".")[2] == value.__name__
-    return inspect.isroutine(value) or isinstance(value, UnionType)
+def _limit(values: dict[str, str]) -> Bindings:
+    return tuple(values.items())[:MAX_LISTED_VALUES]
 
 
-def _format_operand(value: Any) -> str:
-    """Format a value. A class is shown by its name, and a view of the network by its messages."""
-    if isinstance(value, type):
-        return value.__name__
-    if isinstance(value, InFlight):
-        return (
-            f"{len(value)} messages" if len(value) > _MAX_LISTED_ENTRIES else format_value(frozenset(value))
-        )
-    return format_value(value)
+def _negate(node: ast.expr) -> ast.expr:
+    return ast.UnaryOp(op=ast.Not(), operand=node)
 
 
-def _is_literal(node: ast.expr) -> bool:
-    """Match an expression such as `{1, 2}`, whose text already shows its value."""
-    try:
-        ast.literal_eval(node)
-    except (ValueError, TypeError):
-        return False
-    return True
+def _is_early_exit(node: ast.stmt) -> bool:
+    return (
+        isinstance(node, ast.If) and not node.orelse and isinstance(node.body[-1], ast.Return | ast.Continue)
+    )
 
 
 def _is_identity_test(node: ast.expr) -> bool:
@@ -245,46 +305,3 @@ def _is_identity_test(node: ast.expr) -> bool:
         case ast.Compare(left=ast.Name(), ops=[ast.Is() | ast.IsNot()], comparators=[ast.Name()]):
             return True
     return False
-
-
-def _find_tested_key(node: ast.expr, container: ast.expr) -> ast.expr | None:
-    """Return `key` if an expression has `key in container` or `key not in container`."""
-    for part in ast.walk(node):
-        match part:
-            case ast.Compare(left=key, ops=[ast.In() | ast.NotIn()], comparators=[right]) if (
-                right is container
-            ):
-                return key
-    return None
-
-
-def _find_operands(node: ast.expr) -> Iterator[ast.expr]:
-    """Yield the largest subexpressions whose values are worth showing: operands, not comparisons.
-
-    For `len(s.log) + 1 > limit`, these are `s.log` and `limit`. Each is evaluated again in order to show it.
-    A call of a plain function or of a method of the model might change something, so its arguments are shown
-    instead.
-    """
-    if _is_literal(node):
-        return
-    match node:
-        case ast.BoolOp() | ast.UnaryOp() | ast.Compare() | ast.BinOp() | ast.IfExp() | ast.Tuple():
-            children = [child for child in ast.iter_child_nodes(node) if isinstance(child, ast.expr)]
-        # `before(...)` is a value in the state before the step. `self.in_flight(...)` is the messages in the
-        # network, an `InFlight`.
-        case ast.Call(func=ast.Name(id="before")):
-            yield node
-            return
-        case ast.Call(func=ast.Attribute(value=ast.Name(id="self"), attr="in_flight")):
-            yield node  # unlike a method of the user, it is known to only read the state
-            children = [*node.args, *(keyword.value for keyword in node.keywords)]
-        case ast.Call(func=ast.Attribute(value=ast.Name(id="self")) | ast.Name()):
-            children = [*node.args, *(keyword.value for keyword in node.keywords)]
-        # These have no value that could be shown.
-        case ast.Lambda() | ast.GeneratorExp() | ast.Starred():
-            return
-        case _:
-            yield node
-            return
-    for child in children:
-        yield from _find_operands(child)

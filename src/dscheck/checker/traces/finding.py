@@ -30,6 +30,18 @@ class Reason:
 
 
 @dataclass(frozen=True, slots=True)
+class DisabledStep:
+    """A step that cannot be taken in the last state of a trace."""
+
+    label: str
+    """The step with its arguments and choices."""
+    name: str
+    """The action or handler."""
+    reasons: tuple[Reason, ...]
+    """What it requires: the false part of its guard, and then the conditions that make that part false."""
+
+
+@dataclass(frozen=True, slots=True)
 class Failure:
     """An exception that the model raised."""
 
@@ -110,7 +122,7 @@ class Finding:
     arguments: Bindings = ()
     """The arguments for which the property failed."""
     reasons: tuple[Reason, ...] = ()
-    """The parts of the property that make it false."""
+    """The parts of the property that make it false, or the expression that has raised."""
     failure: Failure | None = None
     """Only for an exception."""
     location: Location | None = field(default=None, compare=False)
@@ -120,6 +132,8 @@ class Finding:
     """
     fairness: Fairness | None = field(default=None, compare=False)
     """Only for a lasso."""
+    disabled: tuple[DisabledStep, ...] = field(default=(), compare=False)
+    """For a deadlock, or a lasso that ends in one: every action, and the handler of every waiting message."""
 
     @property
     def arguments_text(self) -> str:
@@ -132,17 +146,19 @@ class Finding:
             "kind": self.kind,
             "name": str(self.name),
             "arguments": dict(self.arguments),
-            "reasons": [
-                {"condition": reason.condition, "values": dict(reason.values)} for reason in self.reasons
-            ],
+            "reasons": _reasons_to_json(self.reasons),
             "failure": asdict(self.failure) if self.failure else None,
             "location": self.location._asdict() if self.location else None,
             "fairness": asdict(self.fairness) if self.fairness else None,
+            "disabled": [
+                {"label": step.label, "name": step.name, "reasons": _reasons_to_json(step.reasons)}
+                for step in self.disabled
+            ],
         }
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Finding:
-        """Read the output of `to_json`, without the location and fairness: the model may have changed."""
+        """Read the output of `to_json`, without `location`, `fairness` and `disabled`, which may be stale."""
         return cls(
             kind=data["kind"],
             name=data["name"],
@@ -152,3 +168,7 @@ class Finding:
             ),
             failure=Failure(**data["failure"]) if data["failure"] else None,
         )
+
+
+def _reasons_to_json(reasons: tuple[Reason, ...]) -> list[dict[str, Any]]:
+    return [{"condition": reason.condition, "values": dict(reason.values)} for reason in reasons]

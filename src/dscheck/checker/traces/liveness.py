@@ -46,6 +46,7 @@ from dscheck.checker.traces.fairness import (
 )
 from dscheck.checker.traces.finding import Finding, Reason
 from dscheck.checker.traces.formulas import FormulaValues
+from dscheck.checker.traces.stopped_steps import list_disabled_steps
 from dscheck.checker.traces.view_replay import ViewReplay
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import join_first
@@ -79,7 +80,8 @@ def explain_liveness(
         without_goal = (state for _, _, state in cycle if not evaluate_liveness(system, tree, state) & GOAL)
         finding = explain_state(system, instance, next(without_goal, state_at(cycle, 0)))
     if len(cycle) == 1:
-        finding = replace(finding, reasons=(*finding.reasons, *_describe_last_state(system, path)))
+        reasons = (*finding.reasons, *_describe_last_state(system, path))
+        finding = replace(finding, reasons=reasons, disabled=list_disabled_steps(system, state_at(path, -1)))
     if uses_view and system.model.declared(VIEW):
         finding = replace(finding, reasons=(*finding.reasons, *_describe_view(system, cycle, loop)))
     if loop is not None:

@@ -98,7 +98,11 @@ class Replay(Outcome):
             lambda: render_evidence(self.trace, self.finding, **options),
             fallback=[Preformatted(format_counterexample(self.trace, self.finding, **options))],
         )
-        return Report(self.sentence(), self.verdict, [Facts(facts), evidence])
+        return Report(
+            self.sentence(),
+            self.verdict,
+            [evidence, Facts(facts)] if self.finding else [Facts(facts), evidence],
+        )
 
     def __bool__(self) -> bool:
         """Return whether all steps still apply and the violation is gone."""

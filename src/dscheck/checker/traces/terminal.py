@@ -21,7 +21,8 @@ A `Trace` has an initial state and steps, with all values already as text. For a
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import islice
+from itertools import groupby, islice
+from operator import attrgetter
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.traces.rounds import LONG_TRACE_LINES, Fold, find_folds
@@ -32,11 +33,14 @@ from dscheck.common.report.tree import Fact
 from dscheck.common.text import Line
 
 if TYPE_CHECKING:
-    from dscheck.checker.traces.finding import Finding
+    from dscheck.checker.traces.finding import DisabledStep, Finding, Reason
     from dscheck.checker.traces.trace import Step, Trace
 
 
 _MAX_NEGLECTED_STEPS: Final = 2
+_MAX_DISABLED_STEPS: Final = 6
+_MAX_DISABLED_PER_METHOD: Final = 2
+_GOAL_KINDS: Final = ("eventually", "leads_to", "always_eventually", "eventually_always", "recoverable")
 _BLANK: Final = Line("plain", "")
 
 
@@ -107,15 +111,13 @@ def format_step(step: Step) -> Iterator[Line]:
 def format_counterexample(
     trace: Trace, finding: Finding | None, *, shows_states: bool = False, folds_rounds: bool = False
 ) -> list[Line]:
-    """Return the trace, followed by the violation if there is one.
-
-    The violation is also shown above a long trace, so that the reader need not scroll to find it.
+    """Return the violation if there is one, and then the trace. A long trace repeats it at its end.
 
     Args:
-        shows_states: whether to list all variables and messages of the first and the last state.
+        shows_states: whether to list the first and the last state in full, and every disabled step.
         folds_rounds: whether to replace the repeated rounds of a long trace by summaries.
     """
-    reason = [] if finding is None else list(format_finding(finding))
+    reason = [] if finding is None else list(format_finding(finding, verbose=shows_states))
     folds = list_folds(trace) if folds_rounds else []
     lines = list(format_trace(trace, folds))
     if folds:
@@ -126,10 +128,8 @@ def format_counterexample(
         first, last = _format_states(trace)
         lines = [*first, _BLANK, *lines, _BLANK, *last] if lines else first
     if reason and _is_long(trace):
-        where = "at the end of the trace" if trace.loop is None else "in its loop"
-        _, *repeated = reason  # without its blank first line
-        lines = [Line("heading", f"     the violation, {where}:"), *repeated, _BLANK, *lines]
-    return [*lines, *reason]
+        lines = [*lines, _BLANK, *reason]
+    return [*reason, _BLANK, *lines] if reason and lines else [*reason, *lines]
 
 
 def _format_states(trace: Trace) -> tuple[list[Line], list[Line]]:
@@ -172,26 +172,52 @@ def list_facts(finding: Finding) -> list[Fact]:
 
 
 def format_caption(finding: Finding) -> str:
-    """Return the label for reasons that are false conditions. Other reasons are sentences, and need none."""
-    # The kind is the property's decorator. These three mark conditions on every state or on every step.
-    if not finding.reasons or finding.kind not in ("always", "lemma", "every_step"):
+    """Return the label for reasons that begin with a false condition. Sentences need none."""
+    if not finding.reasons:
+        return ""
+    if finding.kind in _GOAL_KINDS:
+        return "the goal is not met:"
+    if finding.kind not in ("always", "lemma", "every_step"):
         return ""
     subject = "this condition is" if len(finding.reasons) == 1 else "these conditions are"
     return f"{subject} false:"
 
 
-def format_finding(finding: Finding) -> Iterator[Line]:
-    """Yield the failed part of the property with its values, or the model's exception."""
-    if finding.reasons or finding.failure:
-        yield _BLANK
-    if caption := format_caption(finding):
-        yield Line("bad", f"     {caption}")
-    for reason in finding.reasons:
-        yield Line("plain", f"     {reason.condition}")
-        yield from (Line("change", f"       {name} = {value}") for name, value in reason.values)
+def format_finding(finding: Finding, *, verbose: bool = False) -> Iterator[Line]:
+    """Yield the model's exception, the deciding expressions with their values, and the guards that fail."""
     if failure := finding.failure:
         yield Line("bad", f"     {failure.error}")
         if failure.where:
             yield Line("note", f"       {failure.where}")
         if failure.line:
             yield Line("note", f"         {failure.line}")
+    if caption := format_caption(finding):
+        yield Line("bad", f"     {caption}")
+    for reason in finding.reasons:
+        yield Line("plain", f"     {reason.condition}")
+        yield from _format_values(reason)
+    yield from format_disabled(finding.disabled, verbose=verbose)
+
+
+def _format_values(reason: Reason) -> Iterator[Line]:
+    return (Line("change", f"       {name} = {value}") for name, value in reason.values)
+
+
+def format_disabled(steps: Sequence[DisabledStep], *, verbose: bool) -> Iterator[Line]:
+    """Yield what each step requires. By default, only the first steps of each method are shown."""
+    shown = list(steps) if verbose else _select_disabled(steps)
+    if shown:
+        yield Line("bad", "     these guards fail:")
+    for step in shown:
+        for number, reason in enumerate(step.reasons):
+            subject = "also false:" if number else f"{step.label} requires"
+            yield Line("plain", f"     {subject} {reason.condition}")
+            yield from _format_values(reason)
+    if hidden := len(steps) - len(shown):
+        yield Line("note", f"     and {hidden:,} more; {format_option('verbose', 'True')} shows them")
+
+
+def _select_disabled(steps: Sequence[DisabledStep]) -> list[DisabledStep]:
+    by_method = groupby(steps, key=attrgetter("name"))
+    firsts = [step for _, group in by_method for step in islice(group, _MAX_DISABLED_PER_METHOD)]
+    return firsts[:_MAX_DISABLED_STEPS]

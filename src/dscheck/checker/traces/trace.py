@@ -17,13 +17,13 @@ structured values instead of text, which the fields `encoded` hold.
 
 from __future__ import annotations
 
-import ast
 from collections import deque
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import astuple, dataclass, field
 from typing import Any
 
 from dscheck._compat import aliases
+from dscheck.checker.traces.changes import format_change
 from dscheck.checker.traces.itf_values import EncodedValues
 
 
@@ -41,11 +41,7 @@ class Change:
     """
 
     def __str__(self) -> str:
-        if changed := self.summary or _format_changed_entries(self.variable, self.before, self.after):
-            return changed
-        if added := format_addition(self.before, self.after):
-            return f"{self.variable} {added}"
-        return f"{self.variable}: {self.before} => {self.after}"
+        return self.summary or format_change(self.variable, self.before, self.after)
 
 
 _VERBS = {"invoke": "invokes", "respond": "gets", "abandon": "gives up", "fail": "fails"}
@@ -254,84 +250,3 @@ class Trace:
 def format_call(step: Step) -> str:
     """Return the label of a step without its message, which a diagram shows separately."""
     return step.label if step.message is None else step.label.removesuffix(f" {step.message}")
-
-
-def format_addition(before: str, after: str) -> str | None:
-    """Return the change as an augmented assignment, such as `+= (3,)` or `|= {c2}`.
-
-    Both values are Python source text. Return None if the change is not a pure addition, if the old value is
-    empty, or if it is a set that cannot be parsed.
-
-        before    after        result
-        'ab'      'abc'        += 'c'
-        (1,)      (1, 2)       += (2,)
-        [1]       [1, 2, 3]    += [2, 3]
-        {1, 3}    {1, 2, 3}    |= {2}
-        ()        (1,)         None, since the old value is empty
-    """
-    opening, closing = before[:1], before[-1:]
-    if len(before) <= 2 or len(after) <= len(before) or (opening, closing) != (after[0], after[-1]):
-        return None
-    match opening:
-        case "'" | '"' if after.startswith(before[:-1]):
-            return f"+= {opening}{after[len(before) - 1 :]}"
-        case "(" | "[" if after.startswith(prefix := f"{before[:-1].removesuffix(',')}, "):
-            added = after.removeprefix(prefix)[:-1]
-            # One added item needs a trailing comma in a tuple. A ", " may also be inside that item.
-            is_single = ", " not in added or len(_split_elements(f"[{added}]")) == 1
-            return f"+= {opening}{added}{',' if is_single and opening == '(' else ''}{closing}"
-        case "{":
-            parts = _split_elements(before)
-            new_parts = [part for part in _split_elements(after) if part not in parts]
-            # The lengths add up only if every old member is still there.
-            if parts and len(_split_elements(after)) == len(parts) + len(new_parts):
-                return f"|= {{{', '.join(new_parts)}}}"
-    return None
-
-
-def _format_changed_entries(variable: str, before: str, after: str) -> str | None:
-    """Return the change of a dict entry by entry; None for other values, and if the keys change places."""
-    if (old := _split_entries(before)) is None or (new := _split_entries(after)) is None:
-        return None
-    kept = [key for key in old if key in new]
-    if kept != [key for key in new if key in old]:
-        return None
-    return format_entry_changes(variable, old, new)
-
-
-def format_entry_changes(variable: str, old: Mapping[str, str], new: Mapping[str, str]) -> str:
-    """Format the differences between two dicts, whose keys and values are source text."""
-    parts = [f"del {variable}[{key}]" for key in old if key not in new]
-    for key, value in new.items():
-        if key not in old:
-            parts.append(f"{variable}[{key}] = {value}")
-        elif old[key] != value:
-            parts.append(str(Change(f"{variable}[{key}]", old[key], value)))
-    return "; ".join(parts)
-
-
-def _split_entries(text: str) -> dict[str, str] | None:
-    """Return the source text of a dict's keys and values; None if the text is no dict."""
-    value = _parse(text) if text.startswith("{") else None
-    if not isinstance(value, ast.Dict) or None in value.keys:  # `ast` has the key None for `**other`
-        return None
-    return dict(zip(_list_sources(text, value.keys), _list_sources(text, value.values), strict=True))
-
-
-def _parse(text: str) -> ast.expr | None:
-    try:
-        return ast.parse(text, mode="eval").body
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
-        return None
-
-
-def _split_elements(text: str) -> list[str]:
-    """Return the source text of each element of a list or set; empty for any other text."""
-    value = _parse(text)
-    return _list_sources(text, value.elts) if isinstance(value, ast.List | ast.Set) else []
-
-
-def _list_sources(text: str, nodes: Iterable[ast.expr | None]) -> list[str]:
-    """Return the source text of each node of a one-line text. The offsets of `ast` count UTF-8 bytes."""
-    encoded = text.encode()
-    return [encoded[node.col_offset : node.end_col_offset].decode() for node in nodes if node]

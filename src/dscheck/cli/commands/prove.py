@@ -12,6 +12,7 @@ from dscheck.checker.search.proof.proof import ProofRequest
 from dscheck.checker.search.proof.prove import prove as prove_model
 from dscheck.cli.loading import resolve_properties
 from dscheck.cli.model_errors import located_errors
+from dscheck.cli.options.common import derive_option
 from dscheck.cli.options.models import (
     ModelCommand,
     get_model,
@@ -37,9 +38,10 @@ _outputs = Outputs(
 @model_arguments("Checks")
 @model_request_options(ProofRequest)
 @_outputs
+@derive_option("verbose", shared_options.VERBOSE.adapt("They include the size of the proof."), default=False)
 @progress_option
 @click.pass_context
-def prove(ctx: click.Context, /, progress: bool | None, **options: Any) -> None:
+def prove(ctx: click.Context, /, progress: bool | None, verbose: bool, **options: Any) -> None:
     """Prove the invariants of MODEL by induction, for the given parameters, without enumerating its states.
 
     The @always properties and @lemma methods must be preserved by every step from any state that satisfies
@@ -53,7 +55,7 @@ def prove(ctx: click.Context, /, progress: bool | None, **options: Any) -> None:
         instance, setup_seconds = instantiate_model(ctx, model, params, options)
         proof = prove_model(instance, progress=on_progress, **options)
     proof = name_as_typed(ctx, replace(proof, seconds=setup_seconds + proof.seconds))
-    show(proof.lines(), err=_outputs.uses_stdout(output_files))
+    show(proof.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
     _outputs.write(proof, output_files)
     ctx.exit(proof.exit_code)
 

@@ -20,6 +20,7 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.network import NETWORK_KINDS
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import format_value, order
+from dscheck.checker.traces.changes import format_entry_changes
 from dscheck.checker.traces.from_engine import describe_event, describe_message, encode_messages
 from dscheck.checker.traces.itf_values import (
     EncodedValues,
@@ -27,7 +28,7 @@ from dscheck.checker.traces.itf_values import (
     encode_value,
     name_arguments,
 )
-from dscheck.checker.traces.trace import Change, Step, Trace, TraceMessage, format_entry_changes
+from dscheck.checker.traces.trace import Change, Step, Trace, TraceMessage
 from dscheck.trace_validation.following.rendering import Renderer
 from dscheck.trace_validation.readings import Reading
 from dscheck.trace_validation.semantics.large_values import Entries

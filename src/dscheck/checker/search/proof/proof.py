@@ -33,8 +33,9 @@ from dscheck.checker.traces.terminal import format_finding, format_start, format
 from dscheck.checker.traces.trace import Trace, TraceMessage
 from dscheck.common.formatting import format_duration, join_with_and, plural
 from dscheck.common.limits import STOP_REASONS
+from dscheck.common.option_names import format_option
 from dscheck.common.options import Option, require_positive
-from dscheck.common.report.tree import Block, Figure, Paragraph, Preformatted
+from dscheck.common.report.tree import Block, Fact, Figure, Paragraph, Preformatted
 from dscheck.common.shared_options import MEMORY, PROPERTIES, STRICT, TIME
 from dscheck.common.stored import PROOF
 from dscheck.common.text import Line
@@ -125,7 +126,8 @@ class Proof(ModelOutcome):
 
     `stop` is one of:
 
-    * proved;
+    * proved: the invariants are inductive;
+    * exhausted: they hold in all reachable states, and the inductive step was not finished;
     * violation: a reachable state violates an invariant;
     * gap: there is a `cti`;
     * domains: no counterexample was found, but some variable has too many values, or unboundedly many;
@@ -147,6 +149,9 @@ class Proof(ModelOutcome):
     is_closed: bool
     """Whether all values that steps can write were considered. If not, only those of the base case were."""
 
+    has_searched_all: bool = False
+    """Whether the base case has visited all reachable states without a violation, and passed the audits."""
+
     cti: Cti | None
     """The counterexample to induction, if there is one."""
     base_case: BaseCaseStats | None
@@ -155,6 +160,11 @@ class Proof(ModelOutcome):
     covered: ProofStats
     solver_queries: int
     """The number of calls to Z3."""
+
+    @property
+    def holds_by_search(self) -> bool:
+        """Whether the search alone shows that the invariants hold, whatever became of the induction."""
+        return self.has_searched_all and not self.account.obstacle
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -167,8 +177,12 @@ class Proof(ModelOutcome):
     def sentence(self) -> str:
         return _format_headline(self)
 
-    def summary_rows(self) -> Iterator[tuple[str, str]]:
-        return _format_summary(self)
+    def summary_rows(self, *, verbose: bool = False) -> Iterator[tuple[str, str]]:
+        return _format_summary(self, verbose)
+
+    def _describe_finding(self) -> list[Fact]:
+        advice = (Fact("" if number else "next", text) for number, text in enumerate(_advise(self)))
+        return [*super()._describe_finding(), *advice]
 
     def account_rows(self) -> Iterator[tuple[str, str]]:
         """Yield the assumptions only: `summary_rows` has the rest."""
@@ -205,6 +219,7 @@ class Proof(ModelOutcome):
             "unseen": dict(self.unchecked_properties),
             "is_bounded": self.is_bounded,
             "is_closed": self.is_closed,
+            "holds_by_search": self.holds_by_search,
             "gap": None if self.cti is None else self.cti.to_json(),
             **self._evidence_json(),
             "reach": None if self.base_case is None else asdict(self.base_case),
@@ -221,12 +236,21 @@ class Proof(ModelOutcome):
 
 def _format_headline(proof: Proof) -> str:
     """Return the verdict in one line."""
-    if proof.verdict is Verdict.HOLDS:
-        verb = "holds" if len(proof.properties) == 1 else "hold"
+    verb = "holds" if len(proof.properties) == 1 else "hold"
+    claim = f"{join_with_and(proof.properties)} {verb}"
+    exceptions = format_exceptions(proof.failed_advisory)
+    if proof.verdict is Verdict.HOLDS and proof.stop == "proved":
         scope = " within its bound" if proof.is_bounded else ""
-        # These properties are false, but do not count: a later revision of a catalogue model has added them.
-        scope += format_exceptions(proof.failed_advisory)
-        return f"{proof.model} is proved: {join_with_and(proof.properties)} {verb} in every state{scope}"
+        return f"{proof.model} is proved by induction: {claim} in every state{scope}{exceptions}"
+    if proof.holds_by_search:
+        assert proof.base_case is not None
+        searched = f"{claim} in all its {plural(proof.base_case.states, 'state')}{exceptions}"
+        if proof.verdict is Verdict.HOLDS:
+            return f"{proof.model} is proved by search: {searched}"
+        reason = _format_stop(proof)
+        if proof.cti is not None:
+            reason = f"from an unreachable state, {_summarize_cti(proof.cti)}"
+        return f"{proof.model} is not proved by induction, although {searched}: {reason}"
     if proof.cti is not None:
         return f"{proof.model} is not proved: {_summarize_cti(proof.cti)}"
     if proof.finding is not None:
@@ -236,7 +260,7 @@ def _format_headline(proof: Proof) -> str:
 
 def _format_warnings(proof: Proof) -> Iterator[str]:
     """Yield the caveats that weaken the verdict."""
-    if not proof.is_closed:
+    if not (proof.is_closed or proof.has_searched_all):
         yield (
             "the proof covers only the values seen in the base case: "
             "limit unbounded variables with a @lemma or a @bound"
@@ -254,7 +278,7 @@ def _summarize_cti(cti: Cti) -> str:
     if finding.kind == "fault":
         raised = finding.failure.kind if finding.failure else "an exception"
         if cti.has_raised:
-            return f"in a state that satisfies all invariants, {cti.label} raises {raised}"
+            return f"{cti.label} raises {raised} in a state that satisfies all invariants"
         return f"{finding.name} raises {raised} after {cti.label}"
     kind = "lemma " if finding.kind == "lemma" else ""
     return f"a step violates {kind}{finding.name}{suffix}"
@@ -283,7 +307,7 @@ def _format_stop(proof: Proof) -> str:
             return f"some variables are unbounded; from {seen}, no step violates {names}"
         # The induction succeeded, but the verdict is not "holds". If some state was checked (`exercised`),
         # the account has the reason, such as a warning under `strict`. Otherwise the proof is vacuous.
-        case "proved" if proof.account.exercised:
+        case "proved" | "exhausted" if proof.account.exercised:
             return proof.account.obstacle
         case "proved":
             return "no initial state is within its bound"
@@ -296,28 +320,60 @@ def _format_stop(proof: Proof) -> str:
     return f"Z3 gave up: {proof.stop}"
 
 
-def _format_summary(proof: Proof) -> Iterator[tuple[str, str]]:
-    """Yield the statistics as (label, text) rows."""
+def _format_summary(proof: Proof, verbose: bool) -> Iterator[tuple[str, str]]:
     if proof.lemmas:
         yield "with", f"lemma{'s' if len(proof.lemmas) > 1 else ''} {', '.join(proof.lemmas)}"
     if proof.dropped:
         yield "dropped", f"{', '.join(proof.dropped)}: not inductive"
-    covered = proof.covered
-    if not covered.footprints and proof.base_case is not None:  # only the base case has run
-        yield "searched", f"{plural(proof.base_case.states, 'state')}; the inductive step was not run"
-    prefix = "" if proof.verdict is Verdict.HOLDS else f"{covered.checked:,} of "
-    rules = f"{prefix}{plural(covered.rules, 'rule')}"
-    if proof.request.k > 1:
-        rules += f" by {proof.request.k}-induction"
-    places = f"{plural(covered.slots, 'slot')} with {plural(covered.values, 'value')}"
-    if covered.footprints:
-        yield "covered", f"{plural(covered.footprints, 'footprint')}, {rules}; {places}"
     if proof.cti is not None:
         yield "reachable", _format_reachability(proof)
+    elif proof.base_case is not None and proof.stop != "proved":
+        yield "searched", _format_search(proof, proof.base_case)
+    if proof.stop == "proved":
+        method = "induction" if proof.request.k == 1 else f"{proof.request.k}-induction"
+        yield "covered", f"the initial states, and by {method} every step"
+    if proof.stop == "exhausted":
+        yield "induction", "not finished: it must also cover the unreachable states, which are too many"
+    covered = proof.covered
+    if verbose and covered.footprints:
+        prefix = "" if proof.stop == "proved" else f"{covered.checked:,} of "
+        places = f"{plural(covered.slots, 'slot')} with {plural(covered.values, 'value')}"
+        rules = f"{prefix}{plural(covered.rules, 'rule')}"
+        yield "size", f"{plural(covered.footprints, 'footprint')}, {rules}; {places}"
     if proof.unchecked_properties:
         yield "unchecked", ", ".join(f"{name} ({kind})" for name, kind in proof.unchecked_properties)
-    cost = f"{format_duration(proof.seconds)}, {plural(proof.python_calls, 'Python call')}"
-    yield "cost", f"{cost}, {plural(proof.solver_queries, 'Z3 call')}"
+    calls = f", {plural(proof.python_calls, 'Python call')}, {plural(proof.solver_queries, 'Z3 call')}"
+    yield "cost", format_duration(proof.seconds) + (calls if verbose else "")
+
+
+def _format_search(proof: Proof, base_case: BaseCaseStats) -> str:
+    states = plural(base_case.states, "state")
+    if proof.finding is not None:
+        return states
+    if base_case.is_complete:
+        return f"all {states} that are reachable with these parameters, without a violation"
+    return f"{states}, without a violation up to depth {base_case.depth}"
+
+
+def _advise(proof: Proof) -> Iterator[str]:
+    """Yield what the user can do about a proof that has not succeeded by induction."""
+    if proof.finding is not None or proof.stop in ("proved", "interrupted"):
+        return
+    if proof.stop == "exhausted":
+        if proof.request.time is None:
+            yield f"for a proof by induction, allow it more time, as with {format_option('time', '600')}"
+        return
+    if proof.holds_by_search:
+        yield "with these parameters, the search is a proof, and `dscheck explore` is all that you need"
+    elif proof.base_case is not None:
+        yield "`dscheck explore`, or smaller parameters, may show whether the invariants are true"
+    if proof.cti is not None:
+        condition = "for a proof by induction" if proof.holds_by_search else "if they are"
+        yield f"{condition}, add a @lemma that is false in the state `before`"
+    elif proof.stop == "domains":
+        yield "for a proof by induction, limit the variables that keep growing with a @lemma"
+    else:
+        yield "for a proof by induction, raise the limits, or let each method read less of the state"
 
 
 def _format_reachability(proof: Proof) -> str:
@@ -326,12 +382,14 @@ def _format_reachability(proof: Proof) -> str:
     assert base_case is not None, "the base case precedes any CTI"
     states = plural(base_case.states, "state")
     if base_case.is_complete:
-        return f"no: the trace's first state is not among the model's {states}; exclude it with a @lemma"
+        return f"no: the trace's first state is not among the model's {states}"
     return f"unknown: the trace's first state is not among the {states} searched (depth {base_case.depth})"
 
 
 def _format_cti(cti: Cti) -> Iterator[Line]:
-    """Yield the first state of a CTI, its steps, and the violation after the last."""
+    """Yield the violation after the last step of a CTI, and then its first state and its steps."""
+    if reason := list(format_finding(cti.finding)):
+        yield from (*reason, Line("plain", ""))
     yield Line("step", "     before")
     yield from format_start(cti.trace)
     yield from (Line("sent", f"       in flight: {message}") for message in cti.in_flight)
@@ -340,4 +398,3 @@ def _format_cti(cti: Cti) -> Iterator[Line]:
         yield from format_step(step)
     if cti.has_raised:
         yield Line("step", f"{len(cti.trace.steps) + 1:3}  {cti.label}")
-    yield from format_finding(cti.finding)

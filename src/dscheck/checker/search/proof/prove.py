@@ -70,6 +70,13 @@ if TYPE_CHECKING:
 
 _AUDIT_SAMPLE_SIZE: Final = 200
 """This many runs of methods are repeated after a proof, to detect hidden state."""
+_MIN_QUERIES: Final = 1_000
+_QUERIES_PER_STATE: Final = 5
+"""If the search is a proof already, the inductive step may make the larger of these numbers of Z3 calls.
+
+A method that reads whole containers has one footprint for each combination of their values, reachable or not,
+and each costs a call. That can take minutes for a model with a few hundred states.
+"""
 _PROGRESS_INTERVAL_SECONDS: Final = 0.2
 _RESERVED: Final = ("k", "houdini", "properties", "time", "memory", "search", "progress")
 """A keyword that is both one of these options and a parameter of the model is a TypeError.
@@ -96,6 +103,10 @@ def prove(
     **params: Any,
 ) -> Proof:
     """Try to prove that the @always and @lemma invariants of a model are inductive.
+
+    If the base case visits all reachable states, `holds_by_search` says so. For a model without lemmas and
+    with k = 1, that search then replaces an inductive step that is too expensive, and `stop` is "exhausted".
+    A counterexample to induction always leaves the verdict undecided.
 
     Ctrl-C stops the proof and returns an undecided result whose `stop` is "interrupted", unless
     `raise_on_interrupt` is set.
@@ -163,6 +174,8 @@ class _Prover:
         self._base: BoundedSearch | None = None
         self._base_stats: BaseCaseStats | None = None
         self._domains: Domains | None = None
+        self._has_searched_all = False
+        """Whether the base case has visited all reachable states, and has passed the audits."""
         self._is_prepared = False
         """Whether `_system` and `_footprints` exist. A limit or Ctrl-C can prevent that."""
 
@@ -198,6 +211,7 @@ class _Prover:
         self._system.audit_precision(report.trace, report.states, self._budget)
         if report.finding is not None:
             return partial(self._report_violation, report)
+        self._has_searched_all = self._audit_complete_search()
         cti = self._check_inductive_step()
         self._system.audit_precision((), report.states, self._budget, scope="any")
         if cti is not None:
@@ -224,6 +238,26 @@ class _Prover:
                 return report
             self._discarded_calls += self._system.python_calls
             self._prepare()
+
+    def _audit_complete_search(self) -> bool:
+        """Return whether the base case alone is a proof: it is complete, and passes the audits."""
+        if self._base_stats is None or not self._base_stats.is_complete:
+            return False
+        self._audited = self._system.audit(_AUDIT_SAMPLE_SIZE, self._budget.seconds_left)
+        depends_on_identity = self._system.identity_audit.find_dependent_method((), self._budget)
+        return not (depends_on_identity or self._budget.is_expired)
+
+    @property
+    def _accepts_search(self) -> bool:
+        """Whether the search may replace the inductive step. Lemmas and `k` ask for induction itself."""
+        return self._has_searched_all and not self._model.declared("lemma") and self._request.k == 1
+
+    def _on_query(self) -> None:
+        if self._accepts_search and self._request.time is None:
+            assert self._base_stats is not None
+            if self._counters.queries > max(_MIN_QUERIES, _QUERIES_PER_STATE * self._base_stats.states):
+                raise ProofAborted("exhausted")
+        self._report_progress()
 
     def _drop_lemmas(self, names: Collection[str]) -> bool:
         """With Houdini, drop the lemmas among `names`. Return whether there were any."""
@@ -265,7 +299,7 @@ class _Prover:
                 self._request.k,
                 self._budget,
                 self._counters,
-                self._report_progress,
+                self._on_query,
             ).run()
             violated = {instances[tree].name for tree in cti.violated} if cti is not None else set()
             has_dropped = self._drop_lemmas(violated)
@@ -302,13 +336,17 @@ class _Prover:
         * "violation": `finding` occurs in a reachable state, and `trace` leads there;
         * "gap": there is a `cti`, which may be unreachable;
         * "domains": there is no CTI, but the domains are not closed;
-        * "time", "memory", "interrupted", or the solver's reason for giving up.
+        * "time", "memory", "interrupted", or the solver's reason for giving up;
+        * "exhausted", which replaces these limits if the search is accepted as the proof.
         """
+        if self._accepts_search and stop not in ("proved", "violation", "gap", "interrupted"):
+            stop = "exhausted"
         domains = self._domains if self._domains is not None else Domains(())
         account = self._build_account()
         verdict = _decide_verdict(stop, finding, account)
         selected = (*self._properties, *self._lemmas)
-        is_proved = verdict is Verdict.HOLDS
+        has_searched_all = self._has_searched_all and finding is None
+        is_proved = verdict is Verdict.HOLDS or has_searched_all
         mistakes = find_mistakes_in_source(self._system, selected, is_complete=False) if is_proved else ()
         return Proof(
             verdict=verdict,
@@ -326,6 +364,7 @@ class _Prover:
             unchecked_properties=tuple(_list_unchecked(self._model, self._properties)),
             is_bounded=bool(self._model.declared("bound")),
             is_closed=self._is_closed,
+            has_searched_all=has_searched_all,
             cti=cti,
             finding=finding,
             trace=trace,
@@ -425,4 +464,4 @@ def _list_unchecked(model: Model, properties: Collection[str]) -> list[tuple[str
 def _decide_verdict(stop: str, finding: Finding | None, account: Account) -> Verdict:
     if finding is not None:
         return Verdict.INVALID if finding.kind == "fault" else Verdict.VIOLATED
-    return account.verdict(complete=stop == "proved")
+    return account.verdict(complete=stop in ("proved", "exhausted"))

@@ -45,6 +45,9 @@ _MAX_PAIRWISE: Final = 8
 class StateFormulas(Protocol):
     """Formulas over a symbolic state or its successor."""
 
+    observed: dict[tuple[int, int], Formula]
+    """The cache of `encode_cube`, by the number of an observation and its result."""
+
     def holds(self, slot: int, numbers: Collection[int]) -> Formula:
         """Encode that a slot holds one of these values."""
 
@@ -60,6 +63,7 @@ class SymbolicState:
 
     def __init__(self, solver: Solver, domains: Mapping[int, Sequence[int]], name: str = "") -> None:
         self._solver, self._domains = solver, domains
+        self.observed: dict[tuple[int, int], Formula] = {}
         self._literals: dict[tuple[int, int], Formula] = {}
         """For each (slot, value), the formula that the slot has that value."""
         self._membership_cache: dict[tuple[int, tuple[int, ...]], Formula] = {}
@@ -136,6 +140,7 @@ class SuccessorState:
         self, before: SymbolicState, writes: Mapping[int, int], updates: Mapping[int, Mapping[int, int]]
     ) -> None:
         self._before, self._writes, self._updates = before, writes, updates
+        self.observed: dict[tuple[int, int], Formula] = {}
         self._count_cache: dict[tuple[int, ...], list[Formula]] = {}
 
     def holds(self, slot: int, numbers: Collection[int]) -> Formula:
@@ -234,7 +239,10 @@ def encode_cube(state: StateFormulas, cube: Cube) -> Formula:
     """Encode that a state matches a cube."""
     parts = []
     for observation, answer in cube:
-        part = encode_observation(state, observation, answer)
+        key = observation.number, answer
+        if key not in state.observed:
+            state.observed[key] = encode_observation(state, observation, answer)
+        part = state.observed[key]
         if part is False:
             return False
         parts.append(part)

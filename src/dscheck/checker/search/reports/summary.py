@@ -6,7 +6,7 @@
     visited   80 of them; the others differ only by a renaming of rm1, rm2, rm3
     checked   consistent, transaction_commit
     reached   all_commit after 10 steps, all_abort after 3 steps
-    cost      0.6 s, 151 Python calls, 4.1 bytes per state
+    cost      0.6 s
 
 Terms:
 
@@ -34,7 +34,7 @@ from dscheck.common.report.tree import Row
 from dscheck.common.verdict import Verdict
 
 
-def format_summary(result: SearchOutcome) -> Iterator[tuple[str, str]]:
+def format_summary(result: SearchOutcome, *, verbose: bool) -> Iterator[tuple[str, str]]:
     """Yield the statistics as (label, text) rows."""
     yield from _format_covered(result)
     if result.verdict is Verdict.HOLDS and (checked := _list_checked(result)):
@@ -47,7 +47,7 @@ def format_summary(result: SearchOutcome) -> Iterator[tuple[str, str]]:
     if result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
         yield from _format_skipped(result)
         yield from _format_goals_and_counts(result)
-    yield from _format_cost(result)
+    yield from _format_cost(result, verbose)
     if stats := result.cluster:
         lost = f"; {plural(stats.losses, 'round')} repeated after losing a worker" if stats.losses else ""
         yield "cluster", f"{plural(stats.workers, 'worker')}{lost}" if stats.workers else "not used"
@@ -126,16 +126,18 @@ def _format_symmetry(stats: SymmetryStats, qualifier: str) -> Iterator[tuple[str
     yield from (("symmetry", reason) for reason in stats.refused)
 
 
-def _format_cost(result: SearchOutcome) -> Iterator[tuple[str, str]]:
-    cost = f"{format_duration(result.seconds)}, {plural(result.python_calls, 'Python call')}"
-    if is_slow := is_mostly_python(result.python_seconds, result.seconds):
-        cost += f" and {format_duration(result.python_seconds)} in Python"
-    if result.walks is not None:  # walks store no states
-        yield "cost", cost
-    elif result.nodes is None:  # an explicit search; `nodes` is the size of a symbolic one's decision diagram
-        yield "cost", f"{cost}, {result.bytes_per_state:.1f} bytes per state"
-    else:
-        yield "cost", f"{cost}, a diagram of {plural(result.nodes, 'node')} for all states"
+def _format_cost(result: SearchOutcome, verbose: bool) -> Iterator[tuple[str, str]]:
+    is_slow = is_mostly_python(result.python_seconds, result.seconds)
+    cost = format_duration(result.seconds)
+    if verbose:
+        cost += f", {plural(result.python_calls, 'Python call')}"
+        if is_slow:
+            cost += f" and {format_duration(result.python_seconds)} in Python"
+        if result.nodes is not None:
+            cost += f", a diagram of {plural(result.nodes, 'node')} for all states"
+        elif result.walks is None:  # walks store no states
+            cost += f", {result.bytes_per_state:.1f} bytes per state"
+    yield "cost", cost
     if is_slow:
         yield from format_summary_rows(result.profile, result.python_seconds)
 

@@ -18,7 +18,13 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from dscheck.checker.traces.pictures import sequence
 from dscheck.checker.traces.pictures.arrows import iter_in_flight
-from dscheck.checker.traces.terminal import format_caption, format_step, format_trace, list_folds
+from dscheck.checker.traces.terminal import (
+    format_caption,
+    format_disabled,
+    format_step,
+    format_trace,
+    list_folds,
+)
 from dscheck.common.formatting import plural
 from dscheck.common.report import html
 from dscheck.common.report.tree import Paragraph, Preformatted, Report, Row, Section, Table
@@ -52,7 +58,7 @@ def render_evidence(
     """
     parts: list[str] = []
     if finding is not None:
-        parts += _render_finding(finding)
+        parts += _render_finding(finding, verbose=shows_states)
     if trace is not None and shows_states:
         parts.append(_render_states(trace))
     if trace is not None and folds_rounds and (folds := list_folds(trace)):
@@ -63,10 +69,13 @@ def render_evidence(
     return "\n".join(parts)
 
 
-def _render_finding(finding: Finding) -> Iterator[str]:
+def _render_finding(finding: Finding, *, verbose: bool) -> Iterator[str]:
     """Render the failed part of the property with its values, or the model's exception."""
     suffix = f" <small>for {escape(finding.arguments_text)}</small>" if finding.arguments_text else ""
     yield f"<section><h2>{escape(finding.name)}{suffix}</h2>"
+    if finding.failure is not None:
+        yield f'<p class="sentence"><code>{escape(finding.failure.error)}</code></p>'
+        yield f"<p><code>{escape(finding.failure.where)}\n  {escape(finding.failure.line)}</code></p>"
     yield html.render_block(Paragraph(format_caption(finding), "note"))
     for reason in finding.reasons:
         yield f'<p class="sentence"><code>{escape(reason.condition)}</code></p>'
@@ -76,9 +85,7 @@ def _render_finding(finding: Finding) -> Iterator[str]:
                 for name, value in reason.values
             )
             yield f"<table class='values'>{''.join(rows)}</table>"
-    if finding.failure is not None:
-        yield f'<p class="sentence"><code>{escape(finding.failure.error)}</code></p>'
-        yield f"<p><code>{escape(finding.failure.where)}\n  {escape(finding.failure.line)}</code></p>"
+    yield html.render_block(Preformatted(list(format_disabled(finding.disabled, verbose=verbose))))
     yield "</section>"
 
 

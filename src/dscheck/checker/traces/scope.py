@@ -1,0 +1,214 @@
+"""Evaluation of parts of a model's source code, with the variables of a function that has ended.
+
+A second evaluation need not give the values of the first: `stack.pop()` has changed the stack, and a
+generator is exhausted. `Scope.evaluate` refuses such expressions.
+"""
+
+from __future__ import annotations
+
+import ast
+import inspect
+import linecache
+import sys
+import warnings
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from functools import cache, lru_cache
+from types import CodeType, FrameType, ModuleType
+from typing import Any
+
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.source import first_line
+from dscheck.checker.notation.values import format_value
+from dscheck.checker.traces.effects import has_effects
+from dscheck.common.user_frames import is_user_code, nested_codes
+
+_FILE = "<explanation>"
+_is_user_code = cache(is_user_code)
+
+
+class NotRepeatable(Exception):  # noqa: N818 - it names a property of the code
+    """A second evaluation of an expression might give other values than the first."""
+
+
+@dataclass(frozen=True)
+class Scope:
+    """The source and the variables of a function, at the line where it has returned or raised."""
+
+    source: str
+    names: dict[str, Any]
+    """Global and local variables in one dict, because a generator sees only the globals of `eval`."""
+    is_read_only: bool = True
+    """Whether the code cannot change the model's variables, as in a property."""
+    code: CodeType | None = None
+    line: int = 0
+
+    @classmethod
+    def of_frame(cls, frame: FrameType, line: int, *, is_read_only: bool) -> Scope:
+        code, names = frame.f_code, {**frame.f_globals, **frame.f_locals}
+        if "__class__" in names and code.co_argcount:  # outside a method, `super()` needs its arguments
+            implicit = names["__class__"], names.get(code.co_varnames[0])
+            names["super"] = lambda *given: super(*(given or implicit))
+        return cls(_read_source(code), names, is_read_only, code, line)
+
+    @property
+    def tree(self) -> ast.AST:
+        return _parse(self.source) or ast.Module([], [])
+
+    @property
+    def function(self) -> ast.FunctionDef | ast.Lambda | None:
+        return self.code and _find_function(self.code, self.source)
+
+    def with_names(self, names: Mapping[str, Any]) -> Scope:
+        return replace(self, names={**self.names, **names})
+
+    def format(self, node: ast.expr) -> str:
+        """Return the source text of a node. Unparse it if it spans several lines or is synthetic."""
+        if hasattr(node, "lineno") and node.lineno == node.end_lineno:
+            line = self.source.split("\n", node.lineno)[node.lineno - 1]
+            return line.encode()[node.col_offset : node.end_col_offset].decode()  # offsets count bytes
+        if isinstance(node, ast.UnaryOp) and isinstance(node.op, ast.Not) and not hasattr(node, "lineno"):
+            is_compound = isinstance(node.operand, ast.Compare | ast.BoolOp | ast.IfExp | ast.NamedExpr)
+            return f"not ({self.format(node.operand)})" if is_compound else f"not {self.format(node.operand)}"
+        return ast.unparse(node)
+
+    def evaluate(self, node: ast.expr) -> Any:
+        """Return the value of an expression. Raise NotRepeatable if it may have a side effect."""
+        mentioned = [self.names.get(part.id) for part in ast.walk(node) if isinstance(part, ast.Name)]
+        if has_effects(node) or any(isinstance(value, Iterator) for value in mentioned):
+            raise NotRepeatable
+        mutable = list(filter(_may_be_changed, mentioned))
+        if self.is_read_only and not mutable:
+            return self._run(node)
+        called: dict[CodeType, None] = {}
+
+        def note_call(frame: FrameType, event: str) -> None:
+            if event == "call":
+                called[frame.f_code] = None
+
+        before = list(map(format_value, mutable))
+        with _profiling(note_call):
+            value = self._run(node)
+        if _any_has_effects(list(called)) or before != list(map(format_value, mutable)):
+            raise NotRepeatable
+        return value
+
+    def enter(self, node: ast.expr) -> Scope | None:
+        """If an expression calls a function or reads a property of the user, return that function's scope."""
+        match node:
+            case ast.Call():
+                function = self.evaluate(node.func)
+            case ast.Attribute():
+                function = getattr(getattr(type(self.evaluate(node.value)), node.attr, None), "fget", None)
+            case _:
+                return None
+        code = getattr(inspect.unwrap(function), "__code__", None) if inspect.isroutine(function) else None
+        if code is None or not _is_user_code(code.co_filename):
+            return None
+        self.evaluate(node)  # raises if it has effects
+        return capture_return(code, lambda: self._run(node), is_read_only=self.is_read_only)
+
+    def find_definition(self, name: str) -> ast.expr | None:
+        """Return the only expression that is assigned to a local variable, if it still gives its value."""
+        definitions = [
+            part.value
+            for part in ast.walk(self.function or ast.Pass())
+            if isinstance(part, ast.Assign | ast.AnnAssign)
+            and list(map(ast.unparse, part.targets if isinstance(part, ast.Assign) else [part.target]))
+            == [name]
+        ]
+        if len(definitions) != 1 or definitions[0] is None or definitions[0].lineno > self.line:
+            return None
+        is_current = format_value(self.evaluate(definitions[0])) == format_value(self.names[name])
+        return definitions[0] if is_current else None
+
+    def _run(self, node: ast.expr) -> Any:
+        # Compiling the text, and not the node, leaves synthetic nodes without positions, as `format` expects.
+        with warnings.catch_warnings(action="ignore"):
+            code = compile(f"({ast.unparse(node)})", _FILE, "eval")
+        return eval(code, self.names)  # evaluates only the model's own source
+
+
+def capture_return(code: CodeType, call: Callable[[], object], *, is_read_only: bool) -> Scope | None:
+    """Make a call, and return the scope in which `code` has last returned: the outermost, if it recurs."""
+    returns: list[Scope] = []
+
+    def note_return(frame: FrameType, event: str) -> None:
+        if event == "return" and frame.f_code is code:
+            returns[:] = [Scope.of_frame(frame, frame.f_lineno, is_read_only=is_read_only)]
+
+    with _profiling(note_return):
+        call()
+    return returns[0] if returns else None
+
+
+@contextmanager
+def _profiling(on_event: Callable[[FrameType, str], None]) -> Iterator[None]:
+    previous = sys.getprofile()
+    sys.setprofile(lambda frame, event, _: on_event(frame, event))
+    try:
+        yield
+    finally:
+        if previous is not None and hasattr(previous, "enable"):  # a cProfile profiler is not callable
+            previous.enable()
+        else:
+            sys.setprofile(previous)
+
+
+def _may_be_changed(value: object) -> bool:
+    """Return whether a call could change a variable's object, or the variables that a closure captures."""
+    if inspect.isfunction(value):
+        return bool(value.__closure__) and _is_user_code(value.__code__.co_filename)
+    if isinstance(value, type | Model | ModuleType):
+        return False
+    try:
+        hash(value)
+    except TypeError:
+        return True
+    return False
+
+
+def _any_has_effects(called: list[CodeType]) -> bool:
+    """An inner function counts as part of its outer one, if that was called too."""
+    own = [code for code in called if code.co_filename != _FILE and _is_user_code(code.co_filename)]
+    inner = {nested for code in own for nested in nested_codes(code) if nested is not code}
+    functions = (
+        _find_function(code, _read_source(code))
+        for code in own
+        if code not in inner and code.co_name not in ("__init__", "__post_init__")  # their object is new
+    )
+    return any(function is not None and has_effects(function) for function in functions)
+
+
+def _read_source(code: CodeType) -> str:
+    """Return the file of a function or, if that is not all Python, the function alone at its own lines."""
+    lines = linecache.getlines(code.co_filename)
+    source = "".join(lines)
+    if _parse(source) is not None:
+        return source
+    block = "".join(inspect.getblock(lines[code.co_firstlineno - 1 :]))
+    opening = "if True:" if block[:1].isspace() else ""
+    return opening + "\n" * (code.co_firstlineno - 1) + block
+
+
+@lru_cache(maxsize=32)
+def _parse(source: str) -> ast.Module | None:
+    try:
+        with warnings.catch_warnings(action="ignore"):  # they were shown when the model was loaded
+            return ast.parse(source)
+    except (SyntaxError, ValueError):
+        return None
+
+
+@lru_cache(maxsize=256)
+def _find_function(code: CodeType, source: str) -> ast.FunctionDef | ast.Lambda | None:
+    """Return None without source code, and for a lambda that shares its line with another."""
+    found = [
+        node
+        for node in ast.walk(_parse(source) or ast.Pass())
+        if isinstance(node, ast.FunctionDef | ast.Lambda)
+        and (code.co_name, code.co_firstlineno)
+        == ((node.name, first_line(node)) if isinstance(node, ast.FunctionDef) else ("<lambda>", node.lineno))
+    ]
+    return found[0] if len(found) == 1 else None

@@ -1,0 +1,146 @@
+"""Why a step does not complete in a state: the guard that fails, or the values at which it raises.
+
+The step is run again, and explained while that run is still the current one. So the values are those at the
+failing line, after whatever the step has assigned before it.
+"""
+
+from __future__ import annotations
+
+import linecache
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from types import FrameType, TracebackType
+from typing import TYPE_CHECKING, Final, TypeVar
+
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.run import running
+from dscheck.checker.notation.values import format_value
+from dscheck.checker.rules.faults import is_cut_off
+from dscheck.checker.rules.runs.footprint import DISABLED
+from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
+from dscheck.checker.traces.explain import MAX_DEPTH, explain_empty_choice, explain_exception, explain_guard
+from dscheck.checker.traces.finding import DisabledStep, Reason
+from dscheck.checker.traces.operands import UNEXPLAINED
+from dscheck.common.user_frames import is_dscheck, last_user_frame
+
+if TYPE_CHECKING:
+    from dscheck.checker.rules.instances import Instance
+    from dscheck.checker.rules.slot import State
+    from dscheck.checker.rules.system import System
+
+T = TypeVar("T")
+
+_MAX_CHOICES: Final = 16
+"""The number of combinations of one step's choices that are explained."""
+
+
+def list_disabled_steps(system: System, state: State) -> tuple[DisabledStep, ...]:
+    """Return the actions and the handlers of waiting messages, if none of them is enabled.
+
+    Handlers come first. Of one method, the instances that got furthest come first.
+    """
+    ranked: dict[DisabledStep, tuple[bool, int, int]] = {}
+    methods: dict[str, int] = {}
+    for tree in system.trees("action", "receive"):
+        instance = system.instances[tree]
+        if instance.repeats_steps:
+            continue
+        rank = methods.setdefault(instance.name, len(methods))
+        for number, footprint in enumerate(system.runs(tree, state)):
+            if footprint.leaf != DISABLED:
+                return ()
+            if number < _MAX_CHOICES and (
+                found := _rerun(system, tree, state, footprint.run.picks, _describe)
+            ):
+                step, line = found
+                ranked.setdefault(step, (instance.kind == "action", rank, -line))
+    return tuple(sorted(ranked, key=ranked.__getitem__))
+
+
+def explain_raising(
+    system: System, tree: int, state: State, picks: Sequence[int], expected: BaseException
+) -> tuple[Reason, ...]:
+    """Return the values at the line where a step or a property raises `expected`."""
+
+    def describe(_instance: Instance, _run: TrackedRun, raised: BaseException) -> tuple[Reason, ...]:
+        # A refinement mapping or a step property needs another kind of run, and may fail differently here.
+        is_same = type(raised) is type(expected) and last_user_frame(raised) == last_user_frame(expected)
+        return explain_raised(raised) if is_same else ()
+
+    return _rerun(system, tree, state, picks, describe) or ()
+
+
+def explain_raised(raised: BaseException) -> tuple[Reason, ...]:
+    """As `explain_raising`, for an exception of the current run."""
+    frame = last_user_frame(raised)
+    entries = [
+        entry
+        for entry in _walk(raised)
+        if frame and (entry.tb_frame.f_code.co_filename, entry.tb_lineno) == (frame.filename, frame.lineno)
+    ]
+    return explain_exception(entries[-1]) if entries else ()
+
+
+def _rerun(
+    system: System,
+    tree: int,
+    state: State,
+    picks: Sequence[int],
+    describe: Callable[[Instance, TrackedRun, BaseException], T | None],
+) -> T | None:
+    instance, run = system.instances[tree], TrackedRun(system.encoding, observe_state(state), picks)
+    with suppress(*UNEXPLAINED), system.model.layout.lock, running(run):
+        try:
+            instance.perform(run)
+        except KeyboardInterrupt:
+            raise
+        except BaseException as raised:
+            return describe(instance, run, raised)
+    return None
+
+
+def _describe(instance: Instance, run: TrackedRun, raised: BaseException) -> tuple[DisabledStep, int] | None:
+    """Return a disabled step and the line that it has reached; None for a handler without a message."""
+    own = [entry for entry in _walk(raised) if not is_dscheck(entry.tb_frame.f_code.co_filename)]
+    label = instance.label(run.delivered)
+    if run.chosen and instance.kind == "action":
+        label += f" with {', '.join(map(format_value, run.chosen))} chosen"
+    if not own:
+        obstacle = _find_fault(instance, run)
+        return (DisabledStep(label, instance.name, (Reason(obstacle),)), 0) if obstacle else None
+    frame, line = own[-1].tb_frame, own[-1].tb_lineno
+    reasons = _explain_requirement(frame, line) or explain_empty_choice(frame, line)
+    source = linecache.getline(frame.f_code.co_filename, line).strip()
+    guard = Reason(f"the guard in line {line}" + (f": {source}" if source else ""))
+    return DisabledStep(label, instance.name, reasons or (guard,)), own[0].tb_lineno
+
+
+def _explain_requirement(frame: FrameType, line: int) -> tuple[Reason, ...]:
+    """Explain a guard. Its alternatives are joined into the first reason, since any of them would do."""
+    reasons = explain_guard(frame, line, MAX_DEPTH)
+    if len(reasons) < 2:
+        return reasons
+    alternatives = [reason.condition for reason in explain_guard(frame, line)]
+    values = (pair for reason in reasons if reason.condition in alternatives for pair in reason.values)
+    within_helpers = (reason for reason in reasons if reason.condition not in alternatives)
+    return Reason(" or ".join(alternatives), tuple(dict.fromkeys(values))), *within_helpers
+
+
+def _find_fault(instance: Instance, run: TrackedRun) -> str:
+    """Return what a step needs of a crashed node or a partition; empty if it only lacks a message."""
+    layout, message = run.layout, run.delivered
+    if instance.delivery is not None and message is None:
+        return ""
+    for node in instance.args:
+        if isinstance(node, Node) and node in layout.up and not run.read(layout.up[node]):
+            return f"a restart of {node}, which is down"
+    if message is not None and is_cut_off(run, layout, message):
+        return f"the end of the partition between {message.src} and {message.dst}"
+    return ""
+
+
+def _walk(raised: BaseException) -> Iterator[TracebackType]:
+    entry = raised.__traceback__
+    while entry is not None:
+        yield entry
+        entry = entry.tb_next
