@@ -1,29 +1,39 @@
 """The history checker: decides which consistency levels a history satisfies, and shows why others fail.
 
-`verify.py` reads the history, and then runs these stages:
+In reading order:
 
-    interpretation/   decides what the operations mean: their data type, keys, initial values and results
-    checks.py         chooses the levels
-    family_checks.py  selects the checkers, each of which returns one `LevelResult` per level
-    readings.py       checks the history again wherever the input can be read in another way
-    doubts/           finds out whether a result means less than it says, as when nothing was tested
-    durability/       compares the final reads of a recorded run with its acknowledged writes
-    reports/          renders the `Verification`, which is the result
+    verify, request       the entry point with its chain of stages, and its options
+    verification          the result, with one `LevelResult` (in level_result) for each level
+    levels, definitions/  the names of the levels, and what they imply
+    interpretation/       decides what the operations mean: data type, keys, initial values and results
+    data_types/           what is special about checking each type
+    checks                chooses the levels; family_checks calls their checkers:
+      linearizability/    operations on objects: one algorithm per data type, or else the general search
+      isolation/          transactions
+      sessions/           session guarantees, causal consistency, consistent prefix and staleness
+      deliveries/         lost, duplicated and reordered messages of queues and logs
+      replication/        convergence and availability of sets and counters
+      versioned_kv/       stores with versions, expiry and watches
+    readings              checks the history again under its alternative readings
+    doubts/               finds out whether a result means less than it says, as when nothing was tested
+    durability/           compares the final reads of a recorded run with its acknowledged writes
+    findings              turns what was found during a recording into violated levels
+    reports/              renders the result
+    unknown_initial/      runs the checkers on a log that begins in mid-run
+    out_of_core/          runs them on a log that is too large for memory, one partition of keys at a time
+    calling_conventions   finds out which arguments a user's specification expects
+    checked_results       finds out whether it expects the results of updates
+    operation_formatting  puts operations and values into words
+    groups                GROUP BY for numpy columns
 
-The checkers:
+The terms for histories are defined in `dscheck.histories`, and the account in `dscheck.common`. A row is
+always a history row here, and a code is a value code. Other terms:
 
-    linearizability/  operations on objects: one algorithm per data type, or else a search
-    isolation/        transactions
-    sessions/         session guarantees, causal consistency, consistent prefix and staleness
-    deliveries/       lost, duplicated and reordered messages of queues and logs
-    replication/      convergence and availability of sets and counters
-    versioned_kv/     stores with versions, expiry and watches
-
-`levels.py` and definitions/ name the levels, and data_types/ says what is special about checking each type.
-unknown_initial/ runs the checkers on a log that begins in mid-run, and out_of_core/ on one that is too large
-for memory.
-
-A `History` is a table with one *row* for each operation. Its keys, arguments and results are integer *codes*,
-which `history.values` decodes. Its columns `invoked` and `returned` hold *positions* in the order of all
-events. `history.micro` has the steps of transactions, and is None if there are no transactions.
+- A *level* is a consistency model, such as serializable. The *requested* levels, or else the default one,
+  decide the verdict; others may be checked too.
+- `model` is the data type that the user named: a name, a `Specification`, or `file.py:Class`. A user's *own*
+  specification (`is_own`) is one that is not built in.
+- A history has *real time* if it is `ordered_in_time`. Otherwise only each process's own order is known.
+- An *acknowledgement* is a result that only says that the call succeeded. An *echo* is one that repeats the
+  argument, as in `write(3) -> 3`.
 """

@@ -1,20 +1,14 @@
 """Find out how a user's specification takes the calls that `Recorder.watch` recorded.
 
-The call `put("bob", 555, timeout=1)` can reach the specification's `step` under two *calling conventions*:
+The call `put("bob", 555, timeout=1)` can reach the specification's `step` under two conventions:
 
-    ALL_ARGUMENTS     no key, and the argument ("bob", 555, 1)     the *full* call
-    WITHOUT_OPTIONS   the key "bob", and the argument 555          the *short* call, as for built-in types
+    ALL_ARGUMENTS     no key, and the argument ("bob", 555, 1)     the full call
+    WITHOUT_OPTIONS   the key "bob", and the argument 555          the short call, as for built-in types
 
 Users have written specifications for both, and these do not declare their convention. So `detect_convention`
 runs `step` on some calls in both ways. If `step` unpacks three arguments, for example, it raises an exception
 for the short call, and so needs the full one. If the trials show nothing, `check_with_convention` accepts a
 history that passes under either convention.
-
-`watch` records the short call. It guesses which argument is the key, and sets aside the *options*, such as
-`timeout`. A `WatchedCall` has the details from which the full call is restored. Its `arguments` have an entry
-for each parameter, with KEY for a guessed key, and are empty if both calls are the same.
-
-`step(state, call)` returns the next state, or REFUSED if the call's result is impossible in that state.
 """
 
 from __future__ import annotations
@@ -41,14 +35,11 @@ from dscheck.histories.values import NIL
 from dscheck.specifications.specification import REFUSED, Call, OneOf, Specification
 
 _TRIALS_PER_SIGNATURE: Final = 20
-"""How many calls are tried for each function and number of arguments."""
 _RAISED: Final = object()
 """What `_step` returns if the specification rejects a call as malformed, or raises an exception."""
 
 
 class CallingConvention(Enum):
-    """What the `step` of a specification gets as the argument of a call."""
-
     ALL_ARGUMENTS = auto()
     WITHOUT_OPTIONS = auto()
     EITHER = auto()
@@ -71,8 +62,6 @@ class _Arguments(tuple[Any, ...]):
 
 @dataclass(slots=True)
 class _Evidence:
-    """What the trials show about the convention with all arguments."""
-
     needs_all: bool = False
     """Whether `step` uses an argument that the short call lacks, or raises only for the short call."""
     refuses_all: bool = False
@@ -82,26 +71,22 @@ class _Evidence:
 
 
 def detect_convention(history: History, specification: Specification) -> CallingConvention:
-    """Return the convention under which the specification takes the calls of this history."""
     calls = {call for _, call in iter_watched(history) if call.arguments}
     if not calls:
         return CallingConvention.WITHOUT_OPTIONS
-    short = canonicalise_functions(history, specification)  # with the specification's names of functions
+    short = canonicalise_functions(history, specification)
     evidence = _try_calls(short, specification, guesses_keys=any(KEY in call.arguments for call in calls))
     if evidence.needs_all != evidence.refuses_all:
         return CallingConvention.ALL_ARGUMENTS if evidence.needs_all else CallingConvention.WITHOUT_OPTIONS
-    # The evidence is absent, or it is contradictory, and then `needs_all` is true. `classify_options` gives
-    # the effect that each option is expected to have. One of unknown effect may still matter to `step`.
+    # The evidence is absent, or it is contradictory, and then `needs_all` is true. An option of unknown
+    # effect may still matter to `step`.
     is_unknown = any(not UNKNOWN_EFFECTS.isdisjoint(classify_options(call).values()) for call in calls)
     is_unclear = evidence.is_unclear or evidence.needs_all or is_unknown
     return CallingConvention.EITHER if is_unclear else CallingConvention.WITHOUT_OPTIONS
 
 
 def check_with_convention(convention: CallingConvention, check: Callable[..., Verification]) -> Verification:
-    """Call `check(all_arguments=...)` for this convention.
-
-    If the convention is not known, a violation must show under both.
-    """
+    """Call `check(all_arguments=...)`. If the convention is not known, a violation must show under both."""
     if convention is not CallingConvention.EITHER:
         return check(all_arguments=convention is CallingConvention.ALL_ARGUMENTS)
     try:
@@ -175,7 +160,6 @@ def _try_calls(short: History, specification: Specification, *, guesses_keys: bo
 
 
 def _choose_trials(history: History, watched: dict[int, WatchedCall]) -> Iterator[int]:
-    """Yield the rows of the first calls of each function with each number of arguments."""
     counts = Counter[tuple[int, int]]()
     for row in np.flatnonzero(history.outcome != FAIL).tolist():
         signature = int(history.function[row]), len(watched[row].arguments) if row in watched else 0

@@ -1,23 +1,18 @@
 """Give a user's `step` the results of updates, if it turns out to check them.
 
-A specification's `step` returns the state after a call, or REFUSED if the call is impossible in that state.
-`call.returned(x)` tests whether the call's result is x. Only a user's specification (`is_own`) is concerned.
-
-An update's result is usually a mere *acknowledgement*, such as "OK", so `step` gets None in its place. But a
-specification may check a result without declaring that:
+An update's result is usually a mere acknowledgement, so `step` gets None in its place. But a specification
+may check a result without declaring that:
 
     declarations = (writer("spend"),)  # by default, the result is an acknowledgement
 
     def step(self, state, call):
         return state - call.argument if call.returned(state - call.argument) else REFUSED
 
-With None as the result, this refuses every call. So `check_with_needed_results` reports a violation only if
-it remains when `step` gets the results as they were recorded, which `keeps_acknowledgements` requests.
+With None as the result, this refuses every call. So a violation is reported only if it remains when `step`
+gets the results as they were recorded.
 
-The readers of logs also clear an *echo*: a result that repeats the argument, as in `add(2) -> 2`. The mask
-`history.echoed` has those rows, or is None. If `step` accepts such a result but not None, it may be a real
-one. `iter_echo_readings` then yields an *alternative reading*: a variant of the history, here with the echoes
-as results. The reading carries a *doubt*, which keeps the verdict from being "holds" unless it passes too.
+The readers of logs also clear echoes. If `step` accepts such a result but not None, it may be a real one, so
+the history must also pass with the echoes as results.
 """
 
 from __future__ import annotations
@@ -45,11 +40,9 @@ from dscheck.specifications.functions import ResultKind
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, OneOf, Specification
 
 _MAX_PROBED_CALLS: Final = 100
-"""The number of calls on which `step` is tried, to see whether it checks their results."""
 
 
 def check_with_needed_results(check: Callable[[Request], Verification], request: Request) -> Verification:
-    """Call `check`. After a violation, call it again with the recorded results, if `step` may need them."""
     result = check(request)
     if result.verdict is not Verdict.VIOLATED:
         return result
@@ -74,7 +67,6 @@ def check_with_needed_results(check: Callable[[Request], Verification], request:
 
 
 def iter_echo_readings(interpretation: Interpretation) -> Iterator[AlternativeReading]:
-    """Yield the reading in which echoes are results, if `step` accepts one of them where it refuses None."""
     history, model = interpretation.history, interpretation.decisions.specification
     if history.echoed is None or model is None or not is_own(model):
         return
@@ -94,7 +86,6 @@ def iter_echo_readings(interpretation: Interpretation) -> Iterator[AlternativeRe
 
 
 def _with_recorded_results(interpretation: Interpretation) -> list[Interpretation]:
-    """Interpret the history as it was read (`source`) again, with the same decisions but with all results."""
     return [replace(interpretation.decisions, keeps_acknowledgements=True).apply_to(interpretation.source)]
 
 
@@ -102,7 +93,6 @@ def _list_calls_with_hidden_results(history: History, specification: Specificati
     """Return the first calls whose results `step` does not get, with those results."""
     result_kinds = list_result_kinds(specification)
     names = [name for name, kind in result_kinds.items() if kind is ResultKind.ACKNOWLEDGEMENT]
-    # The successful calls of these functions that have a result; NIL is the code of None.
     is_hidden = history.calls(*names) & (history.outcome == OK) & (history.result != NIL)
     rows = np.flatnonzero(is_hidden if history.echoed is None else is_hidden | history.echoed)
     recorded = restore_echoes(history)
@@ -118,7 +108,6 @@ def _needs_result(specification: Specification, call: Call, *, is_repeated: bool
     with suppress(Exception):  # `step` may fail on these trial calls, which are not part of the history
         state = specification.initial()
         if is_repeated:
-            # UNKNOWN matches any result. `OneOf` has the possible states of a nondeterministic step.
             after = specification.step(state, replace(call, result=UNKNOWN))
             state = next(iter(after.states)) if isinstance(after, OneOf) else after
         if state is REFUSED:

@@ -3,16 +3,6 @@
 Levels that share a checker form a `Family`. For example, a request for `linearizable` and `monotonic-reads`
 runs the checker of objects, and then that of sessions. Without a request, a register is checked for
 linearizability, and for the session guarantees only if that does not hold.
-
-`HistoryChecks.check` is the entry point, and `FamilyChecks` calls the checkers. The families are OBJECTS
-(linearizability and its relatives), TRANSACTIONS (isolation levels), SESSIONS (session guarantees and
-staleness), DELIVERIES (queues and logs) and REPLICATION (convergence, absence of loss, availability).
-
-* An `Interpretation` has the history, and the `decisions` about it, such as its data type and the requested
-  levels. `datatype` is the name of the data type, and `_data_type` says how it is checked.
-* `history.micro` has the steps of transactions (*micro-operations*), or is None.
-* `history.final` marks the *final reads*, which were taken after the system had healed, or is None.
-* A history has *real time* if it is `ordered_in_time`. Otherwise only each process's own order is known.
 """
 
 from __future__ import annotations
@@ -75,8 +65,6 @@ _MAX_UNREQUESTED_OPERATIONS: Final = 20_000
 
 
 class HistoryChecks:
-    """Runs the checkers on one history within a shared budget."""
-
     def __init__(self, interpretation: Interpretation, budget: Budget) -> None:
         self._interpretation = interpretation
         self.history, self.datatype = interpretation.history, interpretation.decisions.datatype
@@ -91,15 +79,13 @@ class HistoryChecks:
 
     @property
     def implications(self) -> Implications:
-        """The implications between levels that are valid for this data type."""
-        # `is_own` means that the user wrote the specification, so that it need not behave like a register.
+        # A user's specification need not behave like a register.
         is_built_in = not is_own(self._interpretation.decisions.specification)
         # For operations on single registers, always reading the newest version is linearizability.
         is_simple = self.history.micro is None and self._data_type.is_register
         return REGISTER_IMPLICATIONS if is_built_in and is_simple else IMPLICATIONS
 
     def choose_default_level(self) -> tuple[str, Family]:
-        """Return the level that determines the verdict if none is requested."""
         if self._interpretation.decisions.is_transactional:
             timed = self.history.ordered_in_time
             return "strict-serializable" if timed else "strong-session-serializable", Family.TRANSACTIONS
@@ -135,7 +121,6 @@ class HistoryChecks:
         return is_queue and bool(select_settlements(self.history.functions))
 
     def check(self) -> list[LevelResult]:
-        """Check the requested levels, or else all that the history can decide."""
         if self.requested:
             return self._check_levels(self.requested)
         results = self._check_all()
@@ -189,7 +174,6 @@ class HistoryChecks:
         return results
 
     def _check_deliveries(self) -> list[LevelResult]:
-        """Check the delivery guarantees that the data type has, if any."""
         names = [name for name in deliveries.LEVELS if name in self._data_type.guarantees]
         return self._check_or_abort(Family.DELIVERIES, names) if names else []
 
@@ -224,11 +208,9 @@ class HistoryChecks:
         return []
 
     def _list_isolation_levels(self) -> list[str]:
-        """Return the isolation levels, and the related ones, that the history can decide."""
         if self.history.micro is None:
             return [*BANK_LEVELS, *LEVELS] if bank.is_bank(self.history) else list(LEVELS)
         timed = self.history.ordered_in_time
-        # These levels compare the transactions with the database's own timestamps.
         claimed = timestamps.LEVELS if isolation.has_usable_timestamps(self.history) else ()
         names = [*LEVELS, *claimed]
         return [name for name in names if timed or not needs_real_time(name)]
@@ -280,11 +262,7 @@ class HistoryChecks:
         return [mark_unchecked(name, self._abort_reason) for name in names]
 
     def check_family(self, family: Family, names: Sequence[str]) -> list[LevelResult]:
-        """Check levels of one family. A limit or Ctrl-C may raise an exception.
-
-        `check_with_ignored` runs the checker, and lists the operations outside `used` as left out. If one of
-        them may have written something, it also tests whether that could explain a violation.
-        """
+        """Check levels of one family. A limit or Ctrl-C may raise an exception."""
         if family is Family.SESSIONS and self._interpretation.decisions.is_versioned:
             raise DscheckError(
                 f"{self.history.name} has operations on a versioned-kv, to which {names[0]} does not apply: "

@@ -2,15 +2,6 @@
 
 For example, `monotonic-reads` and `read-your-writes` belong to the family SESSIONS. On a history of sets,
 they go to `sessions.sets`, and on one of registers to `sessions.registers`.
-
-* An `Interpretation` has the `decisions` about the input, such as its data type. Its `history` is normalised
-  for the checkers. `recorded` has the same rows, with the values of the input.
-* `_data_type` says how the data type is checked. Its `guarantees` are the levels of the families DELIVERIES
-  and REPLICATION for which it has a checker of its own.
-* `history.micro` has the steps of transactions (*micro-operations*), or is None. A bank's transfers and reads
-  count as transactions, but have no such steps.
-* `history.final` marks the *final reads*, which were taken after the system had healed, or is None.
-* A history has *real time* if it is `ordered_in_time`. Otherwise only each process's own order is known.
 """
 
 from __future__ import annotations
@@ -48,7 +39,7 @@ from dscheck.specifications.catalogue import SPECIFICATIONS
 
 
 class FamilyChecks:
-    """Selects and calls the checker of a family. A limit or Ctrl-C may raise an exception."""
+    """A limit or Ctrl-C may raise an exception in any of its checks."""
 
     def __init__(self, interpretation: Interpretation, budget: Budget) -> None:
         self._interpretation, self._budget = interpretation, budget
@@ -57,20 +48,10 @@ class FamilyChecks:
 
     @property
     def _limits(self) -> Limits:
-        """The remaining time and memory."""
         return Limits(seconds=self._budget.seconds_left, memory=self._budget.memory)
 
     def mark_used(self, family: Family) -> npt.NDArray[np.bool_]:
-        """Return a mask of the operations that the family's checker either checks or rejects as invalid.
-
-        The first line that applies decides:
-
-            the data type has its own checker, with a mask    that mask
-            the history has micro-operations                  the transactions whose steps are known; for
-                                                              SESSIONS, also single reads, writes and CAS
-            TRANSACTIONS without micro-operations             the calls of a bank
-            otherwise                                         all operations
-        """
+        """Return a mask of the operations that the family's checker either checks or rejects as invalid."""
         history = self._interpretation.history
         has_guarantees = any(name in NAMES[family] for name in self._data_type.guarantees)
         if has_guarantees and (used := self._data_type.mark_used(history)) is not None:
@@ -83,11 +64,9 @@ class FamilyChecks:
         return np.ones(len(history), np.bool_)
 
     def run(self, family: Family, history: History, names: Sequence[str]) -> list[LevelResult]:
-        """Run a family's checker, allowing for final reads and for unknown initial values."""
-        # Without real time, only the marks show that the final reads came after all other operations. The
-        # levels in `final_reads.LEVELS`, such as `eventual`, need that order and no other. So they get a copy
-        # of the history from `place_last`, in which all other operations overlap, and the final reads follow
-        # them. The copy counts as having real time, so the recursive call skips this branch.
+        # Without real time, only the marks show that the final reads came last. The levels that need that
+        # order and no other get a copy of the history that has it. The copy counts as having real time, so
+        # the recursive call skips this branch.
         has_marks_only = history.final is not None and not history.ordered_in_time
         with_final_reads = [name for name in names if name in final_reads.LEVELS]
         if has_marks_only and with_final_reads and self._data_type.places_final_reads:
@@ -112,7 +91,6 @@ class FamilyChecks:
                 family, interpretation.history, levels
             )
 
-        # The search tries candidates for the initial values, and calls `run_known` with each.
         return unknown_initial.check(replace(self._interpretation, history=history), family, names, run_known)
 
     def _run_checker(self, family: Family, history: History, names: Sequence[str]) -> list[LevelResult]:
@@ -142,7 +120,6 @@ class FamilyChecks:
                 return self._check_guarantees(family, history, names)
 
     def _check_guarantees(self, family: Family, history: History, names: Sequence[str]) -> list[LevelResult]:
-        """Check availability, and the levels for which the data type has its own checker."""
         availability_levels = [name for name in names if name.startswith(availability.LEVEL)]
         own_levels = [name for name in names if name not in availability_levels]
         for name in own_levels:
@@ -166,13 +143,11 @@ class FamilyChecks:
         raise DscheckError(f"{history.name} has {content}, but {level} applies only to {applicable}")
 
     def _check_object(self, level: str, history: History) -> list[LevelResult]:
-        """Check linearizability or one of its weaker relatives."""
         return linearizability.check_interpreted(
             replace(self._interpretation, history=history), level, self._limits
         )
 
     def _check_sessions(self, history: History, names: Sequence[str]) -> list[LevelResult]:
-        """Check session guarantees and staleness, of sets or else of registers."""
         self._data_type.validate_session_level(history, names[0])
         if self._datatype == "set":
             results = sets.check(history, names, IMPLICATIONS, self._limits)

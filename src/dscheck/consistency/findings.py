@@ -1,12 +1,8 @@
 """The results for violations that were found while a history was being recorded.
 
 `record` and `simulate` can see faults that no check of the operations would show, such as a node that exits
-by itself. They note these in the history's header, as a `Finding` or a `NodeFailure`. `Verification` turns
-each into a violated level with the functions here, so that a later `verify` of the file has the same verdict.
-
-A `Finding` has the name of the violated level and a sentence. In the result, the `Witness` has the rows of
-the operations that show the violation, and `impossible` marks the one whose result is wrong. `everyday` is an
-anomaly's informal name, and `covered` says how much was checked.
+by itself. They note these in the history's header. Each becomes a violated level, so that a later `verify` of
+the file has the same verdict.
 """
 
 from __future__ import annotations
@@ -34,7 +30,6 @@ _MAX_SHOWN_UPDATES: Final = 19
 
 
 def report_finding(history: History, datatype: str, finding: Finding) -> LevelResult:
-    """Return the result for what a client found during a run."""
     if finding.level == VALID_RESULTS:
         witness = _build_witness(history, datatype, finding.sentence)
         anomaly = Anomaly(name=f"not {VALID_RESULTS}", everyday="wrong result", witness=witness)
@@ -60,8 +55,7 @@ def _build_witness(history: History, datatype: str, sentence: str) -> Witness:
     if not len(completed):
         return Witness(operations=(), sentence=sentence)
     last = int(completed[history.returned[completed].argmax()])
-    # An operation without a key (NIL) may depend on the updates of all keys. `limiting_updates` names the
-    # functions whose calls bound a result at every level, such as a counter's increments.
+    # An operation without a key may depend on the updates of all keys.
     is_related = (history.key == history.key[last]) | (history.key[last] == NIL)
     updates = np.flatnonzero(history.calls(*get_data_type(datatype).limiting_updates) & is_related).tolist()
     if len(updates) > _MAX_SHOWN_UPDATES:

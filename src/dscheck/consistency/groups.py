@@ -54,5 +54,4 @@ def running_max_by_group(values: _Numbers, groups: _Numbers) -> _Numbers:
 
 
 def has_repeats(values: _Numbers) -> bool:
-    """Return whether some value occurs twice."""
     return len(np.unique(values)) < len(values)

@@ -6,8 +6,8 @@ A violated `LevelResult` has an `Anomaly` for each kind of violation, and that h
       Anomaly     name="G2-item", everyday="write skew"
         Witness   operations=(0, 1), with an `Edge` from 0 to 1 and one back
 
-Operations are given by their *rows* in the history, counted from 0. The fields of these classes are also the
-fields of the JSON output, except for the few that `to_json` removes or renames.
+The fields of these classes are also the fields of the JSON output, except for the few that `to_json` removes
+or renames.
 """
 
 from __future__ import annotations
@@ -35,7 +35,6 @@ NOT_FALSIFIABLE: Final = "nothing in this history could violate the level"
 """Why a level was not tested, if its checker gives no `untested_reason`."""
 _UNDECIDED_BECAUSE: Final = "undecided because "
 _NO_ACCOUNT: Final = Account()
-"""The empty account, which all results share by default."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +104,7 @@ class LevelResult:
     """A level, guarantee or bound: linearizable, serializable, monotonic-reads, 2-atomic, ..."""
     verdict: Verdict
     covered: str
-    """How much was checked, and after "; " why that is not enough: "12 keys, 4,000 operations"."""
+    """How much was checked, such as "12 keys, 4,000 operations"; then, after "; ", why that is not enough."""
     algorithm: str
     """The algorithm used, with its citation."""
     anomalies: tuple[Anomaly, ...] = ()
@@ -162,7 +161,6 @@ class Finding:
     """What one algorithm found. Its caller adds the level and the coverage, to make a `LevelResult`."""
 
     anomalies: tuple[Anomaly, ...] = ()
-    """The level is violated if there are any."""
     stop: str | None = None
     """The limit that stopped the check: `time` or `memory`."""
     inconclusive: str | None = None
@@ -175,7 +173,6 @@ class Finding:
 
     @property
     def reason(self) -> str:
-        """The reason for an undecided verdict; empty otherwise."""
         if self.stop:
             return f"stopped by the {self.stop} limit"
         return self.inconclusive or ""
@@ -189,10 +186,7 @@ def choose_verdict(anomalies: Sized, undecided_reasons: Sized) -> Verdict:
 
 
 def merge_accounts(account: Account, results: Iterable[LevelResult]) -> Account:
-    """Add the accounts of these results to `account`. An omission that several report counts once.
-
-    The results' `exercised` entries, the counts of what was checked, are not taken over.
-    """
+    """Add the accounts of these results, without their counts, and with each omission once."""
     for result in results:
         if result.account is not _NO_ACCOUNT:
             new = tuple(omission for omission in result.account.left_out if omission not in account.left_out)
@@ -216,14 +210,12 @@ def undecided_if_holds(result: LevelResult, reason: str) -> LevelResult:
 
 
 def mark_untested(result: LevelResult, reason: str) -> LevelResult:
-    """Mark a level that holds as not tested, if there is a reason."""
     if result.verdict is not Verdict.HOLDS or not reason:
         return result
     return replace(result, vacuous=True, untested_reason=reason)
 
 
 def mark_unchecked(level: str, reason: str, *, algorithm: str = "none") -> LevelResult:
-    """Return the undecided result of a level that was not checked at all."""
     return LevelResult(
         level=level,
         verdict=Verdict.UNDECIDED,
@@ -235,7 +227,6 @@ def mark_unchecked(level: str, reason: str, *, algorithm: str = "none") -> Level
 
 
 def with_detail(anomaly: Anomaly, sentence: str) -> Anomaly:
-    """Return the anomaly with one more sentence among the details of its witness."""
     return replace(anomaly, witness=replace(anomaly.witness, details=(*anomaly.witness.details, sentence)))
 
 

@@ -110,7 +110,6 @@ def resolve(name: str) -> tuple[str, Family]:
 
     Raises DscheckError for an unknown name.
     """
-    # `translate` maps a name such as `postgres:repeatable-read` to the level that the database provides.
     plain = (databases.translate(name) or name).strip().lower().replace("_", "-").replace(" ", "-")
     plain = ALIASES.get(plain, plain)
     if plain in linearizability.LEVELS:

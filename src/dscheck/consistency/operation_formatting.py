@@ -1,14 +1,9 @@
 """Formatting of operations, transactions and values for messages and diagrams.
 
-An operation is given by its `row` in the history, and is shown with its line in the input.
-
 >>> format_value(("a", "1", 1, None))
 '[a "1" 1 nil]'
 >>> abridge("a b c d e f g h i j k l m n o p q r s t u v w x y z", 12)
 'a b c … y z'
-
-A transaction consists of *micro-operations*, its single reads and writes. `history.micro` has their columns,
-and is None in a history without transactions. Columns hold *codes*, integers that `history.values` decodes.
 """
 
 from __future__ import annotations
@@ -31,7 +26,6 @@ from dscheck.specifications.equality import same
 from dscheck.specifications.meanings import list_names
 
 _CONTEXT_CHARS: Final = 8
-"""The context shown on either side of a relevant span."""
 _COMMON_WORD_COUNT: Final = 5
 """A word that occurs this often is too common to highlight."""
 _CHUNK: Final = re.compile(r"\S{1,40}\s*")
@@ -41,7 +35,6 @@ _MAX_NAME_CHARS: Final = 40
 _VOID_FUNCTIONS: Final = list_names(
     lambda function: not (function.needs_argument or function.needs_result), synonyms=False
 )
-"""Functions that need neither an argument nor a result."""
 _MAX_COMPARED_VALUES: Final = 10_000
 """A sample is enough: a client that records one value as a string records all of them that way."""
 _BINARY_FORMATS: Final = ("dbcop", "cobra")
@@ -90,13 +83,11 @@ def cite(history: History, row: int, expected: str = "") -> str:
 
 
 def format_process(process: object) -> str:
-    """Return `process 3` for a numbered process, and otherwise its name."""
     name = shorten(str(process), _MAX_NAME_CHARS)
     return f"process {name}" if name.isdigit() else name
 
 
 def format_call(operation: Operation, result_marker: str = "returned") -> str:
-    """Format a call and its result: `write 3`, `read returned 2`, `w(x, 1); r(y) = 2`."""
     if operation.micro:
         return f"{'; '.join(map(format_micro_operation, operation.micro))}{format_outcome(operation)}"
     key = "" if operation.key is None else f" on key {format_value(operation.key)}"
@@ -113,12 +104,10 @@ def format_call(operation: Operation, result_marker: str = "returned") -> str:
 
 
 def format_outcome(operation: Operation) -> str:
-    """Return the suffix that marks a failed or indeterminate operation."""
     return {"ok": "", "fail": " (failed)"}.get(operation.outcome, " (outcome unknown)")
 
 
 def format_micro_operation(operation: tuple[str, Any, Any]) -> str:
-    """Format a micro-operation: `r(x) = 1`, `w(x, 2)`."""
     kind, key, value = operation
     if kind in ("r", "scan"):
         return f"{kind}({format_value(key)}) = {format_value(value)}"

@@ -1,21 +1,13 @@
 """Check a history under its alternative readings, so that no guess decides a verdict.
 
-An *alternative reading* is another way to understand ambiguous input. There are two kinds:
+There are two kinds of readings:
 
 * A lenient one may explain a violation. `set(k, 1, ttl=5)` followed by `get(k) -> nil` looks like a lost
   write, but the key may have expired. So the history is checked again without that read. If the violation is
   then gone, the verdict is undecided, and names the question.
 * A strict one may reveal a violation. A conditional write with an unknown error is taken for a timeout, but
-  the store may have refused it wrongly. That is a *doubt*: an entry of the account that prevents "holds". The
-  doubt is cleared if the history also passes with the write as a refusal.
-
-`check_readings` takes the results of the first check, one for each consistency *level*, and revises them.
-
-* An `Interpretation` holds a history in two forms with the same *rows* (operations). `history` is prepared
-  for the checkers, and `recorded` has the keys and values as the user wrote them.
-* An *account* lists what was guessed or left out. Both a history and a result have one. Its `allow_vacuous`
-  is the option by which the user accepts doubts.
-* A violation consists of *anomalies*. The *witness* of an anomaly is the operations that show it.
+  the store may have refused it wrongly. That is a doubt, which is cleared if the history also passes with the
+  write as a refusal.
 """
 
 from __future__ import annotations
@@ -150,11 +142,7 @@ def _confirm_violations(
 
 
 def _leaves_out_operations(other: History, history: History) -> bool:
-    """Return whether a reading, which gave `other`, has weakened operations that a witness may rely on.
-
-    That is taken to be so if it has kept the key of each row, but has removed steps of transactions (which
-    are in `micro`), or has changed an outcome or a process.
-    """
+    """Return whether a reading, which gave `other`, has weakened operations that a witness may rely on."""
     if not np.array_equal(other.key, history.key):
         return False
     if other.micro and history.micro and len(other.micro.key) < len(history.micro.key):
@@ -173,7 +161,6 @@ def _replaces_witness(other: History, history: History, result: LevelResult) -> 
 def _question_violation(
     result: LevelResult, group: Sequence[AlternativeReading], account: Account
 ) -> LevelResult:
-    """Make a violation undecided, or only add a warning if the user has accepted doubts."""
     cause = " together with ".join(dict.fromkeys(reading.cause for reading in group))
     distinct_remedies = dict.fromkeys(reading.remedy for reading in group if reading.remedy)
     remedies = "".join(f"; {remedy}" for remedy in distinct_remedies)

@@ -16,12 +16,7 @@ from dscheck.specifications.specification import Specification
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Request:
-    """What to check, and within which limits.
-
-    The fields are the arguments of `verify`. The `Option` of each declares its command-line flag, by the
-    section of `--help`, the kind of its value, and its help text. Options that other commands have too, such
-    as `TIME`, are imported.
-    """
+    """What to check, and within which limits. The fields are the arguments of `verify`."""
 
     model: Annotated[
         str | Specification | None,
@@ -46,18 +41,12 @@ class Request:
         ),
     ] = None
     time: Annotated[float | None, TIME] = None
-    """The time limit, in seconds."""
     memory: Annotated[int | None, MEMORY] = None
-    """The memory limit, in bytes."""
     disk: Annotated[Source | None, DISK.adapt("Only linearizability is then checked.")] = None
     cluster: Annotated[str | Cluster | None, CLUSTER] = None
-    """The cluster of machines that checks the history, in partitions."""
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
-    """Whether "holds" is allowed although nothing was tested, or ignored input may hide a violation."""
     strict: Annotated[bool, STRICT] = False
-    """Whether any warning, or any input that was neither used nor explicitly ignored, prevents "holds"."""
     reader_options: Mapping[str, Any] = field(default_factory=dict)
-    """The options that were given for reading the history, such as its format."""
     keeps_acknowledgements: bool = False
     """Whether a user's specification gets the recorded results of updates, such as "OK", in place of None.
 
@@ -70,10 +59,8 @@ class Request:
 
     @property
     def is_partitioned(self) -> bool:
-        """Whether the history is split by key into partitions on disk, and not read into memory."""
         return self.disk is not None or self.cluster is not None
 
     @property
     def account(self) -> Account:
-        """An account, the record of what a check covers and omits, with only `allow_vacuous` and `strict`."""
         return Account(allow_vacuous=self.allow_vacuous, strict=self.strict)

@@ -1,19 +1,7 @@
 """`Verification`, the result of `verify`: the overall verdict, one result per level, and the witnesses.
 
-A *witness* is a few operations that prove a violation. The *account* lists what was checked, guessed and left
-out. If it has a doubt, such as that no read succeeded, no level of a `Verification` holds. A requested level
-that was not tested is a doubt too, but leaves the other levels as they are. The text, the page and the JUnit
-XML are all rendered from `report`.
-
-A *level* is a consistency model, such as serializable. The *requested* levels decide the verdict, and others
-may be checked as well. An *anomaly* is one kind of violation, with its witness. A *row* is the index of an
-operation in the history. These parts of the account are used here:
-
-* `exercised` counts what was checked, and is empty if nothing was.
-* `obstacle` is the first reason why the account does not support "holds", or empty.
-* With `strict`, every warning is a doubt too.
-* `verdict(complete=...)` is "holds" if the check was complete and there is no obstacle, and otherwise
-  "undecided".
+If the account has a doubt, such as that no read succeeded, no level of a `Verification` holds. A requested
+level that was not tested is a doubt too, but leaves the other levels as they are.
 """
 
 from __future__ import annotations
@@ -133,11 +121,7 @@ class Verification(Outcome):
                 self._set(name, tuple(dict.fromkeys((*getattr(self, name), violated.level))))
 
     def _complete_account(self) -> None:
-        """Count the operations, unless the caller has done so, and add each level's account and warnings.
-
-        `Decisions` are the interpretations under which the history was checked; only the data type is known
-        here.
-        """
+        """Count the operations, unless the caller has done so, and add each level's account and warnings."""
         account = self.account
         if not account.exercised and not self.abort_reason:
             account = build_account(self.history, Decisions(datatype=self.datatype)) + account
@@ -148,7 +132,6 @@ class Verification(Outcome):
             self._set("account", replace(self.account, strict=False))
 
     def _set(self, name: str, value: object) -> None:
-        """Set a field of this frozen object while it is being created."""
         object.__setattr__(self, name, value)
 
     @property
@@ -189,7 +172,6 @@ class Verification(Outcome):
 
     @property
     def _undecided(self) -> list[LevelResult]:
-        """The requested levels that are undecided."""
         return [result for result in self._requested if result.verdict is Verdict.UNDECIDED]
 
     @property
@@ -198,7 +180,6 @@ class Verification(Outcome):
         return next((result.question for result in self._requested if result.question), "")
 
     def _list_undecided(self) -> list[str]:
-        """Return the undecided levels, without those that only measure, such as bounded staleness."""
         names = (result.level for result in self.filter_by_verdict(Verdict.UNDECIDED))
         return [name for name in names if name not in MEASURING_LEVELS]
 
@@ -300,7 +281,6 @@ class Verification(Outcome):
         return [fact._replace(text=shorten_words(fact.text)) for fact in facts]
 
     def _format_levels(self, groups: Sequence[AnomalyGroup], *, verbose: bool) -> Iterator[Line]:
-        """Yield the table of levels, and a hint if the user may have meant snapshot isolation."""
         shown = self.level_results if verbose else self._requested
         is_in_headline = self.verdict is Verdict.UNDECIDED and (self._question or not self.account.obstacle)
         known_reason = self._explain_undecided() if is_in_headline and not verbose else ""
@@ -366,11 +346,6 @@ class Verification(Outcome):
         }
 
     def _collect_witness_rows(self) -> list[int]:
-        """Return all rows that a witness names.
-
-        Beside its `operations`, a witness may have the longest valid `order` that a search found, and the
-        operations that cannot follow that order (`stuck`).
-        """
         witnesses = (anomaly.witness for result in self.level_results for anomaly in result.anomalies)
         rows: set[int] = set()
         for witness in witnesses:
@@ -397,7 +372,6 @@ def build_aborted(history: History, cause: str, when: str, consistency: Sequence
 
 
 def build_unread(paths: Iterable[Path], cause: str, consistency: Sequence[str]) -> Verification:
-    """Return the undecided verification of files that were not read to the end."""
     empty = Builder(", ".join(path.name for path in paths), format="nothing").build()
     return build_aborted(empty, cause, f"when {describe_progress()}", consistency)
 

@@ -1,21 +1,12 @@
 """`verify`, the entry point of the history checker, and its chain of stages.
 
-Take a history in which `set(k, 1)` returns, and a later `get(k)` finds nothing. `run` *reads* the file into a
+Take a history in which `set(k, 1)` returns, and a later `get(k)` finds nothing. `run` reads the file into a
 `History`. `_check` then
 
-1. *interprets* it: these are calls of a key-value store, whose own name for `set` is `put`;
-2. *checks* the levels: it is not linearizable, and these two calls are the witness;
-3. checks it again under each *alternative reading* of ambiguous input, if there is any;
-4. builds the *account*: the list of what was checked, guessed and left out, which can turn "holds" into
-   undecided.
-
-An alternative reading is another interpretation of the input, such as that `get(k) -> error` found nothing
-instead of failing. If the readings disagree, the verdict is undecided. A *doubt* is an entry of the account
-that prevents "holds", until the readings that list it have passed too.
-
-A *model* is here a data type, such as "register", and a *specification* is the class that defines its calls
-by a method `step`. A user may supply one, as an object or as `file.py:Class`; `is_own` recognises such an
-object. The `Request` has the options of `verify`, and a `Budget` (`clock`) the time and memory that are left.
+1. interprets it: these are calls of a key-value store, whose own name for `set` is `put`;
+2. checks the levels: it is not linearizable, and these two calls are the witness;
+3. checks it again under each alternative reading, if there is any;
+4. builds the account, which can turn "holds" into undecided.
 """
 
 from __future__ import annotations
@@ -83,7 +74,6 @@ from dscheck.specifications.specification import Specification
 _SMALL_HISTORY_OPERATIONS: Final = 5_000
 """A shorter history is checked without a thread that watches the memory: see `_enforce_limits`."""
 _BYTES_PER_OPERATION: Final = 100
-"""A rough figure, to estimate the length of a history from the size of its file."""
 _SECONDS_WITHOUT_VERDICT: Final = 10
 """The default time limit of a check that cannot give a verdict. It only shows what else is wrong."""
 
@@ -188,11 +178,6 @@ def run(
 
     # A user's specification does not declare which arguments and results it expects, so two wrappers may
     # repeat a check that finds a violation. For a built-in data type, there is a single check.
-    #
-    # * `check_with_convention`: if it is unclear whether `step` expects all arguments of a call, such as the
-    #   timeout in `put(k, 5, timeout=1)`, it checks with all of them and then without the options.
-    # * `check_with_needed_results`: `step` first gets None in place of a result such as "OK". The second
-    #   attempt, whose request has `keeps_acknowledgements`, passes the results as they were recorded.
     def check(attempt: Request) -> Verification:
         return check_with_convention(convention, partial(_check, history, attempt, check_clock))
 
@@ -231,9 +216,8 @@ def _is_undecidable(history: History) -> bool:
     """Return whether the history can be neither accepted nor refuted, whatever the checkers find.
 
     "Holds" is out of reach if the reader has a doubt that no alternative reading can clear. "Violated" is out
-    of reach if no operations are ordered, or if an alternative reading allows anything on every key. A
-    reading says that by having neither a `change` to the history nor a set of `keys`. An example is a log
-    that is read through a generated mapping, whose open questions the user has not yet answered.
+    of reach if no operations are ordered, or if an alternative reading allows anything on every key, as for a
+    draft mapping with open questions.
     """
     alternatives = history.alternatives
     clearable = {doubt for alternative in alternatives for doubt in alternative.doubts}
@@ -249,9 +233,7 @@ def _choose_plain_or_versioned(history: History, request: Request) -> History:
     """Return the history as it was read, or with its versions and conditions, as a `versioned-kv`.
 
     A table with a column of versions can be read in both ways. The second is preferred unless the request
-    names another type, or has a level or an initial value that only the first supports. `history` is the
-    first, and `history.versioned()` reads the second. If `versioned` is None there is no choice, and a
-    history that is already a `versioned-kv` must not be checked as another built-in type.
+    names another type, or has a level or an initial value that only the first supports.
     """
     model = request.model
     name = canonical(model.name if isinstance(model, Specification) else str(model).partition(":")[0])
@@ -271,11 +253,7 @@ def _choose_plain_or_versioned(history: History, request: Request) -> History:
 
 
 def _check(history: History, request: Request, clock: Budget, *, all_arguments: bool) -> Verification:
-    """Interpret, check and account for a history that has been read.
-
-    Args:
-        all_arguments: whether a user's `step` gets all arguments of a call, including its key and options.
-    """
+    """`all_arguments` says whether a user's `step` gets the key and the options of a call too."""
     try:
         with _enforce_limits(clock, request, is_small=len(history) < _SMALL_HISTORY_OPERATIONS) as budget:
             interpretation = interpret(history, request, all_arguments=all_arguments)
@@ -283,24 +261,19 @@ def _check(history: History, request: Request, clock: Budget, *, all_arguments: 
             results = checks.check()
     except ABORT_EXCEPTIONS as error:
         return _build_unchecked(history, request, error)
-    # `interpretation` has the `decisions` (the data type, the keys, the initial values), the `history` that
-    # the checkers got, and the same rows with their `recorded` keys and values, which reports show.
     readings = list(iter_readings(interpretation, results))
     interpretation, results = check_readings(interpretation, results, readings, checks.check_variant)
-    # Advice is a sentence in a witness that suggests an option, such as unknown initial values.
     results = add_advice(interpretation, results)
     results = get_data_type(interpretation.decisions.datatype).add_advice(interpretation.history, results)
     account = build_account(
         interpretation.recorded, interpretation.decisions, checks.check_without, checks.left_out
     )
-    # If the history ends with reads of all keys, these must also show every acknowledged write.
     return include_durability(interpretation, _build_result(interpretation, checks, results, account))
 
 
 def _build_result(
     interpretation: Interpretation, checks: HistoryChecks, results: Sequence[LevelResult], account: Account
 ) -> Verification:
-    """Derive the verdicts that the checked levels imply, and choose the levels that count."""
     decisions, implications = interpretation.decisions, checks.implications
     results = propagate_verdicts(results, implications)
     levels = checks.choose_verdict_levels(results)
@@ -332,10 +305,6 @@ def _build_unchecked(
 
 
 def _load_model(history: History, request: Request, clock: Budget) -> tuple[Request, CallingConvention]:
-    """Import a user's specification, and find out whether its `step` expects all arguments of a call.
-
-    That matters only for calls of Python methods that `Recorder.watch` recorded with their options.
-    """
     if not is_own(request.model) and ".py" not in str(request.model):
         return request, CallingConvention.WITHOUT_OPTIONS
     with _enforce_limits(clock, request, is_small=True):

@@ -67,21 +67,18 @@ def convert(
     """
     check_output_path(target, "TARGET", source)
     # Refuse a target that does not look like an earlier conversion, before the time is spent on reading.
-    # Within `options_as_flags`, error messages name options as flags, and the format as `--to`.
     if not force and target.is_file():
         with options_as_flags("--to"):
             check_replaceable(target, "TARGET", choose_output_format(target, to))
     with default_memory_limit():
         history = read_history(source, format_flag="--from", **options)
     with default_memory_limit(), options_as_flags("--to"):
-        # The log of a store such as etcd can be read as plain reads and writes, or with its versions. This
-        # chooses the latter if the target has dscheck's own format, the only one that can store them.
         history = choose_reading(history, choose_output_format(target, to))
         losses = _write(history, target, to, lossy, force)
     summary = f"{target}: {plural(len(history), 'operation')} of {history.name} ({history.format})"
     lines = [
         Line("good", summary),
-        *format_account(history),  # what was guessed or left out in reading it
+        *format_account(history),
         *(Line("warning", f"lost: {loss}") for loss in losses),
     ]
     show(lines, err=is_stdout(target))

@@ -1,5 +1,11 @@
 """What is special about checking each data type.
 
-`data_type.py` has the base class `DataType`, whose defaults suit any specification. Each other module
-overrides what differs for some types, and `registry.py` finds those classes by name.
+A type such as "queue" has two descriptions. Its `Specification` says what its functions do, which is enough
+for the general search. Its `DataType` adds a faster algorithm, further levels, or rules for its results.
+
+    data_type      the base class, which documents all members; its defaults suit any specification
+    registry       finds a `DataType` by name
+    registers      registers and key-value stores
+    counter, sets, queues, log, locks, ids, payments, bank, transactions, versioned_kv
+                   the types of these names
 """

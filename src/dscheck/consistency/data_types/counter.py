@@ -5,14 +5,6 @@ Besides linearizability it has the level `convergent`: the final reads equal the
 The result of an update is ambiguous. In `add(5) -> 12`, 12 may be the new value, the previous one, or a
 revision of the store. It is first taken for the new value, if the counter can have reached it. After a
 violation, `recheck` tries the other meanings.
-
-`CHANGES` are the updates `add`, `inc` and `dec`, and a *result* below is what one of them returned. It may
-also be a mere acknowledgement, such as "OK" or the number of changed rows. The checker calls
-`interpret_results` first, then `explain_unchecked` for results that were not kept, and `recheck` after a
-violation.
-
-A history has a row for each operation. Its columns `argument` and `result` hold integer *codes* of values,
-and a small integer is its own code. `history.calls(...)` is a mask of the rows that call these functions.
 """
 
 from __future__ import annotations
@@ -50,18 +42,11 @@ _IF_NEW_VALUE: Final = "if they are the new value, call the function add_and_get
 class CounterType(DataType):
     specification = Counter
     limiting_updates = CHANGES
-    """The calls that together limit what a read can return."""
     guarantees = ("convergent",)
-    """The levels that `check_guarantees` decides."""
     final_read_level = "convergent"
-    """The level that is added if the history has no real time, but has reads marked as taken after healing.
-    """
     minimal_test = MinimalTest.READ_AFTER_WRITE
-    """The least that a simulated run needs in order to test anything."""
     has_relative_updates = True
-    """An update adds to the value, so an unknown value stays unknown after one."""
     supports_unknown_initial = True
-    """`find_preludes` deals with unknown initial values."""
 
     def check_guarantees(self, history: History, levels: Sequence[str], limits: Limits) -> list[LevelResult]:
         return replication.check_counters(history, levels)
@@ -78,16 +63,10 @@ class CounterType(DataType):
             )
 
     def find_preludes(self, history: History, specification: Specification) -> prelude.Preludes:
-        """Return calls to put before the history, which set the counters to their possible initial values."""
         return initial_candidates.find_for_counters(history)
 
     def find_partition_obstacle(self, sample: History, *, is_guessed: bool) -> PartitionObstacle | None:
-        """Return why the history cannot be checked a few keys at a time, as with `--disk`; None if it can.
-
-        The meaning of the results is inferred from the data, so two partitions could infer different ones.
-        That cannot happen with acknowledgements. `sample` is a part of the history. Whether the data type
-        `is_guessed` makes no difference here.
-        """
+        """The meaning of the results is inferred from the data, so partitions could disagree on it."""
         codes = np.unique(sample.result[sample.calls(*CHANGES) & (sample.outcome == OK)])
         if all(_is_acknowledgement(sample.values.value(code)) for code in codes.tolist()):
             return None
@@ -112,10 +91,7 @@ class CounterType(DataType):
         return history, np.flatnonzero(updates)
 
     def explain_unchecked(self, history: History, function: str, rows: Codes) -> UncheckedResults:
-        """Return advice on the results in `rows`, which `interpret_results` did not keep.
-
-        If they may be wrong values of a faulty counter, the advice has a `Doubt`, which prevents "holds".
-        """
+        """The results get a doubt if they may be wrong values of a faulty counter."""
         if not counter_results.may_be_wrong_values(history, rows):
             return UncheckedResults(_IF_NEW_VALUE)
         reason = "they look like values of the counter, but not all of them fit"
@@ -126,11 +102,7 @@ class CounterType(DataType):
     def recheck(
         self, result: LevelResult, history: History, run: Callable[[History], LevelResult]
     ) -> tuple[LevelResult, tuple[str, ...]]:
-        """After a violation, take the results for previous values, and then for revisions.
-
-        `result` is the violation, and `run` checks a changed history. Returns the first outcome that is no
-        violation, or else `result`, with warnings that say which meaning it used.
-        """
+        """Take the results for previous values, and then for revisions, until the violation is gone."""
         if not counter_results.mark_updates_with_results(history).any():
             return result, ()
         variants = [

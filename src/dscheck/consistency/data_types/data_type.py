@@ -1,26 +1,11 @@
 """What a data type declares about its checks.
 
-A `Specification` says what the functions of a type do, which is enough for the general search. A `DataType`
-adds what is special about checking it. A counter, for example, has the level `convergent`, and the results of
-its updates may be its new value. A subclass overrides only what differs from the defaults here.
-
-Here is a complete one, for a type that has a faster algorithm than the general search:
+A subclass overrides only what differs from the defaults. Here is a complete one, for a type that has a faster
+algorithm than the general search:
 
     class SequenceType(DataType):
         specification = Sequence
         near_linear = IdAlgorithm(is_sequence=True)
-
-In the methods, `rows` are the numbers of some operations in the history, and `Rows` is a mask of them. A
-*final read* is one that the input marks as taken after the system had healed.
-
-Other terms:
-
-* The *general search* tries the orders of the operations against the specification's `step`.
-* A *level* is a consistency condition, such as linearizability. A *witness* is the few operations that a
-  report shows as the proof of a violation.
-* An *acknowledgement* is a result that says only that the call succeeded.
-* A *partition* is a group of keys. With `--disk`, only one partition is in memory at a time.
-* `is_initial_unknown` says that the object may have had any value before the history began.
 """
 
 from __future__ import annotations
@@ -45,7 +30,7 @@ from dscheck.specifications.specification import Specification
 class MinimalTest(Enum):
     """The least that a history needs in order to test anything.
 
-    `simulate` requires it of every run. `verify` uses only TWO_IDS, and only if some calls failed.
+    `simulate` requires it of every run. Of these, `verify` uses only TWO_IDS; it has its own rules for reads.
     """
 
     ANY_RESULT = auto()
@@ -74,8 +59,6 @@ class PartitionObstacle(NamedTuple):
 
 
 class DataType:
-    """How the histories of one data type are checked."""
-
     specification: type[Specification] | None = None
     """None for a type of transactions."""
 
@@ -198,7 +181,7 @@ class DataType:
         return None
 
     def find_preludes(self, history: History, specification: Specification) -> prelude.Preludes:
-        """Return *preludes*: calls before the history that write the candidates for unknown initial values.
+        """Return calls before the history that write the candidates for unknown initial values.
 
         For example, if the first call is `read() -> 7`, and nothing writes 7, the prelude is `write(7)`.
 

@@ -4,8 +4,7 @@ A poll may always return nothing, so linearizability would overlook a lost recor
 therefore `exactly-once`. That and the other delivery guarantees are decided by `deliveries.logs`.
 
 A `send` appends a record and returns its offset, a `poll` returns records, and a `commit` stores a consumer's
-offset. A `txn` has a list of *steps*, each a send or a poll. A *level* is a consistency guarantee. A *final
-read* is made after all other operations, to find out what the system has kept.
+offset. A `txn` has a list of sends and polls.
 """
 
 from __future__ import annotations
@@ -33,46 +32,33 @@ from dscheck.specifications.log import Log
 class LogType(DataType):
     specification = Log
     limiting_updates = ("send", "commit")
-    """The functions whose calls together limit what a result can be, at any level."""
     default_level = "exactly-once"
     guarantees = (*deliveries.LEVELS, *deliveries.ISOLATION, "lossless", "session-ordered")
-    """The levels that `check_guarantees` decides. The last two are levels of replication."""
     final_read_level = "at-least-once"
-    """It is added to the default level for a history that has final reads, but no real time."""
     places_final_reads = False
-    """The checkers do not need such a history reordered so that its final reads come last."""
     minimal_test = MinimalTest.READ_AFTER_WRITE
-    """A history tests nothing unless it has a successful read after a write."""
     near_linear = PerKeyAlgorithm(logs.find_violation)
-    """The fast check of linearizability, which is tried before the general search."""
 
     def check_guarantees(self, history: History, levels: Sequence[str], limits: Limits) -> list[LevelResult]:
-        """Decide these levels. They all have the same checker, so the first one selects it."""
+        """The levels all have the same checker, so the first one selects it."""
         with collect_garbage_rarely():  # each record is an object, and none is in a cycle
             if levels[0] in replication.LEVELS:
                 return replication.check_logs(history, levels)
             return deliveries.check(history, LogChecker, levels)
 
     def mark_used(self, history: History) -> Rows:
-        """Return a mask of the operations that `check_guarantees` looks at."""
         return mark_log_operations(history)
 
     def list_further_levels(self, requested: str) -> tuple[str, ...]:
         # a poll may always return nothing, so these two levels overlook a lost record
-        """Return the levels that `dscheck record` checks in addition to the requested one."""
         return ("at-least-once",) if requested in ("linearizable", "sequentially-consistent") else ()
 
     def find_partition_obstacle(self, sample: History, *, is_guessed: bool) -> PartitionObstacle | None:
-        """Return why `--disk` cannot split the history by key, and check each part alone."""
         return PartitionObstacle("one poll of a log can read several of its partitions")
 
     def correct_accesses(self, history: History, rows: Codes, reads: Rows, writes: Rows) -> tuple[Rows, Rows]:
-        """Return which of the operations `rows` read, and which write, as two masks.
-
-        `reads` and `writes` are the masks that follow from the functions' declarations. Those mislead in two
-        cases. A send returns its offset, but does not read the log. A transaction reads or writes only if one
-        of its steps does.
-        """
+        """A send returns its offset, but does not read. A transaction reads or writes only if it polls or
+        sends."""
         functions, writes = history.function[rows], writes.copy()
         reads = np.isin(history.functions, ["poll", "read"])[functions]
         for index in np.flatnonzero(np.isin(history.functions, ["txn"])[functions]).tolist():

@@ -6,11 +6,7 @@ receipts for one id mean that it was charged twice:
     pay([1, 5]) -> "r1", pay([2, 5]) -> "r2", pay([1, 5]) -> "r3"                  receipts: 1 was paid twice
     pay([1, 5]) -> "created", pay([2, 5]) -> "created", pay([1, 5]) -> "exists"    only words
 
-So the results count as receipts if there are several payments, and no two of them share a result.
-
-A *payment* is an id, with all calls of `pay` for it. A history stores each value as an integer *code*, and
-NIL is the code for no value. `rows` are the numbers of some operations. The checker calls `interpret_results`
-first, and later `explain_unchecked` for the results that were not taken for receipts.
+So the results count as receipts if there are several payments (ids), and no two of them share a result.
 """
 
 from __future__ import annotations
@@ -34,18 +30,12 @@ from dscheck.specifications.payments import Payments
 class PaymentsType(DataType):
     specification = Payments
     near_linear = PerKeyAlgorithm(payments.find_violation)
-    """A fast check of linearizability, which is tried before the general search."""
 
     def find_partition_obstacle(self, sample: History, *, is_guessed: bool) -> PartitionObstacle | None:
-        """Return why the history cannot be checked a few keys at a time, as with `--disk`."""
         return PartitionObstacle("only all payments together show whether their results are receipts")
 
     def interpret_results(self, history: History, *, is_initial_unknown: bool) -> tuple[History, Codes]:
-        """Keep the results of `pay` if they are receipts, and clear the acknowledgements among them.
-
-        An acknowledgement is a Boolean or a word such as "OK". Returns the history, and the rows whose
-        results have been interpreted here. There are none if the results are not receipts.
-        """
+        """Keep the results of `pay` if they are receipts, and clear the acknowledgements among them."""
         rows = np.flatnonzero(history.calls("pay") & (history.outcome == OK) & (history.result != NIL))
         result = history.result.copy()
         receipts = (history.values.value(code) for code in result[rows].tolist())
@@ -60,7 +50,7 @@ class PaymentsType(DataType):
         """Return a note if one payment has two different results, which as receipts would be a violation.
 
         If no two payments share a result, as when the history has only one, nothing shows that the results
-        are mere words. The note then also becomes a *doubt*, which turns "holds" into "undecided".
+        are mere words. The note then also becomes a doubt.
         """
         note = _describe_second_receipt(history, rows)
         if note and _are_unshared(history, rows):
@@ -69,7 +59,6 @@ class PaymentsType(DataType):
 
 
 def _are_receipts(history: History, rows: Codes) -> bool:
-    """Whether the results of `pay` are receipts: there are several payments, and no two share one."""
     return (
         _are_unshared(history, rows)
         and len({payment for payment, _ in _list_payment_results(history, rows)}) > 1
@@ -77,7 +66,6 @@ def _are_receipts(history: History, rows: Codes) -> bool:
 
 
 def _are_unshared(history: History, rows: Codes) -> bool:
-    """Whether no two payments returned the same value."""
     payment_by_result: dict[int, int] = {}
     return all(
         payment_by_result.setdefault(result, payment) == payment
@@ -100,7 +88,6 @@ def _describe_second_receipt(history: History, rows: Codes) -> str:
 def _list_payment_results(history: History, rows: Codes) -> Iterator[tuple[int, int]]:
     """Yield the value codes of the payment's id and of the result, for each of these calls."""
     for argument, result in zip(history.argument[rows].tolist(), history.result[rows].tolist(), strict=True):
-        # The codes from COMPOUND up to ATOM are collections, here `[id, amount]`. Any other argument is the
-        # id.
+        # The argument is `[id, amount]`, or else the id.
         payment, *_ = history.values.item_codes(argument) if COMPOUND <= argument < ATOM else (argument,)
         yield payment, result

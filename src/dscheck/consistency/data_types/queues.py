@@ -1,22 +1,8 @@
 """How queues and stacks are checked.
 
-All of them have the delivery guarantees, such as `at-least-once`, and most have a near-linear algorithm for
-linearizability.
-
 Clients use the names `push` and `pop` for stacks, queues and heaps alike, so the guess that it is a stack can
 be wrong. A violation therefore counts only if the other types have one too. A pass is doubted too, if few
 results distinguish it from a faulty queue: see `StackType.may_pass_by_mistake`.
-
-Each class is a `DataType`, which declares how the histories of one type are checked:
-
-    specification            the sequential behaviour
-    near_linear              the fast algorithm for linearizability, in place of the general search
-    guarantees               the delivery levels, which `check_guarantees` decides
-    default_level            the level that decides the verdict, if it is not linearizability
-    final_read_level         a level that is added for a history with final reads, but without real time
-    counts_before_search     whether lost and duplicated elements are counted first, which is faster
-    returns_written_values   whether the report of a wrong result should show the put of that element
-    list_look_alikes         the other types that fit the same calls, if this type was only guessed
 """
 
 from __future__ import annotations
@@ -45,7 +31,7 @@ from dscheck.specifications.stack import Stack
 
 _CONVINCING_OVERTAKES: Final = 3
 _CONVINCING_SHARE: Final = 0.25
-"""An *overtake* is a pop or peek that returns an element while an older one waits, as no queue would.
+"""An overtake is a pop or peek that returns an element while an older one waits, as no queue would.
 
 A history counts as that of a stack if it has `_CONVINCING_OVERTAKES` of them, or if they make up this share
 of the pops and peeks that returned an element. Both thresholds are heuristics.
@@ -72,7 +58,6 @@ class QueueType(DataType):
         )
 
     def mark_used(self, history: History) -> Rows:
-        """Mark the operations that the delivery levels depend on: the puts and the takes."""
         return history.calls(*PUTS_AND_TAKES[self.specification.name])
 
 
@@ -96,17 +81,11 @@ class TotalQueueType(QueueType):
     is_drained = True
 
     def find_partition_obstacle(self, sample: History, *, is_guessed: bool) -> PartitionObstacle | None:
-        """Return why `--disk`, which checks only linearizability, a few keys at a time, does not apply."""
         return PartitionObstacle("a total-queue is checked for delivery guarantees")
 
 
 class _PriorityAlgorithm(EngineAlgorithm):
-    """The fast algorithm for priority queues.
-
-    A history may have the hint "order", which is "min" or "max", and `metadata.least_first` is true for
-    "min". Without the hint, the greatest element is taken first. The algorithm follows the history, so it
-    applies only if the specification has the same order.
-    """
+    """The algorithm follows the history's hint `order`, so the specification must have the same order."""
 
     def applies_to(self, history: History, specification: Specification) -> bool:
         assert isinstance(specification, PriorityQueue)
@@ -172,9 +151,9 @@ def _count_overtakes(history: History, takes: Codes) -> int:
     if not (len(pushes) and len(takes)):
         return 0
     rows, is_pop = np.concatenate([pushes, takes]), history.calls("pop")
-    # Number the elements. `number_groups` gives equal numbers to equal tuples, here at first to equal (key,
-    # value). A value may be pushed several times, so `turns` then distinguishes its copies: the nth push of
-    # a value, and a take that follows n - 1 pops of that value, get the same number.
+    # Number the elements by key and value. A value may be pushed several times, so `turns` then distinguishes
+    # its copies: the nth push of a value, and a take that follows n - 1 pops of that value, get the same
+    # number.
     elements = number_groups(
         history.key[rows], np.concatenate([history.argument[pushes], history.result[takes]])
     )

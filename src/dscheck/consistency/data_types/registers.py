@@ -1,14 +1,7 @@
 """How registers and key-value stores are checked.
 
-Each class pairs a `specification`, which says what the functions do, with what is special about checking it.
-Registers and stores have a near-linear algorithm for linearizability in the engine. It is tried first, and
-the general search takes the keys that it cannot decide.
-
 A store differs from a register in two ways: its `delete` may report whether the key existed, and its `get`
 may return "" for an absent key.
-
-A `History` has one array for each column. Its `function` column has indices into the names in `functions`.
-Arguments and results are integer *codes*, which `history.values` assigns. NIL is the code of nil.
 """
 
 from __future__ import annotations
@@ -32,19 +25,12 @@ from dscheck.specifications.specification import Specification
 class RegisterType(DataType):
     specification: type[Specification] = Register
     is_register = True
-    """Each key holds its last written value, so session guarantees such as read-your-writes apply too."""
     returns_written_values = True
-    """The evidence for a violation should include the writes of the values that it shows."""
     minimal_test = MinimalTest.READ_AFTER_WRITE
-    """A simulated run tests nothing unless it has a successful read after a write."""
     near_linear = EngineAlgorithm(registers.REGISTER)
     supports_unknown_initial = True
 
     def find_preludes(self, history: History, specification: Specification) -> prelude.Preludes:
-        """Return *preludes*: writes that are put before the history if the initial value is unknown.
-
-        If the first call is `read() -> 7`, and nothing writes 7, the prelude is `write(7)`.
-        """
         return initial_candidates.find_for_registers(history, specification)
 
 
@@ -79,27 +65,16 @@ class _KeyValueAlgorithm(EngineAlgorithm):
 class KeyValueType(RegisterType):
     specification = KeyValue
     minimal_test = MinimalTest.ANY_RESULT
-    """One successful call is enough for a simulated run to count as a test."""
     near_linear = _KeyValueAlgorithm(registers.KEY_VALUE)
 
     def interpret_results(self, history: History, *, is_initial_unknown: bool) -> tuple[History, Codes]:
-        """Translate results such as `delete -> 1` and `delete -> "not found"` to "existed" and "absent".
-
-        Return the new history, and the indices of the operations whose results have such a meaning.
-        """
         return interpret_deletes(history)
 
     def list_look_alikes(self, history: History) -> list[str]:
-        """Return the other data types that the history may be meant for.
-
-        If dscheck has only guessed that it is a key-value store, and finds a violation, it checks the history
-        as each of these types too. The violation stands only if it is also one for them. `versioned-kv`, a
-        store with versions, is possible if the arguments have its fields, such as a condition for a write.
-        """
+        """It may be a `versioned-kv` if the arguments have its fields, such as a condition for a write."""
         return ["versioned-kv"] if has_store_arguments(history) else []
 
     def add_advice(self, history: History, results: list[LevelResult]) -> list[LevelResult]:
-        """Add to a violation the advice to use `versioned-kv`, if the calls may be of that type."""
         return add_model_advice(history, results)
 
 

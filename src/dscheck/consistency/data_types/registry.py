@@ -1,9 +1,4 @@
-"""The `DataType` of each built-in type whose checks differ from the defaults, and its lookup by name.
-
-A type such as "queue" has two descriptions. Its `Specification` says what its functions do, in a method
-`step`; that is enough for the general search. Its `DataType` adds what is special about checking it, such as
-a faster algorithm or further consistency levels. The base class `DataType` has the defaults.
-"""
+"""The `DataType` of each built-in type whose checks differ from the defaults, and its lookup by name."""
 
 from __future__ import annotations
 
@@ -56,7 +51,6 @@ _DEFAULT: Final = DataType()
 
 
 def get_data_type(name: str) -> DataType:
-    """Return the data type with this name, or the defaults."""
     return DATA_TYPES.get(name, _DEFAULT)
 
 
@@ -70,5 +64,4 @@ def get_exact_type(specification: Specification) -> DataType:
 
 
 def list_data_types(condition: Callable[[DataType], bool]) -> list[str]:
-    """Return the names of the data types that meet a condition."""
     return [name for name, data_type in DATA_TYPES.items() if condition(data_type)]

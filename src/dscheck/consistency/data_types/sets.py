@@ -1,8 +1,4 @@
-"""How a set is checked. The checker of its session levels is `sessions.sets`.
-
-`rows` are indices of operations. The columns of a history hold integer codes of values, and a small integer
-is its own code.
-"""
+"""How a set is checked. The checker of its session levels is `sessions.sets`."""
 
 from __future__ import annotations
 
@@ -28,26 +24,21 @@ from dscheck.specifications.specification import Specification
 class SetType(DataType):
     specification = Set
     guarantees = ("convergent", "lossless", "prefix-closed")
-    """The levels of replication that apply to a set, and that `check_guarantees` decides."""
     minimal_test = MinimalTest.READ_AFTER_WRITE
-    """The least that a history needs in order to test anything."""
     near_linear = EngineAlgorithm(sets_and_locks.SET)
-    """A fast algorithm for linearizability. The general search takes the keys that it cannot decide."""
     supports_unknown_initial = True
 
     def check_guarantees(self, history: History, levels: Sequence[str], limits: Limits) -> list[LevelResult]:
         return replication.check_sets(history, levels)
 
     def find_preludes(self, history: History, specification: Specification) -> prelude.Preludes:
-        """Return the operations to put before a history whose initial elements are unknown, to set them."""
         return initial_candidates.find_for_sets(history, specification)
 
     def explain_unchecked(self, history: History, function: str, rows: Codes) -> UncheckedResults:
-        """Return a doubt, which prevents "holds", if the ignored results of `function` suggest a violation.
+        """Return a doubt if the results 0 and 1, read as mere acknowledgements, suggest a violation.
 
-        The results 0 and 1 of an add or a remove are read as mere acknowledgements, and so are not checked.
-        But they may be the number of changed elements. Two adds of x that both return 1, without a remove of
-        x, would then be a violation. `rows` are the calls with such unchecked results.
+        They may be the number of changed elements. Two adds of x that both return 1, without a remove of x,
+        would then be a violation.
         """
         if not _changes_too_often(history, function, rows):
             return UncheckedResults()

@@ -1,7 +1,6 @@
 """Parsing of levels with bounds on staleness, such as `bounded-staleness:k=2,t=100ms` or `eventual(t=5s)`.
 
-A *level* is a consistency model, as the user names it. Its *bounds* say how old the result of a read may be:
-`k` in versions, and `t` in time. They follow the name after a colon, or in parentheses.
+The bounds say how old the result of a read may be: `k` in versions, and `t` in time.
 
 >>> parse("bounded-staleness:k=2,t=100ms")
 BoundedLevel(name='bounded-staleness', versions=2, time=100000000)
@@ -31,10 +30,7 @@ _ABBREVIATIONS: Final = {
 
 @dataclass(frozen=True, slots=True)
 class BoundedLevel:
-    """A level and its bounds."""
-
     name: str
-    """The name without bounds."""
     versions: int | None = None
     """k: a read returns one of the k latest versions."""
     time: int | None = None

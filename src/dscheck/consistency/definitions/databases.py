@@ -19,8 +19,6 @@ from dscheck.common.errors import DscheckError
 
 @dataclass(frozen=True, slots=True)
 class Database:
-    """A database and the levels that it offers."""
-
     name: str
     page: str
     """The title of the manual page that defines the levels."""
@@ -210,7 +208,7 @@ def translate(name: str) -> str | None:
 
 
 def get_remark(name: str) -> str:
-    """Return the remark on a commonly misunderstood database level; empty if there is none."""
+    """The result is empty for a level without a remark."""
     if (entry := _parse(name)) is None:
         return ""
     database, level, _ = entry

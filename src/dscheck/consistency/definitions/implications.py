@@ -2,7 +2,7 @@
 
 Serializability implies snapshot isolation. So if the first holds, the second holds, and if the second is
 violated, the first is violated. An isolation level is also violated if it forbids an anomaly that was found
-at another level. `propagate_verdicts` is the entry point.
+at another level.
 
 >>> implications = {"serializable": ("snapshot-isolation",), "snapshot-isolation": ("read-committed",)}
 >>> implies("serializable", "read-committed", implications)
@@ -43,9 +43,7 @@ def collect_implied(level: str, implications: Implications) -> set[str]:
 def implies(strong: str, weak: str, implications: Implications) -> bool:
     """Whether `weak` follows from `strong`, by name or by their staleness bounds.
 
-    The bound k (`versions`) says that a read returns one of the k latest versions. The bound t (`time`) says
-    that it returns a value that was current within the last t. A smaller bound is stronger, and None means no
-    bound. So each bound of `weak` must be met by the smallest one that `strong` guarantees.
+    A smaller bound is stronger, so each bound of `weak` must be met by the smallest that `strong` guarantees.
     """
     reached = {strong, *collect_implied(strong, implications)}
     if weak in reached:
@@ -62,7 +60,6 @@ def implies(strong: str, weak: str, implications: Implications) -> bool:
 
 
 def propagate_verdicts(level_results: Iterable[LevelResult], implications: Implications) -> list[LevelResult]:
-    """Decide each undecided level whose verdict follows from the others."""
     results = _propagate_anomalies(list(level_results))
     holding = [result for result in results if result.verdict is Verdict.HOLDS]
     violated = [result for result in results if result.verdict is Verdict.VIOLATED]
@@ -79,7 +76,6 @@ def _propagate_anomalies(results: Sequence[LevelResult]) -> list[LevelResult]:
     proofs: dict[str, LevelResult] = {}
     for result in results:
         for anomaly in result.anomalies:
-            # An anomaly has a formal name, such as G1a, and an everyday one, such as "aborted read".
             for level in find_violated_levels(anomaly.name, anomaly.everyday):
                 proofs.setdefault(level, replace(result, anomalies=(anomaly,)))
     return [
@@ -106,11 +102,7 @@ def _infer_verdict(
 
 
 def inherit_verdict(result: LevelResult, source: LevelResult) -> LevelResult:
-    """Return `result` with the verdict and the evidence of `source`.
-
-    The evidence includes how much was checked (`covered`), and whether the level holds only because nothing
-    could have violated it (`vacuous`). The last three fields, the reasons for being undecided, are cleared.
-    """
+    """Return `result` with the verdict and the evidence of `source`."""
     return replace(
         result,
         verdict=source.verdict,

@@ -5,10 +5,9 @@ There are ten base levels, after Adya (1999), Bailis et al. (VLDB 2014), Cerone,
 order) and `strong-` (adds real-time order too). Strong serializability is called strict. Causal, parallel
 snapshot and prefix consistency include session order by definition.
 
-The graph of dependencies has an edge from one transaction to another that read or overwrote its write, or
-that overwrote what it read. A *pattern* is a *shape* of anomaly, such as the cycle G0, with the order whose
-edges the cycle may use in addition. Given the order of each key's versions, a level holds if none of the
-patterns in its `forbids` occurs. A variant forbids the shapes of its base, also with the edges of its order:
+A pattern is a shape of anomaly, such as the cycle G0, with the order whose edges the cycle may use besides
+the data dependencies. Given each key's version order, a level holds if none of the patterns in its `forbids`
+occurs. A variant forbids the shapes of its base, also with the edges of its order:
 
 >>> [(shape, order.name) for shape, order in LEVELS["strong-session-read-uncommitted"].forbids]
 [('garbage', 'NONE'), ('G0', 'NONE'), ('G0', 'SESSION')]
@@ -91,7 +90,7 @@ _FORBIDDEN: Final[Mapping[str, tuple[str, ...]]] = {
     "repeatable-read": ("committed", "G0", "G1c", "lost-update", "item"),
     "serializable": ("committed", "G0", "G1c", "lost-update", "G-single", "G-nonadjacent", "G2-item", "G2"),
 }
-"""The *shapes* of anomaly that each base level forbids.
+"""The shapes of anomaly that each base level forbids.
 
 Most shapes are classes of cycles that the engine can search for. Those that begin with G are Adya's, and
 "item" is any cycle without predicate reads. "monotonic", "atomic", "causal" and "prefix" are the shapes that
@@ -143,7 +142,6 @@ implying a weaker level: G0 violates every level, but is listed only for read-un
 """
 
 Pattern = tuple[str, Order]
-"""A shape of anomaly, and the order whose edges its cycle may use."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -249,4 +247,3 @@ def _build_levels() -> list[Level]:
 LEVELS: Final[Mapping[str, Level]] = {level.name: level for level in _build_levels()}
 """All levels by name, the `strong-` variants first."""
 IMPLICATIONS: Final = {name: level.weaker for name, level in LEVELS.items()}
-"""The levels that each level implies directly."""

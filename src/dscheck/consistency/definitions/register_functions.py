@@ -12,10 +12,8 @@ CAS: Final = "cas"
 READS: Final = frozenset(
     {MICRO_KINDS[READ], *(function.name for function in _FUNCTIONS if function.is_read_only)}
 )
-"""Names of the functions that read one key."""
 WRITES: Final = frozenset({MICRO_KINDS[WRITE], *(function.name for function in _FUNCTIONS)} - READS - {CAS})
-"""Names of the functions that write one key."""
 OVERWRITES: Final = WRITES - {"append"}
 """Names of the writes that replace the whole value."""
 TRANSACTIONS: Final = frozenset({"txn", "transaction", "t"})
-"""Names of the function that runs a list of steps as one transaction."""
+"""Names of the function that runs a transaction."""

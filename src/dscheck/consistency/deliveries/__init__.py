@@ -1,16 +1,23 @@
 """Delivery guarantees of queues and logs: detection of lost, duplicated and reordered messages.
 
-`check.py` turns the findings of `queues.py` or `logs.py` into a result for each level. The other modules are
-for logs:
+    check           turns the findings of the two checkers into a result for each level
+    queues          the checker of queues
+    logs            the checker of logs, which uses all the other modules:
+    records         extracts the sent and the polled records
+    messages        groups them by partition and value
+    consumers       follows the positions of consumers and their groups
+    indexed_log     indexes the records
+    log_losses      reports lost records; skipped finds those that a consumer passed
+    unread          explains the other records that no poll returned
+    log_surplus     reports duplicates, and records that were never sent or not yet committed
+    log_order       reports disagreements about offsets, and polls out of order
+    send_order      reports reordered sends; send_matching guesses which of equal sends wrote which record
+    log_cycles      reports cycles of transactions; transactions has their algorithms
 
-    records.py         extracts the sent and the polled records
-    messages.py        groups them by partition and value
-    consumers.py       follows the positions of consumers and their groups
-    indexed_log.py     indexes them
-    log_*.py           each report one group of anomalies
-    send_order.py      reports reordered sends
-    send_matching.py   guesses which of several equal sends wrote which record
-    skipped.py         finds the missing records that a consumer went past
-    unread.py          explains the other records that no poll returned
-    transactions.py    has the algorithms for the anomalies of transactions
+In the code for logs, a `send` or a `poll` is one `LogRecord`, and its `key` is its partition. Other terms:
+
+- A *message* is a partition and a value. It may be sent several times, and has a *copy* at each offset that
+  holds it. A send that returned an offset *claims* the copy there.
+- A *consumer run* is the records that one process polled from one partition without a reset of its position.
+- Where two successive records of such a run are not adjacent, the consumer has *passed* the offsets between.
 """

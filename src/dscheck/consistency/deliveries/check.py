@@ -7,11 +7,6 @@
 
 For example, `enqueue(1), dequeue() -> 1, dequeue() -> 1` violates at-most-once, and so exactly-once.
 Transactions on logs can also be checked for Adya's read-uncommitted and read-committed.
-
-A `QueueChecker` or `LogChecker` does the comparison, and returns a `Finding` for each guarantee, or *level*.
-A finding has the anomalies, or in `inconclusive` the reason why the check cannot decide. This module combines
-the findings into results. A result is `vacuous` if it holds although nothing was tested. Its `account` lists
-what it does not cover, and a `Doubt` in there prevents the verdict "holds".
 """
 
 from __future__ import annotations
@@ -45,7 +40,6 @@ ISOLATION: Final = ("read-committed", "read-uncommitted")
 def check(
     history: History, build_checker: Callable[[History], QueueChecker | LogChecker], levels: Sequence[str]
 ) -> list[LevelResult]:
-    """Check levels that apply to the queues or logs of a history. The data type supplies `build_checker`."""
     start = perf_counter()
     checker = build_checker(history)
     findings = {"at-least-once": checker.find_lost(), "at-most-once": checker.find_duplicates()}
@@ -65,9 +59,8 @@ def check(
             for name in ISOLATION
             if name in levels
         }
-        # A *poll* reads the next records of a log. An acknowledged record that no poll reached may be lost or
-        # only unread, so the levels that forbid loss get a doubt. It is not needed if a loss is proven
-        # anyway, or if the history has no polls, so that nothing was tested at all.
+        # An acknowledged record that no poll reached may be lost or only unread, so the levels that forbid
+        # loss get a doubt. It is not needed if a loss is proven anyway, or if the history has no polls.
         if checker.unpolled and mark_polls(history).any() and not findings["at-least-once"].anomalies:
             undelivered = Account(untested=(checker.unpolled,))
         findings["in-order"] = checker.find_reorderings()

@@ -2,14 +2,13 @@
 
     bob   poll() -> [[0, a]],  poll() -> [[1, b], [4, e]],  seek(0),  poll() -> [[0, a]]
 
-A *run* is the records that one process polled from one partition without a reset of its position in between:
-here a, b, e, and then a. In the *jump* from b to e, bob has *passed* the offsets 2 and 3, so he should have
-received any committed record there.
+Here a, b, e are one consumer run, and the second a is another. In the jump from b to e, bob has passed the
+offsets 2 and 3, so he should have received any committed record there.
 
-A process that subscribes is a *member* of a consumer group. A rebalance may reset its position before any
-poll, so each poll is a run of its own. But a member resumes at an offset that its group has committed. If it
-jumps between two polls of one *subscription*, its group has passed the offsets between, and some member
-should have received their records. `Consumers.find_excuse` looks for the exceptions.
+A process that subscribes is a member of a consumer group. A rebalance may reset its position before any poll,
+so each poll is a run of its own. But a member resumes at an offset that its group has committed. If it jumps
+between two polls of one subscription, its group has passed the offsets between, and some member should have
+received their records. `Consumers.find_excuse` looks for the exceptions.
 """
 
 from __future__ import annotations
@@ -40,8 +39,6 @@ class Run(NamedTuple):
 
 
 class Consumers:
-    """The runs and subscriptions of all processes."""
-
     def __init__(self, history: History, polled: Sequence[LogRecord]) -> None:
         self._history, self._polled, self._is_poll = history, polled, mark_polls(history)
         # Maelstrom's client keeps its position in a partition that it already had. So there, an assign resets
@@ -69,7 +66,6 @@ class Consumers:
 
     @cached_property
     def _by_process(self) -> Codes:
-        """The rows, sorted by process."""
         return np.argsort(self._history.process, kind="stable")
 
     def _find_starts(self, resets: Rows) -> Codes:
@@ -103,7 +99,6 @@ class Consumers:
         return {name_partition(values, key): np.flatnonzero(is_empty & (keys == key)) for key in codes}
 
     def find_last_empty_poll(self, key: str) -> int | None:
-        """Return the row of the last poll that found nothing in a partition."""
         return max(
             (int(self._empty_polls[name][-1]) for name in {key, ""} & self._empty_polls.keys()), default=None
         )

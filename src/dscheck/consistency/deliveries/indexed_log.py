@@ -3,10 +3,7 @@
     row 0   ann   send(a) -> offset 0, send(b) -> offset 1
     row 1   bob   poll() -> [[0, a], [1, b]]
 
-A `send` or a `poll` in the code is one `LogRecord`, so this history has two of each. A record's `key` is its
-partition, and its `row` is the index of its operation. A *message* is a partition and a value; it may be sent
-several times, to different offsets. An operation's outcome is OK, FAIL (it had no effect) or INFO
-(*indeterminate*: it may have had one).
+This history has two sent and two polled records.
 """
 
 from __future__ import annotations
@@ -149,8 +146,6 @@ class IndexedLog:
 
 
 class Occurrence(NamedTuple):
-    """One occurrence of an anomaly."""
-
     name: str
     sentence: str
     records: tuple[LogRecord, ...]
@@ -159,8 +154,6 @@ class Occurrence(NamedTuple):
 
 
 class OffsetIndex:
-    """Records, sorted by partition and offset."""
-
     def __init__(self, records: Iterable[LogRecord]) -> None:
         self._records = defaultdict[str, list[LogRecord]](list)
         self._offsets = defaultdict[str, list[int]](list)

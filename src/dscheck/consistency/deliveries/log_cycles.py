@@ -1,7 +1,6 @@
 """Report cycles of dependencies between the transactions of a log.
 
-If two transactions each polled a record that the other sent, each must have committed first. A dependency
-leads from the record `before` to the record `after`, which is a poll of it ("wr") or the next send ("ww").
+If two transactions each polled a record that the other sent, each must have committed first.
 """
 
 from __future__ import annotations

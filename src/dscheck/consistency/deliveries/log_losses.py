@@ -3,9 +3,8 @@
     ann   send(a) -> offset 0, send(b) -> offset 1, send(c) -> offset 2, send(d) -> offset 3
     bob   poll() -> [[0, a], [2, c]]
 
-Here b is lost, because bob *passed* its offset without receiving it. But d may only be unread, unless the
-*final reads* lack it: the polls, marked in the input, that read the whole log after the system had healed.
-Each `send` or `poll` below is one record, whose `key` is its partition and whose `row` is its operation.
+Here b is lost, because bob passed its offset without receiving it. But d may only be unread, unless the final
+reads lack it.
 """
 
 from __future__ import annotations
@@ -81,8 +80,7 @@ def _find_torn_writes(log: IndexedLog) -> Iterator[Occurrence]:
     that was sent later, here c. Consumers have passed that whole range without receiving b, so b is
     missing.
 
-    A `PartitionCoverage` has the ranges of offsets that consumers passed in one partition. Each poll is
-    also paired with itself, so that its own offset is covered.
+    Each poll is also paired with itself, so that its own offset counts as passed.
     """
     history, is_transaction = log.history, log.history.calls("txn")
     batches = [sends for row, sends in log.observed_batches.items() if is_transaction[row]]
@@ -125,11 +123,10 @@ class MissingRecords(NamedTuple):
 def compare_final_polls(log: IndexedLog) -> MissingRecords:
     """Find the acknowledged records that final reads lack.
 
-    `history.final` is the mask of the operations that the input marks as final. They are used only if the
-    input also declares, by `whole_final_polls`, that each process with such polls reads all partitions from
-    the beginning. All marked polls of one process form one final read. That read counts only if its last
-    successful poll finds nothing, which shows that it reached the end. It must have each record that was
-    acknowledged before its first poll began.
+    Final reads are used only if the input declares, by `whole_final_polls`, that each process with such polls
+    reads all partitions from the beginning. All marked polls of one process form one final read. That read
+    counts only if its last successful poll finds nothing, which shows that it reached the end. It must have
+    each record that was acknowledged before its first poll began.
     """
     history, missing = log.history, MissingRecords({}, {}, [])
     if history.final is None or not history.metadata.has_whole_final_polls:

@@ -1,7 +1,6 @@
 """Find disagreements about the offsets of a log's records, and consumers that do not read them in order.
 
-For example, `send(a) -> offset 1` and `poll() -> [[1, b]]` disagree. Each `send` or `poll` below is one
-record, whose `key` is its partition and whose `row` is its operation.
+For example, `send(a) -> offset 1` and `poll() -> [[1, b]]` disagree.
 """
 
 from __future__ import annotations

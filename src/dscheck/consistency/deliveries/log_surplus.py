@@ -1,7 +1,6 @@
 """Find records that a log should not have, or should not have shown yet.
 
-If `send(a)` was called once, `poll() -> [[0, a], [1, a]]` shows a duplicate. Each `send` or `poll` below is
-one record, whose `row` is its operation. A *message* is a partition and a value.
+If `send(a)` was called once, `poll() -> [[0, a], [1, a]]` shows a duplicate.
 """
 
 from __future__ import annotations

@@ -2,9 +2,7 @@
 
 If a, b and c were sent to the offsets 0 to 2, then `poll() -> [[0, a], [2, c]]` shows that b is lost.
 
-`LogChecker` has a method for each guarantee. It collects the `Occurrence`s of anomalies that the guarantee
-forbids, and returns a `Finding`: one anomaly of each kind, named as in Jepsen's kafka workload, or in
-`inconclusive` a reason why the check cannot decide. Only certain anomalies are reported.
+Only certain anomalies are reported, one of each kind, named as in Jepsen's kafka workload.
 """
 
 from __future__ import annotations
@@ -51,14 +49,12 @@ _INFORMAL_NAMES: Final = {
 
 
 class LogChecker:
-    """Checks all partitions of a log."""
-
     def __init__(self, history: History) -> None:
         self._log = IndexedLog(history)
         self._without_steps = np.flatnonzero(
             history.calls("txn") & (history.argument == NIL) & (history.outcome == INFO)
         )
-        """The unfinished transactions whose steps were not recorded."""
+        """The unfinished transactions whose micro-operations were not recorded."""
         self._compactions = np.flatnonzero(history.calls("compact") & (history.outcome != FAIL))
         self._sent_count = sum(len(message.sends) for message in self._log.messages.values())
         self.is_vacuous = not self._log.polled
@@ -83,7 +79,6 @@ class LogChecker:
         return "no record was polled, and no process has two sends with offsets in one partition"
 
     def warn_of_unpolled(self) -> tuple[str, ...]:
-        """Return a warning if some committed records were never polled."""
         return (str(self.unpolled),) if self.unpolled else ()
 
     @cached_property
@@ -155,15 +150,13 @@ class LogChecker:
         return Finding(inconclusive=reason)
 
     def _find_dirty_reads(self, senders: Mapping[LogRecord, LogRecord]) -> list[Occurrence]:
-        """Find polls of uncommitted records, given the send of each polled record."""
         return [*find_precommitted_reads(self._log, senders), *find_circular_flow(self._log, senders)]
 
     def check_isolation(self, *, reads: bool) -> Finding:
         """Check Adya's read uncommitted (no G0), or with `reads` read committed (no G1 either).
 
-        G0 is a cycle of write-write dependencies. G1a is a poll of a failed send, and G1c is a cycle that has
-        a write-read dependency. A record that was never sent violates both levels. A duplicate violates
-        neither, but leaves the order of the writes unknown.
+        A record that was never sent violates both levels. A duplicate violates neither, but leaves the order
+        of the writes unknown.
         """
         occurrences = list(find_surplus_records(self._log))
         # Write-write dependencies need one offset for each record, and one record at each offset.

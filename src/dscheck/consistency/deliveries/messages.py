@@ -2,8 +2,8 @@
 
     send(a) -> offset 0,  send(a) timed out,  poll() -> [[0, a], [3, a]]
 
-The message a has two sends and two *copies*. The first send returned its offset, so it *claims* the copy at
-0. The copy at 3 is unclaimed, and can only come from a send that returned no offset, or be a duplicate.
+The message a has two sends and two copies. The first send claims the copy at 0. The copy at 3 is unclaimed,
+and can only come from a send that returned no offset, or be a duplicate.
 """
 
 from __future__ import annotations
@@ -93,5 +93,4 @@ def collect_unreceived(messages: Mapping[tuple[str, int], Message]) -> set[LogRe
 
 
 def identify(record: LogRecord) -> tuple[str, int]:
-    """Return the partition and the value, which identify a message."""
     return record.key, record.value

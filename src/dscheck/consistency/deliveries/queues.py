@@ -1,19 +1,14 @@
 """Checker of queue deliveries: finds elements that were lost, or removed more often than they were added.
 
-A *put* is a call that adds an element, and a *take* is a call that removes one.
+A put is a call that adds an element, and a take is a call that removes one.
 
     put(1), put(2), take() -> 2, take() -> nil     1 is lost: the queue was found empty without it
     put(1), put(2), take() -> 2                    undecided: 1 may still be in the queue
     take() -> nil, put(1)                          a doubt, for the same reason
     put(1), take() times out, take() -> nil        no loss: the first take may have removed 1
 
-Order is ignored, as in Jepsen's total-queue. An operation that timed out may or may not have added or removed
-an element. Operations are given by their rows in the history, and each key is a queue of its own.
-
-An outcome is OK (*acknowledged*), FAIL (no effect) or INFO (*indeterminate*, as after a timeout). A take
-with the result NIL found the queue empty. `invoked` and `returned` are positions in the order of all events.
-A queue is *drained* if it was emptied at the end. The `Finding` of a check has anomalies if the check fails,
-a reason in `inconclusive` if it is undecided, and neither if it passes.
+Order is ignored, as in Jepsen's total-queue. Each key is a queue of its own, and is drained if it was emptied
+at the end. In a queue with acks, a take only delivers its element, and a redelivery counts as a duplicate.
 """
 
 from __future__ import annotations
@@ -51,16 +46,8 @@ class _Leftover(NamedTuple):
 
 
 class QueueChecker:
-    """Checks all queues of a history."""
-
     def __init__(self, history: History, put: str, take: str, *, is_drained: bool) -> None:
-        """Index the puts and takes.
-
-        Args:
-            put: the name of the function that adds an element.
-            take: the name of the function that removes one.
-            is_drained: whether the workload empties the queues at its end, so that whatever is left was lost.
-        """
+        """`put` and `take` are names of functions. With `is_drained`, whatever is left was lost."""
         self._recorded_rows = len(history)
         """The number of rows in the input.
 
@@ -76,7 +63,6 @@ class QueueChecker:
         self._taken = takes[(history.outcome[takes] == OK) & (history.result[takes] != NIL)]
         """The takes that returned an element."""
         self.is_vacuous = not len(self._taken)
-        """Whether no element was removed."""
         keys = np.concatenate([history.key[self._puts], history.key[self._taken]])
         values = np.concatenate([history.argument[self._puts], history.result[self._taken]])
         _, elements = np.unique(np.stack([keys, values], 1), axis=0, return_inverse=True)
@@ -206,10 +192,9 @@ class QueueChecker:
     def _find_final_empty_take(self, takes: Codes) -> int | None:
         """Return the take that shows that the queue was drained; None if there is none.
 
-        `takes` are the successful takes of one queue. A recording may mark calls as *final*: made at the
-        end, after the faults. The result is the last final take that found the queue empty. If there is none,
-        it is the last take of all that found the queue empty. But if a take that began after that one removed
-        an element, the queue was still in use, and the result is None.
+        `takes` are the successful takes of one queue. The result is the last final read that found the queue
+        empty, or else the last such take of all. But if a take that began after that one removed an element,
+        the queue was still in use, and the result is None.
         """
         history = self._history
         empty = takes[history.result[takes] == NIL]
@@ -258,7 +243,6 @@ class QueueChecker:
     def _build_finding(
         self, name: str, everyday: str, sentence: str, rows: Iterable[int], count: int
     ) -> Finding:
-        """Report an anomaly with its formal and informal name, the rows that show it, and its frequency."""
         shown = tuple(sorted(int(row) for row in rows if row < self._recorded_rows))
         witness = Witness(operations=shown, sentence=sentence, minimal=True)
         return Finding(anomalies=(Anomaly(name=name, everyday=everyday, witness=witness, count=int(count)),))

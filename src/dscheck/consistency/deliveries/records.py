@@ -7,12 +7,8 @@ Both of these send "a" to offset 0 of the partition k, and then poll it:
     Jepsen    [[:send k "a"]] -> [[:send k [0 "a"]]]
               [[:poll]] -> [[:poll {k [[0 "a"]]}]]
 
-In Jepsen's encoding, the argument and the result are lists of *steps*. The function of such an operation may
-be `txn`, `send` or `poll`. `extract_records` is the entry point.
-
-A *log* is a system such as Kafka, and a *record* is a value at an offset of one of its partitions. A history
-has a *row* for each operation, and stores values as integer *codes*; NIL is the code of no value.
-`history.calls("poll")` is a mask of the rows with that function. Lists are decoded as tuples.
+In Jepsen's encoding, the argument and the result are lists of micro-operations, called steps in the code. The
+function of such an operation may be `txn`, `send` or `poll`.
 """
 
 from __future__ import annotations
@@ -42,7 +38,6 @@ class LogRecord(NamedTuple):
     """A record that was sent or polled."""
 
     row: int
-    """The row of the operation in the history."""
     key: str
     """The name of the partition; empty if it has none."""
     offset: int | None
@@ -211,7 +206,7 @@ class _Parser:
         pair = self._list_items(code)
         if pair is None or len(pair) != 2:
             return None
-        if NIL < pair[0] < COMPOUND:  # a small integer is its own code
+        if NIL < pair[0] < COMPOUND:
             return pair[0], pair[1]
         offset = self._values.value(pair[0])
         return (offset, pair[1]) if offset is None or is_number(offset) else None
@@ -240,7 +235,6 @@ class _Parser:
 
 
 def name_partition(values: Values, key: int) -> str:
-    """Return the `key` of a record, given its code."""
     return "" if key == NIL else str(values.value(key))
 
 

@@ -70,9 +70,9 @@ def explain_equal_values(problem: str) -> str:
 class _Matcher:
     """Visits the records of one partition in order of their offsets.
 
-    A send is *pending* until it has a record, or is *overtaken*: a send that began after its completion has
-    got a record, so its own must be lost or unread. A pending send is *ready* if it began before all other
-    pending sends had completed, and before the next record was polled.
+    A send is pending until it has a record, or is overtaken: a send that began after its completion has got a
+    record, so its own must be lost or unread. A pending send is ready if it began before all other pending
+    sends had completed, and before the next record was polled.
     """
 
     def __init__(self, messages: Sequence[Message], invoked: Sequence[int], returned: Sequence[int]) -> None:
@@ -128,7 +128,6 @@ class _Matcher:
         return waiting.popleft() if waiting else overtaken.pop()
 
     def _find_deadline(self) -> int:
-        """Return the earliest completion of a pending send."""
         while self._by_completion:
             send = self._by_completion[0]
             if send in self._pending and self._returned[send.row] >= self._latest_start:

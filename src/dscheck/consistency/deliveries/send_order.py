@@ -9,8 +9,7 @@ more than once, so the check has two parts:
 * `SendOrder.explain_doubt` tries one assignment of copies to sends. If that is in order, the level holds.
 
 Between the two, the verdict is undecided. Both assume that the log has no more duplicates than the counts
-prove. Each `send` below is one record, whose `key` is its partition and whose `row` is its operation. A
-*message* is a partition and a value, and its *unclaimed copies* are at the offsets that no send returned.
+prove.
 """
 
 from __future__ import annotations

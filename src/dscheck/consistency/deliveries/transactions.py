@@ -10,12 +10,7 @@ Kafka interleaves the sends of open transactions, so cycles with a write-write d
 (`allowed-error-types` in Jepsen's kafka workload). They violate only isolation levels such as read committed
 (Adya's G0 and G1c), which are checked only on request.
 
-A *torn write* is a transaction that timed out, and of which some records are in the log and others are not.
-
-A `LogRecord` is one send or one poll of a record. It has the `row` of its transaction in the history, the
-partition as its `key`, the `offset` if that is known, and the `value`. `history.invoked` and
-`history.returned` give each row's start and end as *positions*, which are ranks among all events. They can be
-compared across processes only if the history is `ordered_in_time`.
+A torn write is a transaction that timed out, and of which some records are in the log and others are not.
 """
 
 from __future__ import annotations
@@ -72,7 +67,6 @@ def find_cycle(dependencies: Iterable[Dependency], through: str) -> list[Depende
 
 
 def _number_components(edges: Mapping[int, Mapping[int, Dependency]]) -> dict[int, int]:
-    """Map each transaction to the number of its strongly connected component."""
     import networkx as nx  # slow to import
 
     graph: nx.DiGraph[int] = nx.DiGraph()
@@ -144,9 +138,8 @@ class PartitionCoverage:
 
         Args:
             records: the records that were acknowledged or polled.
-            successive_polls: pairs of records that one consumer polled in succession. The consumer has passed
-                all offsets from the first to the second, and would have received any other record there. Such
-                a range is *covered*.
+            successive_polls: pairs of records that one consumer polled in succession. It has passed, or
+                covered, all offsets from the first to the second.
         """
         timed = records if history.ordered_in_time else ()
         by_return = sorted((int(history.returned[record.row]), get_offset(record)) for record in timed)

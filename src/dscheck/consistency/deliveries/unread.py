@@ -1,9 +1,8 @@
 """Find the committed records of a log that no poll returned, and say why they may be lost or only late.
 
-After `send(a) -> OK, send(a) -> OK, poll() -> [[0, a]]`, one record is unread. A *message* is a partition and
-a value, and its *unclaimed copies* are at the offsets that no send returned. A send without an offset may
-have any of those. That includes the copy of an attempt that timed out, because a broker may store a retried
-message only once.
+After `send(a) -> OK, send(a) -> OK, poll() -> [[0, a]]`, one record is unread. A send without an offset may
+have any unclaimed copy. That includes the copy of an attempt that timed out, because a broker may store a
+retried message only once.
 """
 
 from __future__ import annotations

@@ -1,12 +1,16 @@
-"""Reasons why a checker's result may mean less than it says.
+"""Reasons why a checker's result may mean less than it says: doubts, and what could explain a violation.
 
-A *doubt* is an entry of a result's account that turns "holds" into undecided. These modules find doubts, and
-also what could explain an apparent violation:
+    vacuity              nothing was tested, as when every read failed; it builds the account
+      tested_writes      measures the reads and writes of a built-in data type
+      tested_functions   measures the calls of a user's data type
+      activity           the rules that decide from those measurements
+    clock_resolution     the clock is too coarse to order the operations
+    time_unit            a time bound holds only because the times are not in nanoseconds
+    ignored_operations   the checker cannot interpret some calls
+      explained_reads    removes the reads of transactions that such calls could explain
+    guesses              lists the alternative readings
 
-    vacuity.py             nothing was tested, as when every read failed; it builds the account
-                           from what tested_writes.py or tested_functions.py measures, by activity.py
-    clock_resolution.py    the clock is too coarse to order the operations
-    time_unit.py           a time bound holds only because the times are not in nanoseconds
-    ignored_operations.py  the checker cannot interpret some calls; explained_reads.py helps with transactions
-    guesses.py             the input can be read in another way, which `consistency/readings.py` then checks
+A read *follows* a write if it returned after the write was invoked, so that it could have seen the write.
+Without real time, it always does. A *blank* transaction is one that timed out, and whose micro-operations
+were not recorded.
 """

@@ -1,8 +1,7 @@
 """The rules that decide, from a few facts about a history, whether it tested anything.
 
 If all reads failed, `has_successful_read` is false, and `list_doubts` returns "nothing was tested: no read
-succeeded". Such a *doubt* prevents the verdict "holds". A read *follows* a write if it returned after the
-write was invoked, so that it could have seen the write. `Decisions` has the data type of the check.
+succeeded".
 """
 
 from __future__ import annotations
@@ -67,7 +66,6 @@ class Activity:
         return Activity(successes=self.successes + other.successes, **united)
 
     def list_doubts(self, decisions: Decisions) -> tuple[Doubt, ...]:
-        """Return a doubt if nothing was tested."""
         if reason := self._find_vacuity(decisions.datatype, decisions.specification):
             return (Doubt.of_vacuity(reason, REMEDY),)
         if not self.has_values and self.has_id_call:

@@ -6,23 +6,13 @@ With times in whole seconds, a stale read may be logged like this:
     bob   read() -> nil   from 7 to 7
 
 Operations that touch in time count as concurrent, so this is linearizable. A coarse clock thus causes no
-false alarm, but it can hide every stale read. `qualify_by_resolution`, the entry point, makes "holds"
-undecided if the clock orders no operations of different clients, and if one of these shows that the clock is
-the cause:
+false alarm, but it can hide every stale read. "Holds" becomes undecided if the clock orders no operations of
+different clients, and if one of these shows that the clock is the cause:
 
 * At least half of the operations end at the time at which they begin, and some touch, as above.
 * Two clients made two calls each. With exact times, one's first call would precede the other's second.
 
 If a coarse clock orders some operations, but fewer than half, there is only a warning.
-
-A *level* is a consistency level, such as "linearizable". A *doubt* in the account of its result turns "holds"
-into undecided. The columns `invoked` and `returned` have *positions*: ranks in the order of all events, in
-which invocations come first at equal times. A large history is measured in *partitions*, such as one for each
-key.
-
-Two helpers group rows as SQL's GROUP BY does. `number_groups(*columns)` gives each row the number of its
-combination of values. `reduce_groups(extreme, values, groups, at=wanted)` returns, for each group number in
-`wanted`, the minimum or maximum of that group's values. The maximum of an empty group is the least integer.
 """
 
 from __future__ import annotations
@@ -70,12 +60,10 @@ class Resolution:
 
     @property
     def is_coarse(self) -> bool:
-        """Whether at least half of the operations end at the time at which they begin."""
         return 0 < self.operations <= 2 * self.instantaneous
 
     def qualify(self, result: LevelResult) -> LevelResult:
         """Add a doubt to a level that holds if the clock orders nothing, or a warning if it orders little."""
-        # A vacuous result has tested nothing, whatever the clock.
         if result.verdict is not Verdict.HOLDS or result.vacuous:
             return result
         if not self.orders_clients and (self.has_two_sequences or (self.is_coarse and self.touching)):
@@ -105,7 +93,6 @@ def needs_real_time(level: str) -> bool:
 def qualify_by_resolution(
     history: History, results: Iterable[LevelResult], levels: Collection[str], *, is_keyed: bool
 ) -> list[LevelResult]:
-    """Apply `Resolution.qualify` to those of the `levels` that need real time."""
     timed = [level for level in levels if needs_real_time(level)]
     if not timed:
         return list(results)
@@ -124,13 +111,12 @@ def measure_resolution(history: History, *, is_keyed: bool, is_cut: bool = False
     begins, ends = history.invoke_time, history.return_time
     if begins is None or ends is None or not history.ordered_in_time or not len(rows):
         return Resolution()
-    # The steps within transactions (`micro`) do not matter. Without independent keys, all rows get one key.
+    # Without independent keys, all rows get one key.
     history = replace(history, micro=None, key=history.key if is_keyed else np.zeros_like(history.key))
     counts = Resolution(len(rows), int((begins[rows] == ends[rows]).sum()))
     if not counts.instantaneous and _orders_clients(select_rows(history, rows[:_SAMPLE_OPERATIONS])):
         return replace(counts, orders_clients=True)  # the usual case, without sorting the history
     done = select_rows(history, rows)
-    # Group the operations by key and client: `first_rows` has one row of each group, and `sizes` its size.
     _, first_rows, sizes = np.unique(
         number_groups(done.key, done.process), return_index=True, return_counts=True
     )

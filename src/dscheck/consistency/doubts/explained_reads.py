@@ -1,20 +1,15 @@
-"""Remove the reads that an operation with unknown steps could explain, from a history of transactions.
+"""Remove the reads that an operation of unknown effect could explain, from a history of transactions.
 
-    ann   txn, timed out; its steps were not recorded
+    ann   txn, timed out; its micro-operations were not recorded
     bob   txn r(x) = 5
 
-No recorded step wrote 5, which looks like a violation. But ann may have written it, so bob's read is removed.
-A violation among the remaining reads is real, whatever ann did. From a read of a list or set, only the
-elements that no recorded step added are removed.
+No recorded transaction wrote 5, which looks like a violation. But ann may have written it, so bob's read is
+removed. A violation among the remaining reads is real, whatever ann did. From a read of a list or set, only
+the elements that no recorded transaction added are removed.
 
-There are two kinds of such operations. A call of an *unknown* function may have done anything, so every read
-that ends after it began is removed. A *blank* transaction, such as ann's, is unfinished and has no recorded
-steps. It is assumed to act like the recorded transactions: if they write no value twice, it writes only new
-values; it deletes only if they delete; and it increments only the keys that they increment.
-
-The steps of all transactions are in the columns of `micro`, and those of the history's row i are at
-`offsets[i]:offsets[i + 1]`. A SCAN is a predicate read, and ADD adds to a set. Keys and values are integer
-*codes*: NIL stands for nil, and lists, sets and maps have the codes from COMPOUND up to ATOM.
+A call of an unknown function may have done anything, so every read that ends after it began is removed. A
+blank transaction, such as ann's, is assumed to act like the recorded ones: if they write no value twice, it
+writes only new values; it deletes only if they delete; and it increments only the keys that they increment.
 """
 
 from __future__ import annotations
@@ -44,16 +39,12 @@ from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL, SET
 
 
 def drop_explained_reads(history: History, blank: Rows, unknown: Rows) -> History:
-    """Return the history without the reads that these operations could explain.
+    """Return the history without the reads that the blank transactions or unknown calls could explain.
 
     It is the same object if there are no such reads. Operations keep their rows.
-
-    Args:
-        blank: a mask of the unfinished transactions whose steps were not recorded.
-        unknown: a mask of the calls of unknown functions.
     """
     micro = require_micro_operations(history)
-    rows = micro.owners()  # for each step, the row of its transaction
+    rows = micro.owners()
     is_read = ((micro.kind == READ) | (micro.kind == SCAN)) & (history.outcome == OK)[rows]
     dropped = is_read & _mark_possible_observers(history, unknown)[rows]
     value, writes = micro.value.copy(), _RecordedWrites(history, rows)
@@ -67,7 +58,6 @@ def drop_explained_reads(history: History, blank: Rows, unknown: Rows) -> Histor
         & (history.outcome == OK)
         & _mark_possible_observers(history, blank | unknown)
     )
-    # Nothing counts as changed if no step was removed or shortened, and no stepless call has a result.
     if (
         not dropped.any()
         and np.array_equal(value, micro.value)

@@ -1,34 +1,14 @@
 """List the alternative readings of an interpreted history: the other ways to understand ambiguous input.
 
-`consistency/readings.py` checks them, so that no guess decides a verdict. `iter_readings` yields one for each
-of these guesses:
-
-    the guess                                       the alternative
-    the reader took an unknown error for a timeout  it was a refusal; readers add these to the history
-    `push` and `pop` are those of a stack           they are those of a queue
-    `add(2) -> 2` only repeats the argument         2 is a real result
-    versions of a store may be reused               each stands for one value
-    `add(x) -> 0` only acknowledges the call        0 means that the call had no effect
-    the log has every write that it observes        one began before the log (with `--initial unknown`)
-    a user's `size()` is an object of its own       it concerns all keys
-    an unused column or a `ttl` has no effect       it has any effect, so its keys are left out
-
-A reading with `doubts` is stricter than the guess, and must pass too. One without may explain a violation.
-A reader describes its own guess as an `Alternative`: a change to the history, or a set of affected keys.
-
-The *reader* is the code that parsed the log. A *doubt* is an entry in the history's account that prevents
-"holds" until its reading has passed; `allow_vacuous` is the option by which the user accepts doubts. A
-*remedy* says how the user can settle the guess. A *witness* is the operations that show a violation.
-
-An `Interpretation` has the `decisions` about a history, such as its data type, and three forms of it:
-
-    source     as the reader returned it
-    recorded   with the data type's function names, but with the keys and values of the input
-    history    as the checkers get it; here a result that only acknowledges a call has become NIL
-
-A reading has a function from an interpretation to the list of its variants to check. Keys and values are
-integer codes, and NIL is the code of None. `micro` has the reads and writes within transactions, and is None
-if there are none.
+the guess                                       the alternative
+the reader took an unknown error for a timeout  it was a refusal; readers add these to the history
+`push` and `pop` are those of a stack           they are those of a queue
+`add(2) -> 2` only repeats the argument         2 is a real result
+versions of a store may be reused               each stands for one value
+`add(x) -> 0` only acknowledges the call        0 means that the call had no effect
+the log has every write that it observes        one began before the log (with `--initial unknown`)
+a user's `size()` is an object of its own       it concerns all keys
+an unused column or a `ttl` has no effect       it has any effect, so its keys are left out
 """
 
 from __future__ import annotations
@@ -136,10 +116,8 @@ def _iter_key_readings(
 ) -> Iterator[AlternativeReading]:
     """Yield the reading that leaves out the keys on which anything may have happened, if there are any.
 
-    There are two sources of such keys. One is a reader's alternative without a `change`, whose `keys` are
-    None if all keys are affected. The other is `left_out_options`: options of calls, such as a `ttl`, that
-    the data type lacks. One reading leaves out the keys of both, and the branches differ in the cause that
-    they name.
+    Such keys come from a reader's alternative without a `change`, or from options of calls that the data type
+    lacks. One reading leaves out the keys of both, and the branches differ in the cause that they name.
     """
     history, options = interpretation.recorded, interpretation.left_out_options
     on_keys = [
@@ -151,13 +129,12 @@ def _iter_key_readings(
         named = _select_witnessed(interpretation, on_keys, results) or on_keys
         cause = " or ".join(dict.fromkeys(alternative.cause for alternative in named))
         yield AlternativeReading(cause, named[0].remedy, partial(_leave_out_keys, on_keys))
-    elif options and not history.account.allow_vacuous:  # options of calls, such as a `ttl`
+    elif options and not history.account.allow_vacuous:
         first_option = next(iter(options.values()))
         yield AlternativeReading(first_option.cause, "", partial(_leave_out_keys, ()))
 
 
 def _change_input(change: Change, interpretation: Interpretation) -> list[Interpretation]:
-    """Apply a reader's change to the uninterpreted history, and interpret that with the same decisions."""
     return [interpretation.decisions.apply_to(change(interpretation.source))]
 
 
@@ -176,11 +153,9 @@ def _iter_count_readings(interpretation: Interpretation) -> Iterator[Alternative
     history, specification = interpretation.history, interpretation.decisions.specification
     if specification is None or get_data_type(interpretation.decisions.datatype).has_relative_updates:
         return
-    # The results as in the log, including those that the reader cleared because they repeat the argument.
     results = restore_echoes(interpretation.recorded).result
     # Masks of the calls whose results would mean true or false, and of those that would have failed.
     changes, failures = np.zeros((2, len(history)), np.bool_)
-    # A small integer is its own code. The codes of lists, strings and the like begin at COMPOUND.
     is_count = (results >= 0) & (results < COMPOUND)
     is_unchecked = (history.outcome == OK) & (history.result == NIL) & is_count
     for name, kind in list_result_kinds(specification).items():
@@ -278,8 +253,7 @@ def _leave_out_keys(
         return []
     keys = [key for alternative in alternatives for key in alternative.keys or ()]
     affected = mark_affected(history, options) | np.isin(history.key, keys)
-    # A transaction may touch several keys. So only its steps on the affected keys are removed, and its scans
-    # (predicate reads). The transaction itself is left out if that removes all its steps.
+    # A transaction may touch several keys, so it is left out only if none of its micro-operations remains.
     if history.micro is not None and not options:
         is_scan = history.micro.kind == SCAN  # it may return any key
         micro = history.micro.select(~(np.isin(history.micro.key, keys) | is_scan))

@@ -1,18 +1,12 @@
 """Account for the operations that a checker cannot interpret.
 
-These are calls of unknown functions, and *blank* transactions: ones that timed out, and whose steps were not
-recorded. For example, the checker of deliveries ignores the second call here:
+These are calls of unknown functions, and blank transactions. For example, the checker of deliveries ignores
+the second call here:
 
     enqueue(1), purge(), dequeue() -> nil
 
-The element seems to be lost, but `purge` may have removed it. So `check_with_ignored`, the entry point, makes
-that violation undecided. It also lists such calls in the account, where they prevent "holds" unless they are
-known to be harmless, as `ping` is.
-
-The *account* is the part of a result that lists what was left out or assumed. `Rows` is a boolean mask over
-the operations, and `history.calls(...)` is the mask of the calls of some functions. The outcome `FAIL` means
-that a call had no effect, and `INFO` that this is unknown. `history.micro` has the steps of the transactions,
-and is None if there are none.
+The element seems to be lost, but `purge` may have removed it, so that violation is undecided. Such calls also
+prevent "holds", unless they are known to be harmless, as `ping` is.
 """
 
 from __future__ import annotations
@@ -38,7 +32,6 @@ from dscheck.specifications.functions import simplify_name
 from dscheck.specifications.meanings import meanings
 
 Check = Callable[[History, Sequence[str]], list[LevelResult]]
-"""Checks some levels of a history."""
 
 _OTHER_READS: Final = frozenset({"finalread", "scan"})
 """Reads that no data type declares."""
@@ -107,7 +100,6 @@ def mark_with_steps(history: History) -> Rows:
 
 
 def _mark_blank_transactions(history: History) -> Rows:
-    """Return the transactions that never completed and have no recorded steps."""
     blank: Rows = history.calls(*TRANSACTIONS) & (history.argument == NIL) & (history.outcome == INFO)
     return blank & ~mark_with_steps(history)
 
@@ -144,11 +136,7 @@ def _describe_ignored(history: History, ignored: Rows) -> list[Omission]:
 
 
 def _describe_blank(blank: Rows) -> list[Omission]:
-    """Describe blank transactions for the account.
-
-    They do not prevent "holds". Like any call that timed out, they may never have taken effect, so a history
-    that is valid without them is valid.
-    """
+    """Blank transactions do not prevent "holds": they may never have taken effect."""
     count = int(blank.sum())
     omission = Omission(plural(count, "transaction"), count, "unfinished, steps unknown", ignored=True)
     return [omission] if count else []

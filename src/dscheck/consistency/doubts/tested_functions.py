@@ -1,6 +1,6 @@
 """Measure whether a history tests a user's data type, which need not declare its reads and writes.
 
-Only its `pure` functions are known to change nothing. An outcome is OK, FAIL (no effect) or INFO (unknown).
+Only its `pure` functions are known to change nothing.
 """
 
 from __future__ import annotations
@@ -50,8 +50,7 @@ def _tests_a_rollback(history: History, specification: Specification) -> bool:
     For example, `book(seat)` fails, and `is_free(seat)` then returns true. That tests that the failure left
     no trace.
 
-    The failed call is applied to the initial state, and each later successful call to the result. `step`
-    returns the next state, REFUSED if the call is impossible, or a `OneOf` with all possible next states.
+    The failed call is applied to the initial state, and each later successful call to the result.
     """
     ok = history.outcome == OK
     failed = np.flatnonzero((history.outcome == FAIL) & ~history.calls(*specification.pure))

@@ -1,10 +1,7 @@
 """Measure whether the reads of a built-in data type could have contradicted its writes.
 
 In `write(x, 1), read(y) -> nil, read(x) failed`, they could not: no successful read follows a write of its
-key. A read *follows* a write if it returned after the write was invoked, or always without real time.
-
-An *access* is an operation, or one step of a transaction; `history.micro` has those steps. `Rows` is a mask
-over operations or accesses. An outcome is OK, FAIL (no effect) or INFO (unknown, as after a timeout).
+key.
 """
 
 from __future__ import annotations
@@ -47,7 +44,6 @@ class _Accesses(NamedTuple):
 
 
 def measure_accesses(history: History, datatype: str, check: Check, left_out: Rows | None) -> Activity:
-    """Measure the reads and writes of a built-in data type."""
     middle = len(history) // 2
     sample = _list_accesses(
         history, datatype, slice(max(middle - _SAMPLE_RADIUS, 0), middle + _SAMPLE_RADIUS), left_out
@@ -129,7 +125,6 @@ def _mark_after_write(history: History, accesses: _Accesses, writes: Rows) -> Ro
     keys, key_index = np.unique(accesses.key, return_inverse=True)
     first_write = np.full(len(keys), NEVER)
     np.minimum.at(first_write, key_index[writes], invoked[writes])
-    # A scan may see the first write of any key. A write with the key NIL may be seen on every key.
     first_write = np.where(
         keys == NIL,
         first_write.min(initial=NEVER),
@@ -177,7 +172,6 @@ def constrains_initial(history: History, datatype: str) -> bool:
 
 
 def _list_accesses(history: History, datatype: str, part: slice, left_out: Rows | None) -> _Accesses:
-    """Return the accesses of the rows in `part`: their operations, or the steps of transactions."""
     rows = np.arange(*part.indices(len(history)))
     if (micro := history.micro) is not None:
         offsets = micro.offsets[rows[0] : rows[-1] + 2]
@@ -194,7 +188,6 @@ def _list_accesses(history: History, datatype: str, part: slice, left_out: Rows 
 
     reads = ~mark_rows_calling(_list_acknowledged_functions(history, datatype))
     writes = mark_rows_calling(adding)
-    # A data type may override both masks, where the declarations of its functions mislead.
     reads, writes = get_data_type(datatype).correct_accesses(history, rows, reads, writes)
     return _Accesses(rows, history.key[rows], reads, writes)
 
@@ -221,7 +214,6 @@ def has_results(history: History, function: str) -> bool:
 
 
 def mark_calls(history: History, model: str | Specification, condition: Callable[[Function], bool]) -> Rows:
-    """Return the calls of those functions of the data type that meet the condition."""
     return history.calls(
         *(name for name, function in declared_functions(model).items() if condition(function))
     )

@@ -1,18 +1,14 @@
-"""Count the operations of a history, and find out whether it is *vacuous*: no check could have failed.
+"""Count the operations of a history, and find out whether it is vacuous: no check could have failed.
 
     write(1) timed out, read() failed, read() -> nil
 
-This is linearizable, but a store that loses every write would pass too. The result is therefore undecided,
-with a *doubt* in its account. A history tests something if a successful read follows a write of its key whose
-outcome is known. A write that timed out counts too, if some result cannot be explained without it.
+This is linearizable, but a store that loses every write would pass too, so the result gets a doubt. A history
+with failures or timeouts tests something if a successful read follows a write of its key whose outcome is
+known. A write that timed out counts too, if some result cannot be explained without it.
 
-These rules apply only if some call failed or timed out. Any history is vacuous if all its values are empty,
-which happens when a table's columns were misread. Each checker also marks the levels that it could not test,
-and `doubt_untested_levels` makes doubts of the requested ones.
-
-`build_account` is the entry point. The *account* of a result lists what was checked, guessed and left out.
-The facts are measured as an `Activity`, which has the rules; an out-of-core check adds up one for each
-partition. An operation's outcome is OK, FAIL (it had no effect) or INFO (unknown, as after a timeout).
+Any history is vacuous if all its values are empty, which happens when a table's columns were misread. Each
+checker also marks the levels that it could not test, even without failures, and a requested one among them
+gets a doubt.
 """
 
 from __future__ import annotations
@@ -73,8 +69,7 @@ def build_account(
     unit = "operation" if history.micro is None else "transaction"
     counted = Account(exercised=(Exercise(unit, sum(parts.values()), parts),), untested=doubts)
     own = history.account
-    # `exercised` lists counts of what a run did. The recorder may have stored such counts for each function.
-    # With only one function, they would repeat the total.
+    # The recorder may have stored counts for each function. With only one, they would repeat the total.
     if len(history.functions) == 1:
         own = replace(own, exercised=tuple(exercise for exercise in own.exercised if exercise.parts != parts))
     return Account(guesses=guesses) + own + counted
@@ -107,7 +102,6 @@ def _doubt_unknown_reads(history: History, decisions: Decisions) -> tuple[Doubt,
 
 
 def count_outcomes(history: History, left_out: Rows | None = None) -> dict[str, int]:
-    """Count the operations by outcome: ok, failed and unknown."""
     outcomes = history.outcome if left_out is None else history.outcome[~left_out]
     failed, unknown = (int(np.count_nonzero(outcomes == outcome)) for outcome in (FAIL, INFO))
     return {"ok": len(outcomes) - failed - unknown, "failed": failed, "unknown": unknown}

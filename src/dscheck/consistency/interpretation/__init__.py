@@ -1,16 +1,20 @@
 """The stage between reading and checking: it decides what the operations mean.
 
-`passes.py` is the entry point. It uses the other modules in this order:
+`passes` is the entry point. It uses the other modules in this order:
 
-    extras.py            leaves out what no data type has, with python_containers.py and queue_status.py
-    function_names.py    renames synonyms, such as `tryLock` to `acquire`
-    workloads.py         chooses the levels of a known workload
-    datatypes.py         detects the data type
-    final_reads.py       validates the marks of final reads
-    implicit_keys.py     finds keys that were recorded as arguments
-    shapes.py            refuses malformed arguments
-    initial_values.py    sets the initial value
-    acknowledgements.py  decides what the results of updates mean
-
-The remaining modules have rules for particular data types.
+    extras              leaves out the parts of watched calls that no data type has
+      python_containers translates the methods of dicts, lists and deques
+      queue_status      handles `qsize`, `empty` and the operator `in`
+    function_names      renames synonyms, such as `tryLock` to `acquire`
+    workloads           chooses the levels of a known workload
+    datatypes           detects the data type
+    final_reads         validates the marks of final reads
+    implicit_keys       finds keys that were recorded as arguments
+    shapes              refuses malformed arguments
+    initial_values      sets the initial value; initial_puts turns initial contents into calls
+    acknowledgements    decides what the results of updates mean, with these for particular types:
+      success_words     words such as "OK"
+      counter_results   a counter's values, row counts and revisions
+      delete_results    whether a deleted key existed
+    locks               distinguishes the kinds of locks
 """

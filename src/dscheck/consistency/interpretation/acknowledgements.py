@@ -1,8 +1,8 @@
 """Decide what the results of updates mean: some carry information, and others only acknowledge the call.
 
 Clients record whatever the system returned: nothing, `OK`, `true`, a row count, the new length of a queue. A
-checker may rely only on results whose meaning is certain. So `normalise_results`, the entry point, replaces
-each with True, False, or None for a mere *acknowledgement*, according to the function's `ResultKind`:
+checker may rely only on results whose meaning is certain. So each is replaced with True, False, or None for a
+mere acknowledgement, according to the function's `ResultKind`:
 
 >>> interpret_result("OK", ResultKind.ACKNOWLEDGEMENT) is None  # from a write
 True
@@ -10,8 +10,6 @@ True
 False
 >>> interpret_result(7, ResultKind.SUCCESS) is AMBIGUOUS  # from a compare-and-set; the history is invalid
 True
-
-An *echo* is a result that only repeats the argument, as in `write(3) -> 3`. It is an acknowledgement too.
 
 The kinds of results of updates are:
 
@@ -21,11 +19,6 @@ The kinds of results of updates are:
     SUCCESS           compare-and-set    kept   kept        None for 1 or a word like "OK"; else ambiguous
     BOOLEAN           a set's contains   kept   kept        1 and 0 are true and false; else ambiguous
     NUMBER            a count            kept   kept        None for a word like "OK"; else kept
-
-The columns of a history hold integer *codes* of values. NIL is the code of None, a small integer is its own
-code, and all other values have codes from COMPOUND on. A history's *account* lists what was guessed or left
-out; an omission that `may_hide_violation` makes "holds" undecided. An *out-of-core* check reads a large
-history in *partitions* of a few keys each.
 """
 
 from __future__ import annotations
@@ -59,7 +52,6 @@ _FIXES: Final = {
     ResultKind.SUCCESS: 'record true or false, or "type": "fail"',
     ResultKind.BOOLEAN: "record true or false",
 }
-"""What the error about an ambiguous result suggests."""
 _ALWAYS_SUCCESSFUL: Final = (ResultKind.ACKNOWLEDGEMENT, ResultKind.CHANGED)
 """The kinds of results that cannot report a failure."""
 _REPORTING_CHANGES: Final = (ResultKind.CHANGED, ResultKind.NUMBER)
@@ -106,9 +98,8 @@ def normalise_results(
     result, warnings, left_out = history.result.copy(), [], []
     for function in history.functions:
         rows = np.flatnonzero(history.calls(function) & is_uninterpreted)
-        # A lock with an owner (`knows_processes`) may return a fencing token, a number that grows with each
-        # `acquire`. If every result is 1, they are no tokens, but the success of a command like Redis's
-        # SETNX.
+        # A lock with an owner may return a fencing token. If every result is 1, they are no tokens, but the
+        # success of a command like Redis's SETNX.
         if function == "acquire" and specification.knows_processes and _are_all_one(history, rows):
             result[rows] = NIL
         if function not in kinds or not len(rows):
@@ -116,13 +107,10 @@ def normalise_results(
         echoes = _mark_echoes(history, rows, kinds[function])
         result[rows[echoes]] = NIL
         others = rows[~echoes]
-        # Interpret each distinct result once.
         codes, first, inverse = np.unique(result[others], return_index=True, return_inverse=True)
         values = [history.values.value(code) for code in codes.tolist()]
         result[others] = _encode_meanings(history, values, others[first], function, kinds[function])[inverse]
-        # A result such as the 5 of `enqueue(a) -> 5` has become nil, although it may carry information. The
-        # data type supplies a `note` for the warning, and a `doubt` if dropping the result may hide a
-        # violation.
+        # A result such as the 5 of `enqueue(a) -> 5` has become nil, although it may carry information.
         unchecked = [value for value in values if not is_acknowledgement(value)]
         if unchecked and kinds[function] in _ALWAYS_SUCCESSFUL:
             note, doubt = data_type.explain_unchecked(history, function, rows)
@@ -143,7 +131,6 @@ def _are_all_one(history: History, acquires: Codes) -> bool:
 
 
 def restore_echoes(history: History) -> History:
-    """Put back the results that the reader has cleared because they repeat the argument."""
     if history.echoed is None:
         return history
     return replace(history, result=np.where(history.echoed, history.argument, history.result), echoed=None)
@@ -162,7 +149,6 @@ def _encode_meanings(
 
 
 def _describe_unchecked(function: str, count: int, doubt: Doubt | None) -> Omission:
-    """Describe results that are read as acknowledgements. With a doubt, they may hide a violation."""
     what = f"results of {function}"
     if doubt is None:
         return Omission(what, count, "read as acknowledgements", ignored=True)

@@ -7,14 +7,8 @@ Three clients that each call `add(5)` one after another, on a counter that start
     1, 1, 1           the number of changed rows, which only acknowledges the call
     901, 907, 912     revisions of the store, which are not checked
 
-The results count as values if each lies within the range that the updates begun so far can reach.
-Such results are first checked as new values. If that finds a violation, the caller (`data_types/counter.py`)
-tries them as previous values, and then as revisions.
-
-A history is a table of numpy columns, with a row for each operation. `rows` are always those of updates that
-have a result. The columns `key`, `argument` and `result` hold integer *codes* of values, where NIL is that of
-None. `invoked` and `returned` give the order of the events, and `function` is an index into `functions`. The
-history's `account` lists, for the report, what was guessed or left out.
+The results count as values if each lies within the range that the updates begun so far can reach. `rows` are
+always those of updates that have a result.
 """
 
 from __future__ import annotations
@@ -45,11 +39,6 @@ _Amounts = npt.NDArray[np.float64]
 
 
 def are_counter_values(history: History, rows: Codes) -> bool:
-    """Whether the results of these updates are values of the counter.
-
-    They are if the counter can have reached each of them in time, and they are not just row counts or echoes
-    of the amounts.
-    """
     possible = _mark_reachable(history, rows)
     return possible is not None and bool(possible.all())
 
@@ -146,7 +135,6 @@ def drop_update_results(history: History) -> History:
 
 
 def mark_updates_with_results(history: History) -> npt.NDArray[np.bool_]:
-    """Return a mask of the successful calls of `add`, `inc` and `dec` that returned something."""
     is_change = np.isin(history.functions, CHANGES)[history.function]
     mask: npt.NDArray[np.bool_] = is_change & (history.outcome == OK) & (history.result != NIL)
     return mask
@@ -171,7 +159,6 @@ def _to_floats(values: list[Any]) -> _Amounts:
 
 
 def _decode(history: History, codes: Codes) -> list[Any]:
-    """Return the values of these codes, decoding each distinct code once."""
     distinct, inverse = np.unique(codes, return_inverse=True)
     values = [history.values.value(code) for code in distinct.tolist()]
     return [values[index] for index in inverse.tolist()]

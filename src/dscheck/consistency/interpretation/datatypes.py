@@ -1,7 +1,6 @@
 """Detect the data type of a history, and build its specification.
 
-`detect` takes the type that the input declares in its *hints*, the metadata of its header or format.
-Otherwise it takes the likeliest type that has all the functions:
+The type is the one that the input declares, or else the likeliest that has all the functions:
 
 >>> list_fitting_types({"enqueue", "dequeue"})
 ['queue']
@@ -10,15 +9,6 @@ Otherwise it takes the likeliest type that has all the functions:
 
 Where types share their functions, the values decide: here it is a counter if `read` returns numbers. Synonyms
 have been renamed before, by function_names.py.
-
-A `History` holds its operations in numpy columns, and `history.calls("add")` is the mask of the calls of
-`add`. If it has transactions, `history.micro` holds their *micro-operations*, the single reads and writes;
-otherwise that is None. Arguments and results are integer *codes*, whose range shows the kind of value:
-
-    NIL                        nil
-    others below COMPOUND      a small integer, which is its own code
-    from COMPOUND, below ATOM  a list, set or map; `values.kinds[code - COMPOUND]` says which
-    from ATOM                  any other value, which is `values.atoms[code - ATOM]`
 """
 
 from __future__ import annotations
@@ -91,8 +81,7 @@ def find_queue_type(functions: Set[str]) -> str:
 def is_versioned_kv(history: History, used: Collection[str]) -> bool:
     """Whether versioned-kv has all these functions, and one that kv lacks is called with a map.
 
-    `kv` is the plain key-value store. `versioned-kv` adds functions such as `txn`, whose arguments are maps
-    of named fields. The map distinguishes them from functions of the same name in other types.
+    The map distinguishes functions such as `txn` from those of the same name in other types.
     """
     if len(match_functions(used, "versioned-kv")) < len(used):
         return False
@@ -237,7 +226,6 @@ def _list_result_types(history: History, function: str) -> Iterator[type]:
     number = history.functions.index(function)
     codes = np.unique(history.result[(history.function == number) & (history.outcome == OK)])
     codes = codes[codes != NIL]
-    # The range of a code shows its type: a small integer, a list, set or map, or another scalar.
     if (codes < COMPOUND).any():
         yield int
     compounds = {LIST: tuple, SET: frozenset, MAP: dict}

@@ -10,10 +10,6 @@
 
 That is a guess, since some stores return `true` for every delete. So after a violation, the history is
 checked again with `drop_uncertain_deletes`. If it then passes, the verdict is undecided.
-
-A history has a *row* for each operation. Its columns `argument` and `result` hold integer *codes*, which
-`history.values` translates from and to values; NIL is the code of None. Its *account* lists what was guessed
-or left out, for the report.
 """
 
 from __future__ import annotations
@@ -43,7 +39,6 @@ def interpret_deletes(history: History) -> tuple[History, Codes]:
     values = [history.values.value(code) for code in codes.tolist()]
     if all(map(describes_key, values)):  # they are EXISTED, ABSENT or (REMOVED, value) already
         return history, rows
-    # For each distinct result: whether it is the argument of some call that may have taken effect.
     is_written = np.isin(codes, history.argument[history.outcome != FAIL])
     meanings: list[Any] = [_interpret(value) for value in values]
     are_mostly_written = 2 * is_written[inverse].sum() > len(rows)

@@ -1,18 +1,11 @@
 """Leave out the parts of calls that the data type lacks.
 
-`Recorder.watch` records the methods of a Python object as they were called. These *watched calls* have extras
-that a specification does not know:
+Watched calls have extras that a specification does not know:
 
     recorded                    checked as
     get("k") raises KeyError    a read that found nothing
     set("k", 1, ttl=5)          a write of 1; the `ttl` is noted, since it may explain a violation on "k"
     qsize() -> 3                nothing: the call is left out
-
-`leave_out_extras` is the entry point. Its `model` is the data type that the user named, if any.
-
-`model` is None, a text such as "register:initial=0", or a `Specification`. `is_own(model)` means that it is a
-specification that the user wrote, and not a built-in one. A *row* is the index of an operation, and a *code*
-is the integer that stands for a key in the history.
 """
 
 from __future__ import annotations
@@ -57,21 +50,14 @@ def leave_out_extras(
     functions = model.functions if isinstance(model, Specification) else ()
     left_out_options: dict[int, LeftOutOption] = {}
     if is_own(model):
-        # `watch` records the entries that a dict had at the start as writes, since the built-in store starts
-        # empty. A user's specification has its own initial state.
         history = without_initial_entries(history)
     elif not is_mid_run and _starts_empty(history, model):
-        # A `Counter` returns 0 for a missing key, where the built-in store returns nil.
         history = equate_default_with_nil(history)
     if model is None:
-        # The calls on a list become those of the built-in deque.
         history, left_out_options = translate_container_calls(history)
-    # `watched` has the original method, options and exception of each watched call.
     if history.watched is not None:
         history = _restore_method_names(history, functions if is_own(model) else ())
-        # A read that raised an exception may have found nothing, so that is added as an alternative reading
-        # of the history. `_is_read` may run the specification, and so needs the arguments as they will be
-        # checked.
+        # `_is_read` may run the specification, and so needs the arguments as they will be checked.
         as_checked = with_all_arguments(history) if all_arguments else history
         raising_reads = [
             row for row, call in iter_watched(as_checked) if call.error and _is_read(as_checked, row, model)
@@ -87,8 +73,7 @@ def leave_out_extras(
             )
             left_out_options |= by_options
     kept = drop_status_calls(history, functions)
-    # The calls that were left out may include `empty`. In some classes that method does not test the queue
-    # but clears it, which would explain a lost element.
+    # In some classes, `empty` does not test the queue but clears it, which would explain a lost element.
     if kept is not history and "empty" not in functions:
         left_out_options |= dict.fromkeys(
             find_cleared_keys(history), LeftOutOption("a call of empty, which may clear the queue")
@@ -97,10 +82,6 @@ def leave_out_extras(
 
 
 def build_call(history: History, row: int, specification: Specification) -> Call:
-    """Return an operation in the form that `Specification.step` takes.
-
-    `step` returns the state after the call, or REFUSED if the call cannot have that result.
-    """
     operation = history.operation(row)
     result = operation.result if operation.outcome == "ok" else UNKNOWN
     process = operation.process if specification.knows_processes else None
@@ -127,8 +108,7 @@ def _starts_empty(history: History, model: str | Specification | None) -> bool:
         return False
     if not isinstance(model, Specification):
         return "initial" not in (model or "")
-    # `beginning` is the initial value that was given to a built-in type. If a user's `initial` raises, the
-    # check reports that later.
+    # If a user's `initial` raises, the check reports that later.
     with suppress(Exception):
         return model.initial() is None if is_own(model) else model.beginning is None
     return False

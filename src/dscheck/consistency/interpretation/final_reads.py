@@ -1,8 +1,4 @@
-"""Reads that the input marks as *final*: the system had healed and settled before they began.
-
-Such a read must reflect every acknowledged update, even if the history has no times. `history.final` is the
-mask of these reads, or None if there are none.
-"""
+"""Validate and order the final reads, which must reflect every acknowledged update even without real time."""
 
 from __future__ import annotations
 
@@ -28,15 +24,10 @@ def check_marks(history: History, specification: Specification | None) -> None:
     if history.final is None:
         return
     if history.micro is not None:
-        # The operations are transactions, and `micro` has the steps of all of them in one table. Those of row
-        # i lie between `offsets[i]` and `offsets[i + 1]`. A transaction writes if it has a step other than a
-        # read of a key or of a range (SCAN).
         writes = history.micro.select(~np.isin(history.micro.kind, (READ, SCAN)))
         is_write = np.diff(writes.offsets) > 0
     elif specification is not None:
-        # A function that `may_find_nothing` returns a stored value or nil, as a dequeue does, and so counts
-        # as a read. A `blind` function overwrites the whole state; a user's specification may list such
-        # functions.
+        # A function that may find nothing, as a dequeue may, counts as a read.
         declared = declared_functions(specification).values()
         updates = [
             function.name

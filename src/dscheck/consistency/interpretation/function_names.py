@@ -7,14 +7,6 @@ synonyms apply. Otherwise the names must identify the type together:
     offer, take        (ambiguous)          queue or priority queue: the user must name it
     enq, deq           enqueue, dequeue     queue
     r, w               read, write          register
-
-`canonicalise_functions` is the entry point. A *renaming* maps recorded names to a type's own.
-
-A history is stored in columns, with one entry for each operation. `function` has indices into the names
-`functions`, and `calls(name)` is the mask of one function's operations. `argument` and `result` have integer
-*codes* of values, in this order:
-
-    NIL < small integers < COMPOUND <= lists, sets and maps < ATOM <= all other values, such as strings
 """
 
 from __future__ import annotations
@@ -48,7 +40,7 @@ def canonicalise_functions(history: History, model: str | Specification | None) 
 
     If neither names one, use the type whose synonyms cover all functions. Raises DscheckError if several do.
     """
-    if history.micro is not None:  # transactions, which have micro-operations instead of functions
+    if history.micro is not None:
         return history
     used = _list_used(history)
     named = model or str(history.hints.get("datatype", ""))
@@ -57,7 +49,7 @@ def canonicalise_functions(history: History, model: str | Specification | None) 
     # A function that the named type lacks keeps its name, and is reported when the history is checked.
     if model or declared_functions(named):
         return rename_functions(history, _match_names(used, named))
-    if not list_fitting_types(used):  # no type has all the functions under these very names
+    if not list_fitting_types(used):
         history = rename_functions(history, _infer_names(history, used) or _infer_queue_names(history, used))
     if not named and _list_used(history) == {"read", "write"} and _are_writes_adds(history):
         return rename_functions(history, {"write": "add"})
@@ -74,7 +66,6 @@ def _infer_names(history: History, used: Collection[str]) -> dict[str, str]:
     for datatype in DETECTION_ORDER:
         if len(renaming := _match_names(used, datatype)) == len(used):
             renamings[datatype] = renaming
-    # A key-value store with versions, such as etcd, is recognised by a test of its own.
     if not renamings and is_versioned_kv(history, used):
         return _match_names(used, "versioned-kv")
     # Prefer the types whose own names differ from these only in spelling.
@@ -105,7 +96,6 @@ def _infer_queue_names(history: History, used: Collection[str]) -> dict[str, str
 
 
 def _match_names(used: Collection[str], model: str | Specification) -> dict[str, str]:
-    """Return the renaming of those functions that the data type has."""
     return {name: function.name for name, function in match_functions(used, model).items()}
 
 
@@ -159,7 +149,7 @@ def _match_undeclared(used: Collection[str], specification: Specification) -> di
     renaming = {}
     for name, meaning in meanings(used).items():
         candidates = [meaning.name]
-        for pair in PUTS_AND_TAKES.values():  # such as ("enqueue", "dequeue")
+        for pair in PUTS_AND_TAKES.values():
             if name in pair:
                 method = "get" if name == pair[1] else "put"
                 candidates += [method, f"{method}_nowait"]
@@ -205,7 +195,6 @@ def rename_functions(history: History, renaming: Mapping[str, str]) -> History:
     names = [renaming.get(name, name) for name in history.functions]
     functions = tuple(dict.fromkeys(names))
     numbers = np.array([functions.index(name) for name in names], history.function.dtype)
-    # The account lists what the verdict relies on, and each renaming is a guess.
     guesses = tuple(Guess.of_renaming(old, new) for old, new in sorted(renaming.items()) if old != new)
     account = history.account + Account(guesses=guesses)
     return replace(history, functions=functions, function=numbers[history.function], account=account)

@@ -7,10 +7,6 @@ be the name of the lock. If the argument were ignored, all locks would be checke
     get("k"), put(["k", 1])      get() and put(1), both on the key "k"
     acquire(30), always with 30  acquire(); the constant, perhaps a timeout, is listed as left out
     dequeue(1), dequeue(2)       an error, since the meaning is unknown
-
-The columns of a history hold *codes*, integers that stand for values. `NIL` is no value. Other codes below
-`COMPOUND` are integers, those from `COMPOUND` up to `ATOM` are lists, sets and maps, and those from `ATOM` on
-are strings and other scalars.
 """
 
 from __future__ import annotations
@@ -40,7 +36,7 @@ _REMEDY: Final = "if it names an object, record it as `key`; otherwise leave it 
 def infer_keys(history: History, specification: Specification) -> tuple[History, tuple[str, ...]]:
     """Move the names of objects from arguments to keys; return the history and any warning.
 
-    An argument is *unexpected* if its function takes none. The first case that applies decides:
+    An argument is unexpected if its function takes none. The first case that applies decides:
 
     1. It is always the same integer: it is taken for a setting, such as a timeout, and left out. That does
        not apply in a key-value store, where the integer may be a key.
@@ -50,7 +46,7 @@ def infer_keys(history: History, specification: Specification) -> tuple[History,
     4. Otherwise this raises HistoryError.
     """
     datatype, functions = specification.name, declared_functions(specification).values()
-    # Without declared functions no argument is unexpected. Transactions (`micro`) have keys in their steps.
+    # Without declared functions no argument is unexpected. Transactions have keys in their micro-operations.
     if not functions or history.micro is not None:
         return history, ()
     takes_no_value = _mark_calls_without_value(history, functions)
@@ -81,8 +77,7 @@ def infer_keys(history: History, specification: Specification) -> tuple[History,
         and _mark_strings(history, keys[not_failed]).all()
     )
     # If ann calls lock("ann") and bob lock("bob"), the argument is probably the owner. As a key, it would
-    # give each client a lock of its own, and hide every violation. The `process` column holds codes too,
-    # so it can be compared with the keys.
+    # give each client a lock of its own, and hide every violation.
     names_the_caller = len(codes) > 1 and (keys == history.process)[not_failed].all()
     if not all_name_an_object or names_the_caller:
         problem = f"{function} takes no argument, but was called with {example}"
@@ -112,7 +107,6 @@ def _mark_calls_without_value(history: History, functions: Collection[Function])
 
 
 def _mark_strings(history: History, codes: Codes) -> npt.NDArray[np.bool_]:
-    """Return, for each of these value codes, whether it stands for a string."""
     distinct, inverse = np.unique(codes, return_inverse=True)
     atoms = (distinct >= ATOM).tolist()
     is_string = [

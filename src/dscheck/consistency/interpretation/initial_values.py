@@ -3,10 +3,6 @@
 It can come from three places: the history's header, the option `--initial 0`, or the data type, as in
 `--model register:initial=0`. The checkers look only at `history.metadata.initial`, so `apply_initial_value`
 puts it there. With `--initial unknown`, each key may have had any value.
-
-A `Specification` is the sequential definition of a data type. `is_own` says that the user wrote it. For a
-built-in one, `beginning` is the initial value that was given, or None. `history.micro` has the steps of all
-transactions, and is None if the history has none. Values are stored as integer *codes*.
 """
 
 from __future__ import annotations
@@ -28,7 +24,6 @@ from dscheck.specifications.equality import same
 from dscheck.specifications.specification import Call, Specification, format_literal
 
 UNKNOWN_INITIAL: Final = "unknown"
-"""The value of the option `initial` with which each key may have had any value."""
 
 
 def supports_unknown_initial(history: History, specification: Specification | None, datatype: str) -> bool:
@@ -37,7 +32,6 @@ def supports_unknown_initial(history: History, specification: Specification | No
         return False
     if history.micro is None:
         return get_data_type(datatype).supports_unknown_initial
-    # Transactions qualify if all their steps are on registers, or all on lists.
     kinds = history.micro.kinds
     return datatype != "set" and (kinds <= {READ, WRITE, DELETE} or kinds <= {READ, APPEND})
 
@@ -45,9 +39,7 @@ def supports_unknown_initial(history: History, specification: Specification | No
 def check_initial_option(
     history: History, specification: Specification | None, datatype: str, initial: Any
 ) -> None:
-    """Raise DscheckError if the option `initial`, whose value is given, would have no effect on the data
-    type.
-    """
+    """Raise DscheckError if the option `initial` would have no effect on the data type."""
     is_unknown, option = same(initial, UNKNOWN_INITIAL), format_option("initial")
     if is_unknown and not supports_unknown_initial(history, specification, datatype):
         supported = list_data_types(lambda data_type: data_type.supports_unknown_initial)
@@ -75,8 +67,7 @@ def apply_initial_value(history: History, specification: Specification) -> tuple
     declared = history.metadata.initial
     initial = _find_initial_value(specification, declared)
     _reject_per_key_values(history, specification, initial)
-    # A bank without initial balances is checked with any that fit. The *account*, the result's list of what
-    # was guessed or assumed, must say so.
+    # A bank without initial balances is checked with any that fit.
     if isinstance(specification, SPECIFICATIONS["bank"]) and initial is None:
         inferred = Account(guesses=(Guess("initial", "any balances that fit the reads"),))
         history = replace(history, account=history.account + inferred)
@@ -142,7 +133,6 @@ def strip_initial_elements(history: History) -> History:
     result, micro = history.result.copy(), history.micro
     result[reads] = strip(result[reads])
     if micro is not None:
-        # `offsets` delimits each transaction's steps, so this selects the reads of committed transactions.
         is_read = (micro.kind == READ) & np.repeat(history.outcome == OK, np.diff(micro.offsets))
         value = micro.value.copy()
         value[is_read] = strip(value[is_read])

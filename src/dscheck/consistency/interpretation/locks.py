@@ -4,10 +4,6 @@ sign                                            kind
 `acquire` returns a number such as 17           `lock`, with fencing tokens; otherwise `mutex`
 a process releases what it has not acquired     a violation, if it is an `owned-lock`
 a process acquires twice without a release      perhaps a `reentrant-lock`
-
-The two functions are `acquire` and `release`. A *row* is the index of a call, and its outcome is OK, FAIL or
-unknown. The history's columns hold integer *codes* of values: NIL for no value, a small integer for itself,
-the codes from COMPOUND on for lists and the like, and those from ATOM on for other scalars (*atoms*).
 """
 
 from __future__ import annotations
@@ -33,7 +29,6 @@ def has_tokens(history: History) -> bool:
     presented = np.unique(history.argument[history.calls("release")])
     tokens = np.concatenate([granted, presented[presented != NIL]])
     atoms = (history.values.atoms[index] for index in tokens[tokens >= ATOM] - ATOM)
-    # A small integer is its own code; a large one is among the atoms.
     return bool((tokens < COMPOUND).any()) or any(type(atom) is int for atom in atoms)
 
 

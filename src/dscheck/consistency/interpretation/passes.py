@@ -4,23 +4,11 @@
     lock("a") -> "OK"        acquire() on the key "a" -> None
     unlock("a") -> "OK"      release() on the key "a" -> None
 
-`interpret` is the entry point, and runs the `PASSES` at the end of this file. Some passes *decide* something
-for the whole history: the names of the functions, the levels and the data type. The others rewrite keys,
-initial values and results.
+Some passes decide something for the whole history: the names of the functions, the levels and the data type.
+The others rewrite keys, initial values and results.
 
-A part of a history could lead to other decisions than the whole. So `Decisions.apply_to` interprets a part,
-such as the calls on some keys, and keeps the decisions that were made. It does the same for a variant of the
-history in which a doubtful guess about the input was made differently.
-
-Terms:
-
-* A *level* is a consistency level to check, such as "serializable".
-* A `Specification` defines a data type of objects by its method `step`. `model` is the user's choice of the
-  data type: a specification, a name such as "queue", or a Python file. `is_own` means that it is not built
-  in.
-* `history.hints` is what the input says about itself, such as its "datatype".
-* `history.micro` has the reads and writes within transactions. It is None if the operations are plain calls.
-* An *account* lists the guesses and assumptions on which a verdict rests.
+A part of a history could lead to other decisions than the whole. So `Decisions.apply_to` keeps the decisions
+that were made when it interprets a part, such as the calls on some keys, or an alternative reading.
 """
 
 from __future__ import annotations
@@ -108,7 +96,6 @@ class Decisions:
 
     @property
     def needs_order(self) -> bool:
-        """Whether the order of operations matters."""
         return get_data_type(self.datatype).needs_order
 
     def apply_to(self, history: History) -> Interpretation:
@@ -132,14 +119,11 @@ class Interpretation:
     the example above, it has acquire("a") -> "OK". The earlier passes keep the two histories the same.
     """
     left_out_options: Mapping[int, LeftOutOption] = field(default_factory=dict)
-    """The options such as `ttl` that were removed from calls, by the number that encodes the call's key.
-
-    They could explain a violation on that key.
-    """
+    """By the key's value code, the options such as `ttl` that were removed, and may explain a violation
+    there."""
     warnings: tuple[str, ...] = ()
 
     def decide(self, **decisions: object) -> Interpretation:
-        """Return the interpretation with these fields of its `Decisions` replaced."""
         return replace(self, decisions=replace(self.decisions, **decisions))  # type: ignore[arg-type]
 
     def change(self, change: Callable[[History], History]) -> Interpretation:
@@ -188,7 +172,6 @@ def _run(passes: Iterable[Pass], interpretation: Interpretation) -> Interpretati
 
 
 def _declare_initial(interpretation: Interpretation) -> Interpretation:
-    """Replace the initial value that the input declares with the user's."""
     decisions, history = interpretation.decisions, interpretation.history
     if decisions.initial is None:
         return interpretation
@@ -228,7 +211,6 @@ def has_undeclared_functions(model: str | Specification | None) -> bool:
 
 
 def _leave_out_extras(interpretation: Interpretation) -> Interpretation:
-    """Remove what recorded Python calls have beyond the data type, such as `ttl=5` or `qsize()`."""
     decisions = interpretation.decisions
     history, left_out_options = leave_out_extras(
         interpretation.history,
@@ -240,7 +222,6 @@ def _leave_out_extras(interpretation: Interpretation) -> Interpretation:
 
 
 def _name_functions(interpretation: Interpretation) -> Interpretation:
-    """Give the functions the data type's names, and keep the renaming as a decision."""
     history, model, names = (
         interpretation.history,
         interpretation.decisions.model,
@@ -277,15 +258,7 @@ def _choose_levels(interpretation: Interpretation) -> Interpretation:
 
 
 def _choose_datatype(interpretation: Interpretation) -> Interpretation:
-    """Decide the data type: the user's, or else the one that the input declares, or else a guess.
-
-    given                                                  decision
-    a data type from an earlier run of this pass           it is kept
-    a specification, or the name of a type of objects      that specification
-    the name of a type of transactions                     that name, without a specification
-    no model, but the hint `permits`                       a semaphore with that many permits
-    no model                                               what `detect` finds in the hints or the calls
-    """
+    """Decide the data type: the user's, or else the one that the input declares, or else a guess."""
     history, model = interpretation.history, interpretation.decisions.model
     if isinstance(model, str):
         # Transactions have no specification that could hold an option, as in `rw-register:initial=0`. So that
@@ -326,7 +299,6 @@ def _name_for_checks(model: Specification) -> str:
 
 
 def _check_options(interpretation: Interpretation) -> Interpretation:
-    """Reject an initial value or a final read that does not fit the data type."""
     history, decisions = interpretation.history, interpretation.decisions
     if decisions.initial is not None:
         check_initial_option(history, decisions.specification, decisions.datatype, decisions.initial)
@@ -335,7 +307,6 @@ def _check_options(interpretation: Interpretation) -> Interpretation:
 
 
 def _normalise_results(interpretation: Interpretation) -> Interpretation:
-    """Give results the form that the specification expects, such as None for the reply "OK" to a write."""
     normalise = partial(
         normalise_results,
         keeps_acknowledgements=interpretation.decisions.keeps_acknowledgements,
@@ -357,13 +328,11 @@ def _for_specification(step: Callable[[History, Specification], tuple[History, t
 
 
 def _warn_of_mistakes(history: History, specification: Specification) -> tuple[History, tuple[str, ...]]:
-    """Warn of probable mistakes in the use of a collection or a lock. The history stays as it is."""
     untaken = warn_of_untaken_element(history, specification)
     return history, (*untaken, *warn_of_foreign_release(history, specification))
 
 
 def _check_shapes(interpretation: Interpretation) -> Interpretation:
-    """Reject the arguments and results whose form does not fit their function."""
     check_shapes(interpretation.history, interpretation.decisions.specification)
     return interpretation
 

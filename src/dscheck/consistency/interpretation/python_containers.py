@@ -1,14 +1,11 @@
 """Translate the calls on a Python `dict`, `list` or `deque` into those of the built-in data types.
 
-`Recorder.watch` wraps an object and records the calls on it. It keeps the methods' own names, since a user's
-specification may have those. Without one, a list with `append(1)` and `pop(0)` is checked as a deque with
-`push_back(1)` and `pop_front()`. A method that no built-in type has, such as `sort`, is an error.
+`Recorder.watch` keeps the methods' own names, since a user's specification may have those. Without one, a
+list with `append(1)` and `pop(0)` is checked as a deque with `push_back(1)` and `pop_front()`. A method that
+no built-in type has, such as `sort`, is an error.
 
-`watch` describes the container in the history's metadata, `hints`: `container` is "mapping" or "sequence",
-`items` has the initial items of a sequence, and `missing` is the default of a `Counter` or `defaultdict`.
-
-The columns `key`, `argument` and `result` of a history hold *codes*: integers that stand for values. `NIL` is
-the code of None, which also means no argument or no value.
+The hint `container` is "mapping" or "sequence", `items` has the initial items of a sequence, and `missing` is
+the default of a `Counter` or `defaultdict`.
 """
 
 from __future__ import annotations
@@ -79,7 +76,6 @@ def translate_container_calls(history: History) -> tuple[History, dict[int, Left
     `c[2]` may be one item. So the second result maps each key to a `LeftOutOption`, a text that says what
     else could explain a violation on that key. In all other cases it is empty.
     """
-    # `MEMBERSHIP` is the operator `in`. It has no part in the choice of the data type.
     container, functions = history.hints.get("container"), set(history.functions) - {MEMBERSHIP}
     if container == "mapping" and (others := functions & _UNCHECKED_MAPPING_METHODS) and functions != {"pop"}:
         raise _build_error(history, "dict", "get, [], del and in", others)

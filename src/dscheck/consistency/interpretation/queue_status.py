@@ -1,6 +1,6 @@
 """Deal with calls that only inspect a Python container: a queue's `qsize` or `empty`, and the operator `in`.
 
-`Recorder.watch` records them, but the built-in data types lack them. `drop_status_calls` is the entry point:
+`Recorder.watch` records them, but the built-in data types lack them:
 
     recorded                     checked as
     qsize() -> 3                 nothing: the call is left out, and listed in the account
@@ -8,16 +8,7 @@
     "k" in a_dict -> False       a read of "k" that found nothing
     "k" in a_dict -> True        nothing, since it does not show the value
 
-In some classes, `empty()` clears the queue, where in others it tests it. So `find_cleared_keys` names the
-queues on which that could explain a lost element.
-
-Terms:
-
-* The history has a *row* for each call. `history.calls(...)` is a mask of the rows with these functions.
-* Keys, arguments and results are integer *codes*. The key says which queue or entry a call is about, and is
-  NIL if the call has none. MEMBERSHIP is the function that is recorded for `in`.
-* The *account* lists what a verdict omits. An omission with `may_hide_violation` is one that could have
-  changed the verdict.
+In some classes, `empty()` clears the queue, where in others it tests it.
 """
 
 from __future__ import annotations
@@ -52,9 +43,8 @@ def drop_status_calls(history: History, specified: Collection[str] = ()) -> Hist
     """
     history = resolve_membership_tests(history, specified)
     names = sorted(_STATUS_METHODS.intersection(history.functions).difference(specified))
-    # A method such as `join` may mean something else on another kind of object. So the calls are dropped only
-    # if all other functions are the inserting and the taking function of one data type, such as `enqueue` and
-    # `dequeue`, and there are no transactions (`micro`).
+    # A method such as `join` may mean something else on another kind of object, so it is dropped only on a
+    # queue.
     others = (
         set(history.functions) - _STATUS_METHODS - {MEMBERSHIP} - _OWN_QUEUE_METHODS.intersection(specified)
     )
@@ -75,7 +65,6 @@ def drop_status_calls(history: History, specified: Collection[str] = ()) -> Hist
 
 
 def find_cleared_keys(history: History) -> list[int]:
-    """Return the codes of the queues that a call of `empty` may have cleared."""
     keys: list[int] = np.unique(
         history.key[_mark_clearing(history) | _mark_true_after_loss(history)]
     ).tolist()
@@ -133,7 +122,6 @@ def resolve_membership_tests(history: History, specified: Collection[str]) -> Hi
     is_set = "contains" in specified if specified else _fits(others, "set")
     if is_set and not has_key[tests].any():
         return _rename(history, tests, "contains")
-    # A store is a built-in type that maps keys to values. There, False becomes a read with the result nil.
     is_store = not specified and (_fits(others, "kv") or _fits(others, "cas-register")) and has_key.all()
     is_absent = tests & is_store & (history.outcome == OK) & (history.result == history.values.code(False))
     lookup = "get" if _fits(others, "kv") else "read"
@@ -148,12 +136,10 @@ def resolve_membership_tests(history: History, specified: Collection[str]) -> Hi
 
 
 def _fits(functions: Collection[str], datatype: str) -> bool:
-    """Whether the data type has all these functions, perhaps as synonyms."""
     return len(match_functions(functions, datatype)) == len(functions)
 
 
 def _rename(history: History, rows: npt.NDArray[np.bool_], name: str) -> History:
-    """Return the history in which these rows call the function `name`."""
     if not rows.any():
         return history
     functions = tuple(dict.fromkeys([*history.functions, name]))

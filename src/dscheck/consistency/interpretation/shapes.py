@@ -3,14 +3,6 @@
 `cas(3)` is invalid input, because `cas` needs [old, new]. So is a transaction's `scan` that returns no map
 from keys to values. Other results are left to the checkers: the system returned them, so a wrong one may be a
 violation.
-
-The columns of a history hold integer *codes*, which `history.values` decodes. The code of None is NIL, and a
-small integer is its own code. A list, set or map has the code COMPOUND + i, where i is its index in
-`values.kinds` and `values.offsets`. All other values have codes from ATOM on, and NIL < small integers <
-COMPOUND < ATOM.
-
-In a history of transactions, `history.micro` has the *steps* of all transactions, such as reads, writes and
-scans, in columns. Otherwise it is None.
 """
 
 from __future__ import annotations
@@ -35,7 +27,6 @@ _ANY_SHAPE: Final = (
     ArgumentKind.TOKEN,
     ArgumentKind.FIELDS,  # the checker validates them as it reads them
 )
-"""The kinds of arguments that need no validation here."""
 _SCATTERED_FIX: Final = (
     "if its parts are in several fields, combine them in a mapping: see {draft_mapping=FILE}"
 )
@@ -56,13 +47,11 @@ def check_shapes(history: History, specification: Specification | None) -> None:
 
 
 def _check_arguments(history: History, specification: Specification, name: str, kind: ArgumentKind) -> None:
-    """Let the specification validate each distinct argument of the function `name`."""
     rows = np.flatnonzero(history.calls(name) & (history.outcome != FAIL))
     rows = rows[~_mark_plainly_valid(history, history.argument[rows], kind)]
     _, first = np.unique(history.argument[rows], return_index=True)
     for row in rows[np.sort(first)].tolist():
         argument = history.values.value(int(history.argument[row]))
-        # Only the argument is validated, so the result is given as UNKNOWN.
         if problem := specification.validate_call(Call(name, argument, UNKNOWN)):
             raise history.error_at(row, problem, fix=_SCATTERED_FIX if argument is None else None)
 
@@ -103,5 +92,4 @@ def _check_scans(history: History) -> None:
 
 
 def _find_row(micro: MicroOperations, step: int) -> int:
-    """Return the row of the transaction that has this step."""
     return int(np.searchsorted(micro.offsets, step, "right")) - 1

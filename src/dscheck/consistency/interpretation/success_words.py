@@ -8,7 +8,6 @@ _ACKNOWLEDGEMENTS: Final = frozenset({"ok", "done", "success", "succeeded", "sto
 
 
 def is_acknowledgement(value: Any) -> bool:
-    """Whether a result is a boolean or a word such as "OK"."""
     return isinstance(value, bool) or (
         isinstance(value, str) and value.lower().strip(":+ ") in _ACKNOWLEDGEMENTS
     )

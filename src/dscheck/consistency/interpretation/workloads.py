@@ -8,8 +8,6 @@ The reader of the log describes the run in `history.hints["maelstrom"]`. That ha
 `workload`, `consistency-models` and `availability`, as far as they are known. Its `source` says where the
 reader found the workload: in a file such as "jepsen.log", in the name of the "folder", or only from the
 "operations".
-
-A `Guess(subject, choice, option)` records a choice for the report, with the option that overrides it.
 """
 
 from __future__ import annotations

@@ -1,13 +1,7 @@
 """Group anomalies, so that a defect is reported once even if each level has its own name for it.
 
 One stale read may be "not linearizable" with the witness {write, read}, and violate `read-your-writes` with
-the same two operations. The report then explains one of these, and lists both levels under it. Anomalies are
-grouped if their *witnesses*, the operations that prove them, are nearly the same. `group_anomalies` is the
-entry point.
-
-A *row* is the index of an operation in the history, which is in invocation order. The `results` have one
-entry for each level, strongest first. A level *implies* the weaker ones, so the violation of a weak level is
-also one of each level that implies it.
+the same two operations. The report then explains one of these, and lists both levels under it.
 """
 
 from __future__ import annotations
@@ -32,7 +26,6 @@ class AnomalyGroup:
 
     @property
     def primary(self) -> Anomaly:
-        """The anomaly that represents the group in reports."""
         return self.anomalies[0]
 
     @property
@@ -63,12 +56,11 @@ class AnomalyGroup:
 
     @property
     def weakest_levels(self) -> tuple[str, ...]:
-        """The violated levels that imply no other violated level."""
         return select_weakest(self.levels)
 
 
 def group_anomalies(results: Sequence[LevelResult], requested: Collection[str] = ()) -> list[AnomalyGroup]:
-    """Group all anomalies.
+    """Group the anomalies of `results`, which are ordered strongest first.
 
     The groups that a `requested` level found itself come first, then the others that violate one. Among
     these, the groups that violate a new level come first, then those with short explanations, then those of

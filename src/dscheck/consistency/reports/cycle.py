@@ -1,11 +1,7 @@
 """SVG diagram of a dependency cycle of transactions.
 
-Each transaction is a box with its steps, and each edge of the witness is an arrow labelled with its kind,
-such as `rw`. The boxes lie on an ellipse, and the middle of a long cycle is folded into one box. `render` is
-the entry point. Lengths are in pixels.
-
-A *witness* is the evidence for an anomaly. Its `edges` are the dependencies of the cycle, in order. Each has
-the *rows* of its two transactions, which are their indices in the history, and a `sentence` with its reason.
+Each transaction is a box with its micro-operations, and each edge of the witness is an arrow labelled with
+its kind, such as `rw`. The boxes lie on an ellipse, and the middle of a long cycle is folded into one box.
 """
 
 from __future__ import annotations
@@ -38,7 +34,7 @@ _EDGE_LABELS: Final = {
 
 
 class _Box(NamedTuple):
-    """A transaction, given by its row in the history. `x` and `y` are the centre of its box."""
+    """`x` and `y` are the centre of the box."""
 
     row: int
     lines: tuple[str, ...]
@@ -146,10 +142,6 @@ def _render_box(formatter: WitnessFormatter, box: _Box) -> str:
 
 
 def _render_arrow(source: _Box, target: _Box, kind: str, sentence: str, number: int) -> str:
-    """Render a curved arrow between the borders of two boxes, labelled with its kind.
-
-    `sentence` goes into its tooltip, and `number` is the index of the edge in the witness.
-    """
     dx, dy = target.x - source.x, target.y - source.y
     length = hypot(dx, dy) or 1.0
     # Bend to the left, so that opposite arrows between two boxes do not overlap.

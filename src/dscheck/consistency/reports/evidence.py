@@ -1,20 +1,10 @@
 """The evidence in a text report: the anomalies, with the operations of their witnesses.
 
-A *witness* is the operations that prove an anomaly, and an `AnomalyGroup` has the anomalies with nearly the
-same witness. The group's `primary` anomaly represents it, and its `levels` are the consistency levels that it
-violates. `format_evidence` returns lines like these, here with the name of each part on the left:
-
-    sentence     ann (line 1) and bob (line 2) read the same version of key x, and both overwrote it.
-    operations     line 1       ann          r(x) = nil; w(x, 1)
-                   line 2       bob          r(x) = nil; w(x, 2)
-    title: ...     lost update: violates repeatable-read, snapshot-isolation and 8 stronger levels
-
-    other group  also TITLE: SENTENCE
-    repeats      and 2 more of the same kind
-
-Only the first few groups get a whole paragraph. Groups are of the same *kind* if they have the same title.
-Each `Line` has a role, such as "bad" or "step", which selects its colour. The HTML page shares the public
-functions.
+ann (line 1) and bob (line 2) read the same version of key x, and both overwrote it.
+  line 1       ann          r(x) = nil; w(x, 1)
+  line 2       bob          r(x) = nil; w(x, 2)
+  lost update: violates repeatable-read, snapshot-isolation and 8 stronger levels
+  also found: G1a (aborted read); 2 more of the same kind
 """
 
 from __future__ import annotations
@@ -32,7 +22,7 @@ from dscheck.histories.history import History
 from dscheck.specifications.key_value import NO_VALUE
 
 _MAX_EXPLAINED_GROUPS = 3
-"""So many groups are shown with their witnesses, as many again in one sentence, and the rest by name."""
+"""With `verbose`, so many other groups get their witnesses, as many again a sentence, and the rest a name."""
 _WITNESS_END_OPERATIONS = 10
 """The number of operations shown at each end of a long witness."""
 
@@ -48,7 +38,6 @@ def format_evidence(
 
 
 def summarise_further(evidence: Sequence[AnomalyGroup], further: Sequence[AnomalyGroup]) -> str:
-    """Return `also found: G1a (aborted read); 2 more of the same kind`."""
     shown = set(map(format_title, evidence))
     repeats = [group for group in further if format_title(group) in shown]
     parts = list(dict.fromkeys(format_title(group) for group in further if group not in repeats))
@@ -115,7 +104,6 @@ def _is_named_after_level(name: str) -> bool:
 
 
 def _explain_group(history: History, group: AnomalyGroup) -> Iterator[Line]:
-    """Show the explanation, the witness's operations and the violated levels."""
     witness = group.primary.witness
     yield Line("bad", f"{witness.sentence.removesuffix('.')}.")
     first, rest = group.operations[:_WITNESS_END_OPERATIONS], group.operations[_WITNESS_END_OPERATIONS:]
@@ -124,13 +112,11 @@ def _explain_group(history: History, group: AnomalyGroup) -> Iterator[Line]:
     if len(rest) > _WITNESS_END_OPERATIONS:
         yield Line("note", f"  then {plural(len(rest) - _WITNESS_END_OPERATIONS, 'operation')}, not shown")
     yield from (Line("step", f"  {formatter.format_line(row)}") for row in rest[-_WITNESS_END_OPERATIONS:])
-    # A witness that is a cycle of dependencies has `edges`. The sentence above covers a single edge.
+    # The sentence above covers a single edge.
     edges = witness.edges if len(witness.edges) > 1 else ()
     for _, edge in elide_middle(list(enumerate(edges))):
         yield Line("plain", f"    {'...' if edge is None else edge.sentence}")
     yield from (Line("plain", f"  {text}") for text in witness.details)
-    # If one operation is `impossible`, that is, wrong whatever the others returned, add the states that the
-    # object could have had before it. Omit them if the sentence above already names them all.
     if witness.impossible and not all(state in witness.sentence for state in witness.states):
         yield Line("plain", f"  {describe_states(history, witness)}")
     if not repeats_headline(group):
@@ -140,9 +126,8 @@ def _explain_group(history: History, group: AnomalyGroup) -> Iterator[Line]:
 def describe_states(history: History, witness: Witness) -> str:
     """Say what the object can have held where the longest valid order of the operations ends.
 
-    This is for a witness against linearizability. Its `stuck` operations cannot follow that order, and its
-    `states` are those possible there. Unless an operation is `impossible`, an earlier result may be the wrong
-    one instead, so the sentence is conditional.
+    Unless an operation is `impossible`, an earlier result may be the wrong one, so the sentence is
+    conditional.
     """
     when = f"before {format_location(history, witness.stuck[0])}"
     if not witness.impossible:
@@ -156,16 +141,11 @@ def describe_states(history: History, witness: Witness) -> str:
 
 
 def repeats_headline(group: AnomalyGroup) -> bool:
-    """Whether a line with the group's levels would only restate the report's first line, its *headline*.
-
-    After "run.jsonl is not linearizable", that is so for a group that is named "not linearizable" and
-    violates no other level. This is unrelated to the groups that `split_repeats` calls repeats.
-    """
+    """Whether a line with the group's levels would only restate the headline, such as "not linearizable"."""
     return group.levels == [group.primary.name.removeprefix("not ")]
 
 
 def format_consequences(group: AnomalyGroup) -> str:
-    """Name the weakest violated levels, and count the stronger ones and the occurrences."""
     violated = [*group.weakest_levels]
     if stronger_count := len(group.levels) - len(violated):
         violated.append(plural(stronger_count, "stronger level"))
@@ -177,9 +157,7 @@ def format_consequences(group: AnomalyGroup) -> str:
 def format_title(group: AnomalyGroup) -> str:
     """Return a title such as `G2-item (write skew)`, followed by the names of the group's other anomalies.
 
-    An anomaly has a formal `name` (G2-item) and an `everyday` one (write skew). If the formal name only names
-    a violated level, as "not linearizable" does, the title is the everyday name alone. Other anomalies are
-    left out if they are named after a level, or if their name begins with the primary one.
+    If the formal name only names a violated level, the title is the everyday name alone.
     """
     name, everyday = group.primary.name, group.primary.everyday
     if name.removeprefix("not ") in group.levels:

@@ -10,7 +10,7 @@ from dscheck.consistency.verification import Verification
 
 
 def render_junit(result: Verification) -> str:
-    """Return the file's text. A level that is undecided or not tested is an error, never a success."""
+    """A level that is undecided or not tested is an error, never a success."""
     names = result.requested_levels or ("verify",)  # a limit can end the run before a level is chosen
     facts = result.account.facts(result.verdict)
     checks = (Check(name, _find_problem(result, name), facts) for name in names)

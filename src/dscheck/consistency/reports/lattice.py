@@ -6,9 +6,8 @@
            |              |
             read-committed
 
-The layout is layered (Sugiyama, Tagawa and Toda 1981): a level's *rank* is its row. An edge gets a slot of
-its own in each row that it crosses, so it never passes behind a box. `render` is the entry point.
-`implications` maps each level to those that it directly implies, including levels that were not checked.
+The layout is layered (Sugiyama, Tagawa and Toda 1981). An edge gets a slot of its own in each row of the
+diagram that it crosses, so it never passes behind a box.
 """
 
 from __future__ import annotations
@@ -51,7 +50,7 @@ class _Slot:
 
 
 def render(statuses: Mapping[str, str], implications: Implications) -> str:
-    """Render levels with their statuses, such as "holds", and a line from each to those that it implies."""
+    """Render levels with their statuses. `implications` may include levels that were not checked."""
     direct = {name: _find_direct_successors(name, statuses, implications) for name in statuses}
     ranks = _compute_ranks(direct)
     boxes = {name: _Slot(ranks[name], width=text_width(name) + 24) for name in statuses}
@@ -121,7 +120,6 @@ def _find_direct_successors(
     name: str, checked: Mapping[str, str], implications: Implications
 ) -> tuple[str, ...]:
     """Return the checked levels that a level implies with no other checked level between them."""
-    # Follow the implications through unchecked levels, and stop at each checked one.
     nearest: dict[str, None] = {}
     todo = list(implications.get(name, ()))
     seen = set(todo)

@@ -1,22 +1,11 @@
-"""The verdicts of the levels in a text report: as a table, or counted in one line.
+"""The verdicts of the levels in a text report.
 
-By default, a report has a row for each requested level, and a line such as
-`other levels: 3 hold, 2 violated`. With `--verbose` every level has a row. The isolation levels then form a
-grid, with a row for each base level, and columns for its variants with session order and with real time.
-
-A level's *status* is its verdict, except that "holds" is shown as "not tested" if nothing could have violated
-it, and as "measured" for a level that only reports how stale the reads were, without a bound.
-
-A grid looks like this:
+By default, a report has a row for each requested level, and one line for the others. With `--verbose` every
+level has a row, and the isolation levels form a grid, whose top right cell is strict-serializable:
 
                         base level  with sessions  with real time
     serializable        holds       holds          violated
     snapshot-isolation  holds       holds          violated
-
-The top right cell is the level strict-serializable. `LEVELS` has all isolation levels by name,
-and `BASES` the base levels from strong to weak. The functions yield each `Line` with a *role*, such as "bad",
-which selects its colour. A result's `covered` is a text that says how much was checked, followed after "; "
-by any remark, such as why the check stopped.
 """
 
 from __future__ import annotations
@@ -61,7 +50,6 @@ _GRID_COLUMNS: Final = {
 
 
 def get_status(result: LevelResult) -> str:
-    """Return the verdict as reports show it. They say "holds" only of a level that could have failed."""
     if result.verdict is Verdict.HOLDS and result.level in MEASURING_LEVELS:
         return MEASURED
     if result.verdict is Verdict.HOLDS and result.vacuous:
@@ -70,7 +58,6 @@ def get_status(result: LevelResult) -> str:
 
 
 def describe_coverage(result: LevelResult) -> str:
-    """Say how much was checked, or why the level was not tested."""
     if get_status(result) != NOT_TESTED:
         return result.covered
     return result.untested_reason or NOT_FALSIFIABLE
@@ -144,8 +131,7 @@ def _build_rows(results: Sequence[LevelResult], requested: Collection[str]) -> l
         elif result.implied_by:
             note = f"follows from {result.implied_by}"
         else:
-            # The coverage starts with the size of the history, which most levels share. A row omits the
-            # size if it equals the last size that was shown.
+            # Most levels share the size with which their coverage starts, so a row does not repeat it.
             size, _, reason = result.covered.partition("; ")
             note = reason if size == previous_size else result.covered
             previous_size = size
@@ -154,7 +140,6 @@ def _build_rows(results: Sequence[LevelResult], requested: Collection[str]) -> l
 
 
 def _format_grid(results: Sequence[LevelResult]) -> Iterator[Line]:
-    """Show one row per base level and one column per order, and then why any level is undecided."""
     statuses = {result.level: get_status(result) for result in results}
     rows = []
     for base in BASES:

@@ -55,7 +55,6 @@ _OTHER_REMEDY: Final = "request another level with {consistency}: `dscheck verif
 
 
 def list_next_steps(undecided: Iterable[LevelResult]) -> list[Fact]:
-    """Return the distinct remedies for these undecided levels."""
     remedies = dict.fromkeys(_choose_remedy(result) for result in undecided)
     return [Fact("next", remedy) for remedy in remedies if remedy]
 

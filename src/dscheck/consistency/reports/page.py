@@ -1,17 +1,4 @@
-"""The sections of a verification's HTML page: the anomalies with their diagrams, and the levels.
-
-`Verification.report` calls `render_anomalies` and `render_levels`. An anomaly's section has its explanation,
-the diagram of its cycle if it has one, and a timeline of its *witness*, the operations that prove it.
-
-An `AnomalyGroup` has anomalies with largely the same operations, and its `primary` one is shown. A witness
-refers to operations by their *rows* in the history. For a cycle of dependencies, it has `edges`. For
-linearizability, it has the longest valid `order`, the possible `states` after it, the `stuck` operations that
-cannot come next, and perhaps one that is `impossible` whatever the others returned.
-
-A level's *status* is its verdict, with two exceptions in place of "holds". It is "not tested" if the level
-could not have failed, and `MEASURED` if the level only measures something, such as staleness without a bound.
-`STATUS_ROLES` has the colour of each status.
-"""
+"""The sections of a verification's HTML page: the anomalies with their diagrams, and the levels."""
 
 from __future__ import annotations
 
@@ -42,7 +29,6 @@ from dscheck.consistency.sessions.registers.staleness import format_measures
 from dscheck.histories.history import History
 
 _MAX_DIAGRAMS: Final = 8
-"""The number of anomaly groups that get diagrams. The others are only listed."""
 _MAX_LISTED_ANOMALIES: Final = 200
 _LEGEND: Final = "The highlighted operations cannot all be right."
 _RED_LEGEND: Final = "The red operation is impossible, whatever the others returned."
@@ -72,7 +58,6 @@ def render_other_anomalies(
 
 
 def render_levels(results: Sequence[LevelResult]) -> str:
-    """Return the table of levels, with their diagram if there are more than two, and staleness charts."""
     statuses = {result.level: get_status(result) for result in results if get_status(result) != MEASURED}
     rows = [_build_row(result) for result in results]
     table = render_block(Table(("level", "verdict", "covered", "algorithm"), rows))
@@ -89,7 +74,6 @@ def render_levels(results: Sequence[LevelResult]) -> str:
 
 
 def _render_lattice(statuses: dict[str, str]) -> Iterator[str]:
-    """Render the diagram of which levels imply which, coloured by their statuses."""
     yield f'<section><h2>Levels</h2><div class="wide">{lattice.render(statuses, IMPLICATIONS)}</div>'
     used = [status for status in reversed(STATUS_ROLES) if status in statuses.values()]
     legend = " ".join(f'<i class="{lattice.get_css_class(status)}"></i> {status}' for status in used)
@@ -143,7 +127,6 @@ def _render_group(history: History, group: AnomalyGroup) -> Iterator[str]:
 
 
 def _render_edges(formatter: WitnessFormatter, witness: Witness) -> Iterator[str]:
-    """Render the steps of a cycle as a numbered list. Each step unfolds to show its two operations."""
     yield "<ol>"
     for number, edge in elide_middle(list(enumerate(witness.edges))):
         # This entry stands for the middle of a long cycle, and `number` is the count of the omitted steps.

@@ -2,7 +2,7 @@
 
 The point (100 ms, 1 %) says that 1 % of the reads were stale by at least 100 ms. A history only bounds the
 lag of each read, so the chart is a band between two such curves. A lag is a number of missed writes
-(`versions`), or a `time` in nanoseconds. Lengths are in pixels.
+(`versions`), or a `time` in nanoseconds.
 """
 
 from __future__ import annotations
@@ -27,17 +27,10 @@ _SHARES: Final = (1.0, 0.1, 0.01, 0.001, 0.0001)
 
 
 def draw(measures: Mapping[str, Any], measure: str) -> str:
-    """Render the staleness distribution as a log-log chart.
+    """Render a log-log chart of `versions` or `time`; nothing if no read can have been stale, or too few
+    exist.
 
-    The band spans the lower and upper bound on the share of reads with at least each lag.
-
-    Args:
-        measures: The figures of a bounded-staleness result. `measures["staleness"][measure]` has the number
-            of `reads` and the `curve`, whose lags are positive.
-        measure: `versions` or `time`.
-
-    Returns:
-        An SVG element; empty if no read can have been stale, or there are too few reads.
+    `measures` are those of a bounded-staleness result, whose lags are positive.
     """
     distribution = measures.get("staleness", {}).get(measure, {})
     # Each point is a lag, and the lower and the upper bound on the share of reads with at least that lag.

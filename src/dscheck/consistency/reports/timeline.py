@@ -3,19 +3,8 @@
     ann   [ write 1 ]
     bob                 [ read returned nil ]
 
-`select_rows` chooses the operations: those of the *witness*, which prove the anomaly, and some around them.
-`render` draws them, with a band for each injected fault, and a gap where operations are omitted. For
-linearizability, it also numbers the longest valid order. Operations are given by their rows in the history,
-and lengths are in pixels.
-
-A witness against linearizability has further fields. `order` is the longest valid order, and `along` has the
-object's state after each of its operations. `stuck` has the operations that could not follow it, and `states`
-the possible states at its end. `impossible` has the operation that is wrong whatever the others returned, if
-one is known.
-
-`invoked` and `returned` are positions in the order of all events. An indeterminate operation has no
-completion: `returned` is NEVER in the history's column, and None in an `Operation`. `history.micro` is None
-unless the operations are transactions, which have no single key. `history.events` has the injected faults.
+It shows the witness and some operations around it, a band for each injected fault, and a gap where operations
+are omitted. For linearizability, it also numbers the longest valid order.
 """
 
 from __future__ import annotations
@@ -53,7 +42,7 @@ def select_rows(history: History, witness: Witness, max_rows: int = MAX_SHOWN_OP
     witness_rows = witness.operations
     if len(witness_rows) > max_rows:  # keep both ends
         witness_rows = (*witness_rows[: max_rows // 2], *witness_rows[-max_rows // 2 :])
-    # In order of importance. `stuck` has the calls that could not follow the longest valid order.
+    # In order of importance.
     rows = dict.fromkeys(
         [*witness.stuck[: max_rows // 2], *witness_rows, *reversed(witness.order[-_MAX_ORDERED:])]
     )
@@ -76,7 +65,6 @@ def _find_neighbours(history: History, rows: list[int], max_rows: int) -> list[i
         # Treat an indeterminate operation as ending at its invocation, or old timeouts would fill the
         # diagram.
         ends = np.where(completed == NEVER, invoked, completed)
-        # The distance between two intervals is the gap between them, or 0 if they overlap.
         distance = np.minimum(distance, np.maximum(np.maximum(begin - ends, invoked - end), 0))
     nearest = np.argsort(distance, kind="stable")[: min(max_rows, _MAX_NEIGHBOURS)]
     return [int(row) for row in candidates[nearest]]
@@ -93,7 +81,6 @@ class _Bar:
 
 
 def render(history: History, witness: Witness, rows: Sequence[int]) -> str:
-    """Render these rows as SVG, highlighting the witness and its impossible operation."""
     formatter = WitnessFormatter(history, witness)
     bars = [_Bar(history.operation(row), formatter.format_call(row, _LABEL_CHARS)) for row in rows]
     names = list(dict.fromkeys(format_process(bar.operation.process) for bar in bars))
@@ -251,7 +238,6 @@ def _render_bar(
 
 
 def _format_timing(history: History, row: int) -> str:
-    """Format the start time and the duration, by the recorder's clock."""
     if history.invoke_time is None or history.return_time is None:
         return ""
     begin = int(history.invoke_time[row])
@@ -261,7 +247,6 @@ def _format_timing(history: History, row: int) -> str:
 
 
 def _render_fault_bands(history: History, bars: list[_Bar], right: float, height: float) -> str:
-    """Render a band for each injected fault that overlaps these operations."""
     moments = sorted(
         [(bar.operation.invoked, bar.left) for bar in bars]
         + [(bar.operation.returned, bar.right) for bar in bars if bar.operation.returned is not None]

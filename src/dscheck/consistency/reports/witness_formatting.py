@@ -1,13 +1,8 @@
-"""Format the operations of a *witness*, which prove an anomaly. Long ones are abridged.
+"""Format the operations of a witness. Long ones are abridged.
 
-A transaction may have 100 steps, of which the explanation mentions one. So only the steps on the anomaly's
-keys are shown, as in `r(x) = 1; and 99 others`. Likewise, a long list keeps its ends, and the words that
-occur in the explanation. Operations are given by their rows in the history.
-
-A *micro-operation* is a step of a transaction, and `operation.micro` lists them as (kind, key, value). A
-*scan* is one that reads all keys that match a predicate. A witness's *edges* are the dependencies of a cycle.
-Each has a sentence, a key, the rows of its two ends, and perhaps that of a third operation that shows it
-(`shown_by`). `abridge` shortens a text, but keeps the spans in which `find_spans` has found the given words.
+A transaction may have 100 micro-operations, of which the explanation mentions one. So only those on the
+anomaly's keys are shown, as in `r(x) = 1; and 99 others`. Likewise, a long list keeps its ends, and the words
+that occur in the explanation.
 """
 
 from __future__ import annotations
@@ -33,9 +28,7 @@ from dscheck.histories.history import History, Operation
 
 _Item = TypeVar("_Item")
 _MAX_CYCLE_STEPS: Final = 12
-"""The most items of a cycle that are shown."""
 _LINE_CHARS: Final = 160
-"""The approximate width of one operation."""
 _MAX_MICRO_OPERATIONS: Final = 12
 """Up to this many micro-operations on the witness's keys are all shown."""
 _MAX_ENTRIES: Final = 3
@@ -53,20 +46,16 @@ class _Step(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class WitnessFormatter:
-    """Formats the operations of one witness."""
-
     history: History
     witness: Witness
     key: Any = None
     """The key of the anomaly, if it concerns a single key."""
 
     def format_line(self, row: int) -> str:
-        """Format an operation as one line: location, process, call and result."""
         process = format_process(self.history.values.value(int(self.history.process[row])))
         return f"{format_location(self.history, row):<12} {process:<12} {self.format_call(row, _LINE_CHARS)}"
 
     def format_call(self, row: int, max_chars: int) -> str:
-        """Format the call and its result in about `max_chars` characters."""
         operation = self.history.operation(row)
         full_text = format_call(operation)
         if len(full_text) <= max_chars:
@@ -82,9 +71,7 @@ class WitnessFormatter:
     def _abridge_entries(self, operation: Operation, words: set[str]) -> str:
         """Format a store's `range` or `watch` with only the entries or events that the witness concerns.
 
-        Both calls return a list of maps, each with a `key` and perhaps a `version`. It prefers the entries
-        whose version the explanation mentions, and among those the ones on the anomaly's key. Returns "" if
-        the result is not such a list, or is empty.
+        Returns "" if the result is not a list of maps with keys, or is empty.
         """
         name = "events" if operation.function == "watch" else "entries"
         result = operation.result if isinstance(operation.result, Mapping) else {name: operation.result}
@@ -96,7 +83,7 @@ class WitnessFormatter:
         on_key = [index for index, entry in enumerate(entries) if entry["key"] == self.key]
         cited = [index for index, entry in enumerate(entries) if str(entry.get("version")) in words]
         cited_on_key = [index for index in on_key if index in cited]
-        shown = (cited_on_key or cited or on_key[:1] or [0])[:_MAX_ENTRIES]  # the best choice that exists
+        shown = (cited_on_key or cited or on_key[:1] or [0])[:_MAX_ENTRIES]
         texts = [format_value(entries[index]) for index in shown]
         if others := len(entries) - len(shown):
             texts.append(f"and {plural(others, 'other')}")
@@ -121,12 +108,7 @@ class WitnessFormatter:
         return [*texts, f"and {plural(others, 'other')}"] if others else texts
 
     def _select_relevant(self, operation: Operation, words: set[str]) -> Sequence[_Step]:
-        """Return the steps of a transaction that are worth showing. `words` are those of the explanation.
-
-        These are the scans and the steps on the witness's keys, or else the steps whose key the explanation
-        mentions. If they are many, a write is kept only if its value is mentioned. If no step is left, the
-        first few are shown.
-        """
+        """Return the micro-operations that are worth showing. `words` are those of the explanation."""
         witness_keys = [self.key, *(edge.key for edge in self._find_edges(operation.row))]
         # The key of an edge may be a pair of a set's key and an element.
         witness_keys += [key[0] for key in witness_keys if isinstance(key, tuple) and key]

@@ -1,6 +1,9 @@
 """Jepsen's formats: EDN, JSON and text logs. Elle, Knossos and Maelstrom use them too.
 
-`edn`, `json` and `log` each recognise one syntax, and share `reading`. That adds the marks of final reads
-(`final_marks`) and expands the drains of a queue (`draining`). `maelstrom` then recognises the workload of a
-Maelstrom run. The first two formats can be written too, through `writing`.
+edn, json, log   each recognise one syntax, which the engine parses
+reading          applies Jepsen's conventions, for all three
+final_marks      finds the marks of final reads
+draining         expands the drain of a queue into dequeues
+maelstrom        recognises the workload of a Maelstrom run
+writing          converts a history into events, for edn and json
 """

@@ -6,10 +6,6 @@
 
 The last one states that the queue was empty. The order of the dequeues is unknown, so each spans the whole
 drain, and has a process of its own.
-
-The history is stored in columns, with a row for each operation. Processes and results are integer *codes*,
-which `history.values` decodes. `invoked` and `returned` are *positions*: ranks in the order of all
-invocations and completions, with NEVER for a missing completion.
 """
 
 from __future__ import annotations
@@ -34,7 +30,7 @@ def expand_drains(history: History) -> History:
 
     Other drains are left unchanged, because the number of elements that they removed is unknown.
     """
-    if DRAIN not in history.functions or history.micro is not None:  # `micro` means transactions
+    if DRAIN not in history.functions or history.micro is not None:
         return history
     is_drain = (history.function == history.functions.index(DRAIN)) & (history.outcome == OK)
     values = history.values
@@ -60,8 +56,7 @@ def expand_drains(history: History) -> History:
         process = values.value(int(expanded["process"][row]))
         expanded["process"][row] = values.code(f"{process} drains {row}")
     drained_history = _renumber_positions(history, rows, expanded, tuple(names))
-    # The history may have a second interpretation, in which certain unsuccessful reads found nothing. That
-    # interpretation refers to rows, so it must be given their new numbers.
+    # The alternative reading for "not found" refers to rows, so it must be given their new numbers.
     return move_not_found([history], drained_history, mark_not_found(history)[rows])
 
 
@@ -85,7 +80,6 @@ def _renumber_positions(
     def renumber(position: int) -> int:
         return NEVER if position == NEVER else int(np.searchsorted(sorted_positions, position))
 
-    # `history.events` are the faults, such as partitions. They begin and end at positions too.
     events = tuple(
         replace(event, begin=renumber(event.begin), end=renumber(event.end)) for event in history.events
     )

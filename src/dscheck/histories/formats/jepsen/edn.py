@@ -5,8 +5,7 @@
     {:type :ok, :f :read, :value 5, :process 1}
     {:type :info, :f :write, :value 5, :process 0}          (the write timed out, so it is indeterminate)
 
-An invocation and the next event of its process make one operation. The engine parses the file; `reading` has
-what all of Jepsen's formats share.
+An invocation and the next event of its process make one operation.
 """
 
 from __future__ import annotations
@@ -25,7 +24,6 @@ from dscheck.histories.history import History
 NAME: Final = "jepsen-edn"
 SUMMARY: Final = "Jepsen, Knossos, Elle and Porcupine's kv: EDN maps with :type, :f, :value, :process"
 CHECKED: Final = True
-"""The engine's reader validates the history."""
 
 _COMMENTS: Final = re.compile(rb"\A(?:\s|,|;[^\n]*\n)*+")
 _OPENING: Final = re.compile(rb"[\[(]?(?:\s|,|;[^\n]*\n)*(?:#[\w.:/-]+\s*|\^)?\{\s*:")
@@ -33,7 +31,6 @@ _OPENING: Final = re.compile(rb"[\[(]?(?:\s|,|;[^\n]*\n)*(?:#[\w.:/-]+\s*|\^)?\{
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Score the file by whether it starts with a map and has a `:type`."""
     start = _COMMENTS.sub(b"", head)
     if not _OPENING.match(start):
         return 0

@@ -1,7 +1,6 @@
 """Write and find the marks of final reads, in the Jepsen histories that dscheck writes.
 
-A *final read* is taken after the system has healed, so it must show every acknowledged write. Its invocation
-is marked like this:
+The invocation of a final read is marked like this:
 
     {:type :invoke, :f :read, :value nil, :process 0, :index 8, :final? true, :final true}
 

@@ -3,8 +3,7 @@
     [{"type": "invoke", "f": "txn", "value": [["append", "x", 1], ["r", "y", null]], "process": 0},
      {"type": "ok", "f": "txn", "value": [["append", "x", 1], ["r", "y", [2]]], "process": 0}]
 
-These two events become one transaction of process 0: append(x, 1); r(y) = [2]. The engine parses the file;
-`reading` has what all of Jepsen's formats share.
+These two events become one transaction of process 0: append(x, 1); r(y) = [2].
 """
 
 from __future__ import annotations
@@ -24,11 +23,9 @@ from dscheck.histories.history import History
 NAME: Final = "jepsen-json"
 SUMMARY: Final = "Jepsen in JSON, as elle-cli takes it: objects with type, f, value, process"
 CHECKED: Final = True
-"""The engine's reader validates the history."""
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Score the file by whether its first object has a `type` and no native fields."""
     for name in scan_fields(path):
         if name.operation > 1 or name.text in NATIVE_FIELDS:
             break

@@ -3,8 +3,9 @@
     INFO  jepsen.util - 0  :invoke  :cas  [1 2]         process 0: cas(1, 2) -> false
     INFO  jepsen.util - 0  :fail    :cas  [1 2]
 
-A line has the process, type, function and value. In a log, these follow the logger name `jepsen.util`
-(see `normalize.loggers` for `jepsen.print`), and lines of other loggers are skipped.
+A line has the process, type, function and value, and perhaps an error, which may continue on further lines.
+In a log, these follow the logger name `jepsen.util` (see `normalize.loggers` for `jepsen.print`), and lines
+of other loggers are skipped.
 
 The etcd logs, as above, are recognised by a dash after the logger name. Their register is initially
 nil. A compare-and-set that they log as `:fail` observed another value, so it is OK, with the result False.
@@ -26,7 +27,6 @@ from dscheck.histories.sources.files import read_head
 NAME: Final = "jepsen-log"
 SUMMARY: Final = "Jepsen's history.txt and jepsen.log: 0 :invoke :read nil"
 CHECKED: Final = True
-"""The engine's reader validates the history."""
 
 _ETCD_LINE: Final = re.compile(rb"^[^\S\n]*+[^\s{\[(].*jepsen\.util - ", re.MULTILINE)
 """A line of an etcd log, unless it is quoted inside an operation of another format."""
@@ -39,7 +39,6 @@ _LOG: Final = re.compile(rb"^[^\s{\[(](?>.*?\b(INFO|WARN)\b).*\bjepsen[. ]", re.
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Score the file by its first operation, or by its logger names."""
     if _ETCD_LINE.search(head) or _EVENT.search(head):
         return 95
     return 50 if _LOG.search(head) else 0

@@ -10,8 +10,7 @@ Maelstrom saves a Jepsen history that does not name its workload. But the worklo
 4. the operations themselves.
 
 It takes the first workload that has all functions of the history. Maelstrom's own verdict, in `results.edn`,
-is never read. The result goes into the history's *hints*, a dict of facts that a reader passes to the
-checker.
+is never read.
 """
 
 from __future__ import annotations
@@ -73,9 +72,8 @@ def with_workload(history: History, file: Path) -> History:
 def with_workload_of_sample(sample: History, file: Path) -> History:
     """As `with_workload`, for a history that is too large for memory (`--disk`).
 
-    `sample` has a few of its operations, and the whole history is checked later in *partitions*. The fourth
-    source identifies some workloads by a pause before the final reads. A sample cannot show that pause, so
-    its times are ignored. If no workload is found, and the run is not known to be of another Jepsen test, the
+    Some workloads are identified by a pause before the final reads. A sample cannot show that pause, so its
+    times are ignored. If no workload is found, and the run is not known to be of another Jepsen test, the
     hint UNDETECTED is true. The caller must then call `infer_workload` on the partitions.
     """
     untimed = replace(sample, invoke_time=None)
@@ -154,9 +152,6 @@ def infer_workload(history: History) -> str:
         return "broadcast"
     if functions != {"add", "read"} or not (_marks_final_reads(history) or _pauses_for_recovery(history)):
         return ""
-    # `calls` gives a mask of a function's operations. Results and arguments are integer codes. A small
-    # integer is its own code, and NIL is that of nil. Collections have the codes from COMPOUND up to ATOM,
-    # and all other values those from ATOM on.
     results = history.result[history.calls("read") & (history.outcome == OK)]
     added = history.argument[history.calls("add")]
     if ((results >= COMPOUND) & (results < ATOM)).any():  # a read returned a collection
@@ -169,8 +164,7 @@ def infer_workload(history: History) -> str:
 def _marks_final_reads(history: History) -> bool:
     """Whether the file has the field `:final?`, with which Maelstrom marks the reads at the end of a run.
 
-    The reader does not use that field. So its name is found in `account.left_out`, the list of the ignored
-    parts of the input, in an entry whose text begins with "field".
+    The reader does not use that field, so the account lists it as left out.
     """
     fields = (omission.what for omission in history.account.left_out if omission.what.startswith("field"))
     return any("final?" in re.split(r"[ ,]+", names) for names in fields)

@@ -7,10 +7,7 @@
 The engine pairs the events into operations. A read takes no argument, so its `[7 nil]` suggests that every
 value here is a `[key value]` pair. The engine therefore reads this as `write(5)` and `read()` on key 7.
 
-`read_jepsen` lists such guesses in the history's account, which the report prints. It also turns the actions
-of the nemesis, the process that injects faults, into intervals, and infers the data type where it can.
-
-The engine returns `columns`, a dict with the arrays of the operations and with these further entries:
+Beside the arrays of the operations, the engine's `columns` have these entries:
 
     paired       whether the values were taken as `[key value]` pairs
     is_set       whether the operations are those of a set, so that a list that is read stands for a set
@@ -18,9 +15,6 @@ The engine returns `columns`, a dict with the arrays of the operations and with 
     notes        the events of the nemesis
     skipped      the names of the unused fields, and then two counts of skipped lines
     drained      set only with `--disk`, when the operations have gone to disk and the arrays are a sample
-
-`history.micro` has the steps of all transactions, or is None if there are none. Keys and values are stored as
-integer *codes*, which `history.values` assigns and decodes.
 """
 
 from __future__ import annotations
@@ -75,7 +69,6 @@ def read_jepsen(path: Path, shape: str, parse: Parse, *, format: str, parts: Seq
     guesses = [Guess("value", "[key value]")] if columns["paired"] else []
     if columns["is_set"]:
         guesses.append(Guess("lists that are read", "sets"))
-    # A `drain` is one call that empties a queue, and returns all its elements.
     if DRAIN in history.functions:
         guesses.append(Guess(DRAIN, "a dequeue of each element"))
     notes = count_omission(len(columns["notes"]), "event", "from the nemesis", ignored=True)
@@ -106,11 +99,7 @@ def read_jepsen_files(paths: Sequence[Path], shape: str, *, format: str) -> Hist
 
 
 def _with_final_marks(columns: Columns, path: Path, parts: Sequence[Path]) -> Columns:
-    """Add `final_lines`, the line numbers of the reads that are marked as taken after the system had healed.
-
-    The mark is the pair of fields `:final? true, :final true`. The engine only reports these fields as
-    unused, so the files are searched for them here. If they are marks, they no longer count as unused.
-    """
+    """Add `final_lines`, the lines of the marked final reads. The engine reports the marks as unused."""
     unused, *counts = columns["skipped"]
     if not final_marks.FIELDS.keys() <= set(unused):
         return columns
@@ -128,10 +117,7 @@ def _with_final_marks(columns: Columns, path: Path, parts: Sequence[Path]) -> Co
 
 
 def _normalise_full_scans(history: History) -> History:
-    """Replace Jepsen's match-all predicate `:true` with `ALL`.
-
-    A *scan* is a step that reads all rows that match a predicate, which is stored in place of its key.
-    """
+    """Replace Jepsen's match-all predicate `:true` with `ALL`."""
     micro, code = history.micro, history.values.code
     if micro is None or not (scans := micro.kind == SCAN).any():
         return history

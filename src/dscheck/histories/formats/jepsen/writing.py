@@ -7,11 +7,6 @@ Each operation becomes two events. The fields of `write(5)` by process 0 are, in
 
 There is only one `value`, for both the argument and the result, and an update repeats its argument. Some
 histories would therefore be read back differently; `_check_representable` refuses those.
-
-A *row* is the index of an operation. Values are integer codes, which `history.values` decodes.
-`history.micro` has the steps of all transactions; those of row i are at `offsets[i]:offsets[i + 1]`. A SCAN
-step is a predicate read, whose key is the predicate. The *phase* of an event is INVOKE, an outcome ("ok",
-"fail", or "info" for an unknown one), or the BEGIN or END of a fault.
 """
 
 from __future__ import annotations
@@ -47,8 +42,7 @@ def iter_jepsen_operations(history: History, encode: Encode, keyword: Encode) ->
         HistoryError: the history cannot be represented.
     """
     _check_representable(history)
-    # `not_found` marks the failed reads whose error may mean that the key is absent. They keep that error,
-    # since they may be the evidence of a lost write.
+    # A failed read whose error may mean "not found" keeps it, since it may be the evidence of a lost write.
     index, not_found = 0, mark_not_found(history)
     for phase, row, time in iter_log_entries(history):
         if phase in (BEGIN, END):
@@ -60,7 +54,6 @@ def iter_jepsen_operations(history: History, encode: Encode, keyword: Encode) ->
         for fields in entries:
             if time is not None:
                 fields["time"] = str(time)
-            # A final read, one taken after the system has healed, gets further fields that say so.
             is_marked = phase == INVOKE and history.final is not None and history.final[row]
             yield fields | {"index": str(index)} | (final_marks.FIELDS if is_marked else {})
             index += 1
@@ -85,8 +78,8 @@ def _encode_value(history: History, row: int, phase: str, encode: Encode, keywor
     argument = history.values.value(int(history.argument[row]))
     if phase == "ok":
         result = history.values.value(int(history.result[row]))
-        # A reader drops the result of an *echoing* function, such as `write`, if it equals the argument. It
-        # never drops a Boolean, so a repeated Boolean would be read back as a result.
+        # A reader drops the result of a function such as `write` if it equals the argument. It never drops a
+        # Boolean, so a repeated Boolean would be read back as a result.
         is_echoing = history.functions[history.function[row]] in FUNCTION_TABLE.echoing
         repeats = result is None and is_echoing and not isinstance(argument, bool)
         return encode(argument if repeats else result)
@@ -94,10 +87,7 @@ def _encode_value(history: History, row: int, phase: str, encode: Encode, keywor
 
 
 def _encode_micro(history: History, row: int, phase: str, encode: Encode, keyword: Encode) -> str:
-    """Encode a transaction's steps.
-
-    The invocation of a successful transaction has nil for the values read.
-    """
+    """The invocation of a successful transaction has nil for the values read."""
     micro, value = history.micro, history.values.value
     assert micro is not None
     separator, parts = _get_separator(keyword), []
@@ -116,9 +106,9 @@ def _get_separator(keyword: Encode) -> str:
 
 
 def _encode_fault(event: Event, phase: str, encode: Encode, keyword: Encode) -> list[Fields]:
-    """Encode the beginning or the end of a fault as events of the nemesis, Jepsen's process for faults.
+    """Encode the beginning or the end of a fault as events of the nemesis.
 
-    The nemesis logs each action twice: when it starts, and when it ends. Some faults have a *stop action*, as
+    The nemesis logs each action twice: when it starts, and when it ends. Some faults have a stop action, as
     `partition` has `heal`. Both actions are then instantaneous, so each end of the fault gets two events. Any
     other fault is a single action that lasts as long as the fault, so each end gets one.
     """
@@ -130,7 +120,6 @@ def _encode_fault(event: Event, phase: str, encode: Encode, keyword: Encode) -> 
 
 
 def _check_representable(history: History) -> None:
-    """Raise HistoryError if Jepsen's operations cannot represent the history."""
     problem = ""
     if not history.ordered_in_time:
         problem = "the operations have no real-time order, which Jepsen's formats require"
@@ -154,9 +143,7 @@ def _check_representable(history: History) -> None:
 def _has_touching_calls(history: History) -> bool:
     """Return whether a call is invoked at the very time at which its process's previous one returns.
 
-    `invoked` and `returned` are ranks in the order of all events, in which invocations come first at equal
-    times. Written in that order, the process would have two calls in progress. A call with an unknown outcome
-    (INFO) has no return, and does not count.
+    Invocations come first at equal times, so the written process would have two calls in progress.
     """
     before, after = pair_neighbours(history.process, np.arange(len(history)))
     is_determinate = history.outcome[before] != INFO

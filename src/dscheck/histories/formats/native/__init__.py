@@ -9,15 +9,12 @@ or, in a file of events, its invocation or its completion:
     {"type": "invoke", "process": "ann", "f": "write", "key": "x", "argument": 5}
     {"type": "ok", "process": "ann"}
 
-Both are `write(5)` on key x by ann. An optional first line has metadata (`header`). The engine parses the
-other lines. `merging` joins the files of several recorders, and `writing` writes the format.
+Both are `write(5)` on key x by ann. The engine parses these lines, and this module builds the history.
 
-Besides its operations, the resulting `History` has:
-
-* `hints`: metadata, such as the data type and warnings;
-* an `account`: what was guessed or left out, for the report;
-* `alternatives`: other readings of ambiguous input, which the checker tries too. Some belong to *doubts*,
-  which are entries of the account that block "holds" until those readings pass.
+    header     parses the optional first line, which has metadata
+    merging    joins the files of several recorders
+    writing    writes the format
+    settling   stores the alternative readings that change when operations completed
 """
 
 from __future__ import annotations
@@ -64,7 +61,6 @@ from dscheck.histories.values import ATOM, BOOL, BYTES, COMPOUND, NIL
 NAME: Final = "jsonl"
 SUMMARY: Final = "dscheck's own: one JSON object per line, for each event or each operation"
 CHECKED: Final = True
-"""The engine's reader has validated the history, so the caller need not."""
 
 _JEPSEN_FIELDS: Final = {"index", "op-index", "link"}
 _STARTS_WITH_COMPLETION: Final = re.compile(rb'\s*+[^\n]*"type"\s*:\s*"(ok|fail)"')
@@ -77,7 +73,7 @@ Later objects are examined because the first may be a system event, such as a fa
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Score the file by the field names of its first objects. The format with the highest score reads it.
+    """Score the file by the field names of its first objects.
 
         100   it has a header, whose field is `dscheck`
          90   it has another field that only this format has
@@ -87,7 +83,7 @@ def recognises(head: bytes, path: Path) -> int:
           0   no objects, or objects that are in one list or span several lines
 
     Events with only `type`, `f`, `value` and `process` are also valid in Jepsen's JSON format, which scores
-    them 50. The scores 40 and 60 decide between the two. `head` is the start of the file.
+    them 50. The scores 40 and 60 decide between the two.
     """
     seen = set[str]()
     is_multiline = False
@@ -128,8 +124,7 @@ def read(
     ends_early = header.get("incomplete", False)  # the recorder could not write everything
     if truncated is None:
         truncated = ends_early or bool(header.get("truncated"))
-    # `Recorder.watch` records the calls of a client library, with their details in an extra field, FIELD. It
-    # also names that field in the header. The engine skips the field, and the scanner collects it.
+    # The engine skips FIELD, which has the details of watched calls, and the scanner collects it.
     scanner = CallScanner() if FIELD in header else None
     columns = _parse_columns(
         path,
@@ -147,13 +142,12 @@ def read(
     values = extract_values(columns)
     hints: dict[str, Any] = {name: from_json(header[name]) for name in TOP_LEVEL_HINTS if name in header}
     hints |= from_json(header.get("hints", {}))
-    # A file that was converted from another format stores the original's account, alternatives and doubts
-    # among its hints. They are taken out here, and restored below, once the history exists.
+    # A converted file stores the original's account and alternative readings among its hints.
     hints.pop("account", None)
     alternatives = parse_stored_alternatives(hints.pop(ALTERNATIVES_HINT, ()), path)
     doubts = parse_stored_doubts(hints.pop(DOUBTS_HINT, None), path)
     settling = hints.pop(SETTLING_HINT, ())
-    if columns["is_set"]:  # the engine has recognised the operations of a set
+    if columns["is_set"]:
         hints.setdefault("datatype", "set")
     warnings = list_header_warnings(header)
     if ends_early:
@@ -205,7 +199,7 @@ def read_many(paths: Sequence[Path], *, order: str | None = None, truncated: boo
         warning = (
             "a recorder was killed or is still running, so others may have observed unrecorded operations"
         )
-        history.hints["partial"] = True  # the history may lack some writes
+        history.hints["partial"] = True
         history.hints["warnings"] = [*history.hints.get("warnings", ()), warning]
     return history
 
@@ -242,9 +236,6 @@ def _guess_time_unit(history: History) -> str | None:
 
 
 def _check_processes(history: History, columns: Columns) -> None:
-    """Raise HistoryError for a process that is neither a number nor a string."""
-    # The column holds integer codes. NIL is null, and the codes from COMPOUND up to ATOM are lists, sets and
-    # maps. The code ATOM + i is a scalar other than a small integer, whose type is `kinds[i]`.
     process = history.process
     kinds = np.frombuffer(columns["atom_kinds"], np.uint8)
     is_invalid = (process == NIL) | ((process >= COMPOUND) & (process < ATOM))

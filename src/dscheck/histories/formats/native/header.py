@@ -5,19 +5,17 @@
 `dscheck` is the version of the format. An unknown field is an error, unless it begins with `x-`. `hints`
 holds further metadata, and may have any keys; one that looks misspelt gets a warning.
 
-A history that was converted from another format must get the same verdict as the original. So its hints also
-store what was uncertain in the original. The functions `parse_stored_...` check the shape of these hints:
+A converted history must get the same verdict as its original. So its hints also store the original's account
+and alternative readings:
 
-* The *account* lists what was guessed and what was left out.
-* An *alternative* is another reading of ambiguous input, which may explain a violation. It is stored as
-  [cause, remedy, keys, changes]: what is ambiguous, the option that settles it, the affected keys (null for
-  all), and how the reading differs. Without changes, anything may have happened on those keys.
-* A *change* is [field, value, lines]. So `["result", null, [4, 9]]` means that the operations on lines 4 and
-  9 returned nil. A number as the field is the index of a transaction's step whose key changes.
-* A *doubt* is a reason why the verdict cannot be "holds". The doubts are stored with a list of changes for
-  each reading that must pass to clear them.
+* A reading that may explain a violation is [cause, remedy, keys, changes]: what is ambiguous, the option that
+  settles it, the affected keys (null for all), and how the reading differs. Without changes, anything may
+  have happened on those keys.
+* A change is [field, value, lines]. So `["result", null, [4, 9]]` means that the operations on lines 4 and 9
+  returned nil. A number as the field is the index of a micro-operation whose key changes.
+* The doubts are stored with a list of changes for each reading that must pass to clear them.
 
-In a *decoded* hint, JSON's lists have become tuples.
+In a decoded hint, JSON's lists have become tuples.
 """
 
 from __future__ import annotations
@@ -112,8 +110,6 @@ def read_header(path: Path) -> dict[str, Any]:
             raise HistoryError(
                 f"the header field {name} cannot be {json.dumps(value):.40}", file=path, line=1
             )
-    # These two hints list what a recorded run showed beyond its operations: servers that failed, and
-    # violations that no result can express.
     for hint, shape in ((NODE_FAILURES, "[sentence, log]"), (FINDINGS, "[level, sentence]")):
         entries = fields.get("hints", {}).get(hint, [])
         if not isinstance(entries, list) or not all(map(_is_pair_of_strings, entries)):
@@ -127,7 +123,6 @@ def _is_pair_of_strings(entry: Any) -> bool:
 
 
 def parse_stored_account(fields: dict[str, Any], path: Path) -> Account:
-    """Return the account among the hints of a header. Raises HistoryError for a malformed one."""
     try:
         return Account.from_json(fields.get("hints", {}).get("account", {}))
     except ValueError as error:
@@ -172,7 +167,6 @@ def _is_change(entry: Any) -> bool:
 
 
 def list_header_warnings(fields: dict[str, Any]) -> list[str]:
-    """Return warnings about unknown data types and about hints that look misspelt."""
     hints = fields.get("hints", {})
     datatypes = [
         (section, entries["datatype"])
@@ -191,7 +185,6 @@ def list_header_warnings(fields: dict[str, Any]) -> list[str]:
 
 def _has_header(path: Path) -> bool:
     """Return whether the first object has the field `dscheck`, preceded only by other header fields."""
-    # `name.text` is the name of a field, and `name.operation` the number of its JSON object, from 1.
     for name in scan_fields(path):
         if name.text == "dscheck" or name.operation > 1:
             return name.operation == 1

@@ -7,17 +7,8 @@ become one history with two concurrent operations. Both files have a process cal
 `a.jsonl (1)/main` and `b.jsonl (2)/main`.
 
 The operations are added to a new `Builder`, which sorts them by time. What else belongs to a row, such as its
-alternative readings, is copied afterwards. To find the row again, its line number is *packed*: it also
-encodes the file, by the addition of `get_line_offset`.
-
-Terms:
-
-* An *alternative reading* is another interpretation of ambiguous input. It has a function, `change`, that
-  turns the history into that reading. Some come with *doubts*, which prevent "holds" until they pass too.
-* A *position* is an index into the order of all invocations and completions. `NEVER` is the position or time
-  of a completion that is missing. The outcome `INFO` means indeterminate.
-* `history.events` are the faults, which begin and end at positions. `hints` are the file's metadata, and
-  `account` lists what its reader has guessed or left out.
+alternative readings, is copied afterwards. To find the row again, its line number is packed: it also encodes
+the file, by the addition of `get_line_offset`.
 """
 
 from __future__ import annotations
@@ -123,7 +114,7 @@ def _change_with_lines(lines: npt.NDArray[np.int64], change: Change, history: Hi
 
 
 def _copy_watched(merged: History, histories: Sequence[History]) -> History:
-    """Copy what `Recorder.watch` recorded about each call, such as its options. `merged` has packed lines."""
+    """`merged` has packed lines."""
     calls = {
         get_line_offset(number) + int(history.line[row]): call
         for number, history in enumerate(histories)
@@ -134,7 +125,6 @@ def _copy_watched(merged: History, histories: Sequence[History]) -> History:
 
 
 def _copy_echoed(merged: History, histories: Sequence[History]) -> History:
-    """Copy the marks of the results that were cleared because they only repeat the argument."""
     lines = [
         get_line_offset(number) + history.line[history.echoed].astype(np.int64)
         for number, history in enumerate(histories)

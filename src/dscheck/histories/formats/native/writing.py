@@ -7,18 +7,7 @@ If the times determine the order of all events, each operation gets one line:
 
 Otherwise each invocation, completion and fault gets its own line, and `"order": "line"` says that these are
 in the order of the events. `exact` makes the reader take the results literally. Without it, the reader clears
-an *echo*: the result of an update that only repeats its argument, as in `write(5) -> 5`.
-
-Terms:
-
-* A *row* is one operation. Its values are integer codes, and NIL is the code for no value. NEVER stands for a
-  time or a stamp that is missing. The outcome INFO means indeterminate.
-* `history.events` are the faults. `history.micro` has the steps of transactions, and the *stamps* are the
-  database's own timestamps of them. `history.final` marks the reads made after the system has healed.
-* `history.watched` has details of the calls that `Recorder.watch` recorded. They go into the field `FIELD`.
-* The *account* lists what the reader guessed or left out. A *doubt* is an omission that may hide a violation.
-* An *alternative* is another reading of the original input, which the checker tries too. One of them is that
-  some failed reads found nothing. It is written as the error "not-found" on those reads.
+a result that only repeats its argument, as in `write(5) -> 5`.
 """
 
 from __future__ import annotations
@@ -57,7 +46,6 @@ _TRANSIENT_HINT: Final = "warnings"
 
 
 def write(history: History, file: IO[str]) -> None:
-    """Write the history losslessly: reading it back gives the same columns."""
     header = _build_header(history)
     # `echoed` marks the echoes that were cleared when the history was read. The format has no field for that
     # mask. So the echoes are written again, provided that the reader would then find exactly the same ones.
@@ -127,7 +115,6 @@ def _is_ordered_by_times(history: History) -> bool:
     """
     if history.invoke_time is None or history.return_time is None or history.events:
         return False
-    # `invoked` and `returned` are ranks in the order of all events. The reader derives them from the times.
     invoked, returned = positions(history.invoke_time, history.return_time)
     return bool(np.array_equal(invoked, history.invoked) and np.array_equal(returned, history.returned))
 
@@ -155,7 +142,6 @@ def _iter_operation_lines(history: History) -> Iterable[dict[str, Any]]:
 def _iter_event_lines(history: History) -> Iterable[dict[str, Any]]:
     encode, not_found = _make_encoder(history), mark_not_found(history)
     for phase, row, time in iter_log_entries(history):
-        # A phase is the begin or end of a fault, an invocation, or the outcome of a completion, such as "ok".
         # For a fault, `row` is an index into `history.events`.
         if phase in (BEGIN, END):
             yield _encode_fault(phase, history.events[row])
@@ -183,7 +169,6 @@ def _encode_fault(phase: str, event: Event) -> dict[str, Any]:
 
 
 def _make_encoder(history: History) -> Callable[[Any], Any]:
-    """Return a function that converts a value code into JSON data."""
     value = history.values.value
     return lambda code: to_json(value(int(code)))
 
@@ -202,7 +187,6 @@ def _encode_invocation(history: History, row: int, encode: Callable[[Any], Any])
 
 
 def _encode_raised(history: History, row: int) -> dict[str, str]:
-    """Return the field for the exception of a call that `Recorder.watch` recorded, if it had one."""
     call = None if history.watched is None else history.watched[row]
     return {"error": RAISED + call.error} if call and call.error else {}
 
