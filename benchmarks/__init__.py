@@ -1,1 +1,1 @@
-"""Performance benchmarks. docs/benchmarks.md explains how to run them and read the results."""
+"""Benchmarks of speed and detection. `python -m benchmarks` makes the run that docs/benchmarks.md reports."""

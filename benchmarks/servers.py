@@ -1,4 +1,14 @@
-"""`record --simulate`: whether runs repeat, their speed, the known faults that it finds, and false alarms."""
+"""`record --simulate`: whether runs repeat, their speed, the known faults that it finds, and false alarms.
+
+    repeat  runs each seed twice, with settings under which the system should be correct
+    safe    runs those settings once for each seed, up to the first alarm
+    bugs    searches for a known failure, shrinks it and replays it
+
+The failures were known while the simulator was written, so they are no independent test. NATS gets only
+`partition` and `pause`, since version 2.9 has no setting that is safe under `power`. It is checked only for
+lost writes, because it is not linearizable under partitions. One alarm of PostgreSQL is true: after a crash
+that leaves `postmaster.pid` empty, a real one refuses to start too.
+"""
 
 from __future__ import annotations
 
@@ -112,7 +122,11 @@ def _measure(args: argparse.Namespace) -> Iterator[str]:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="python -m benchmarks.servers", description=__doc__)
+    parser = argparse.ArgumentParser(
+        prog="python -m benchmarks.servers",
+        description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
     parser.add_argument("section", choices=_SECTIONS)
     parser.add_argument("--only", action="append", metavar="CASE", help="only this case; repeatable")
     parser.add_argument("--runs", type=int, metavar="N", help="[default: 20, 200 and 50]")

@@ -1,6 +1,6 @@
 """Measures how many wrong views pass the audit, or what a view costs.
 
-    python -m benchmarks.views [MODEL...]
+    python -m benchmarks.views [MODEL...] [--every N]
     python -m benchmarks.views --cost
 
 For each mutant of the catalogue and each of its variables, a view returns all the other variables. The view
@@ -11,6 +11,7 @@ The cost is that of views and bounds that exclude nothing, so that all searches 
 
 from __future__ import annotations
 
+import argparse
 import sys
 from collections import Counter
 from collections.abc import Iterator
@@ -134,10 +135,19 @@ def print_costs() -> None:
 
 
 def main() -> None:
-    if sys.argv[1:] == ["--cost"]:
+    parser = argparse.ArgumentParser(prog="python -m benchmarks.views")
+    parser.add_argument("models", nargs="*", metavar="MODEL", help="[default: the whole catalogue]")
+    parser.add_argument(
+        "--every", type=int, default=1, metavar="N", help="only the first and every Nth model"
+    )
+    parser.add_argument("--cost", action="store_true", help="measure the cost instead")
+    args = parser.parse_args()
+    if args.every < 1:
+        parser.error("--every must be at least 1")
+    if args.cost:
         return print_costs()
     counts = Counter[str]()
-    for name in sys.argv[1:] or names():
+    for name in (args.models or names())[:: args.every]:
         for mutant in model_class(name).mutants:
             for variable, outcome in check_views(mutant):
                 counts[outcome] += 1

@@ -54,8 +54,16 @@ def _parse_arguments() -> argparse.Namespace:
         metavar="NAME",
         help="only this shape or slip, or those that match, such as 'psql*'",
     )
+    add("--every", type=int, default=1, metavar="N", help="of those, only the first and then every Nth")
     add("--seed", type=int, default=0, metavar="N", help="[default: 0]")
     add("--quick", action="store_true", help="one small pair of twins for each shape or slip")
+    add(
+        "--correct-runs",
+        type=int,
+        default=simulate.CORRECT_RUNS,
+        metavar="N",
+        help="the runs of each correct twin of simulate [default: %(default)s]",
+    )
     add("--keep", type=Path, metavar="DIR", help="write the twins to DIR, and leave them there")
     add(
         "--list",
@@ -67,6 +75,8 @@ def _parse_arguments() -> argparse.Namespace:
     args = parser.parse_args()
     if args.list and not args.keep:
         parser.error("--list prints commands that need the files; add --keep DIR")
+    if args.every < 1 or args.correct_runs < 1:
+        parser.error("--every and --correct-runs must be at least 1")
     sections = [args.section] if args.section else SECTIONS
     names = [name for section in sections for name in SECTIONS[section].NAMES]
     for pattern in args.only or ():
@@ -82,7 +92,9 @@ def _measure(section: str, names: list[str], args: argparse.Namespace) -> Report
         dscheck = stack.enter_context(CommandLine(args.python))
         baseline = stack.enter_context(CommandLine(args.baseline)) if args.baseline else None
         on_trial = partial(_list_trial, which=args.list)
-        request = Request(names, folder, dscheck, baseline, args.seed, args.quick, on_trial)
+        request = Request(
+            names, folder, dscheck, baseline, args.seed, args.quick, args.correct_runs, on_trial
+        )
         return SECTIONS[section].measure(request)
 
 
@@ -99,7 +111,7 @@ def main() -> None:
         if not names:
             continue
         try:
-            report = _measure(section, names, args)
+            report = _measure(section, names[:: args.every], args)
         except (BenchmarkError, OSError) as error:
             sys.exit(str(error))
         if args.list:

@@ -68,6 +68,8 @@ class Request:
     """Another version to compare with."""
     seed: int
     quick: bool
+    correct_runs: int
+    """The number of simulated runs of each correct node program."""
     on_trial: Callable[[Trial], None]
     """Called after each run of `dscheck`."""
 

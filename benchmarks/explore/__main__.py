@@ -14,7 +14,7 @@ from benchmarks.explore.peers.peer import Peer
 from benchmarks.explore.peers.spin import Spin
 from benchmarks.explore.peers.stateright import Stateright
 from benchmarks.explore.peers.tlc import Tlc
-from benchmarks.explore.suite import suite
+from benchmarks.explore.suite import keep_one_thread, suite
 from benchmarks.process import BenchmarkError, log
 
 
@@ -25,6 +25,7 @@ def _parse_arguments() -> argparse.Namespace:
         "--only", action="append", default=[], metavar="NAME", help="raft, two_phase_commit-9 ..."
     )
     parser.add_argument("--quick", action="store_true", help="smaller searches")
+    parser.add_argument("--one-thread", action="store_true", help="leave out the searches on two cores")
     parser.add_argument("--tlc", type=Path, metavar="JAR", help="tla2tools.jar, to include TLC (slow)")
     parser.add_argument("--json", type=Path, metavar="FILE", help="write every figure of every run")
     args = parser.parse_args()
@@ -49,6 +50,8 @@ def main() -> None:
             log("looking for the other checkers; the first time, Cargo takes minutes to build Stateright")
             environment = report.describe_environment(peers)
             comparisons = suite(args.quick, args.only, peers)
+            if args.one_thread:
+                comparisons = map(keep_one_thread, comparisons)
             outcomes = [
                 report.Outcome(comparison, run_comparison(comparison, args.runs, log))
                 for comparison in comparisons

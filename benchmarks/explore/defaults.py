@@ -2,7 +2,8 @@
 
 Each model is searched with default options, and with each value of `symmetry` and `direct` that makes a
 difference. A search that has become slower than the default is stopped. All use one worker, and the times are
-CPU seconds of `explore` alone.
+CPU seconds of `explore` alone. A search in which `symmetry="on"` leaves out a property does not count.
+The defaults were tuned on these inputs.
 """
 
 from __future__ import annotations

@@ -13,7 +13,7 @@ from typing import Final
 from benchmarks.explore import spaces
 from benchmarks.explore.child import Job
 from benchmarks.explore.comparison import Checker, Comparison, SearchStats
-from benchmarks.explore.peers import spin
+from benchmarks.explore.peers import spin, stateright, tlc
 from benchmarks.explore.peers.peer import Peer
 from benchmarks.process import BenchmarkError
 
@@ -61,6 +61,11 @@ def suite(quick: bool, only: Sequence[str], peers: Sequence[Peer]) -> Iterator[C
         if not any(name.startswith(prefix) for name in factories):
             raise BenchmarkError(f"no benchmark starts with {prefix}; available: {', '.join(factories)}")
     return (make() for name, make in factories.items() if not only or name.startswith(tuple(only)))
+
+
+def keep_one_thread(comparison: Comparison) -> Comparison:
+    on_two_cores = (TWO_WORKERS, TWO_PROCESSES, stateright.TWO_THREADS, tlc.TWO_WORKERS)
+    return replace(comparison, checkers=[one for one in comparison.checkers if one.name not in on_two_cores])
 
 
 def make_checker(name: str, job: Job, uncounted: int = 0, states: int | None = None) -> Checker:

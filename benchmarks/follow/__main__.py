@@ -42,13 +42,13 @@ def _list_task_events() -> Iterator[dict[str, Any]]:
             yield {"action": "forget", "task": task - _KEPT_TASKS}
 
 
-def _list_generated_cases() -> Iterator[tuple[str, list[str], Iterable[dict[str, Any]]]]:
+def _list_generated_cases(events: int) -> Iterator[tuple[str, list[str], Iterable[dict[str, Any]]]]:
     """Yield the name, the model with its options, and the records of each case."""
-    for count in (20_000, 100_000):
+    for count in (events // 5, events):
         yield f"{count:,} appends to a list", [f"{_MODELS}:Journal"], [{"action": "append"}] * count
         yield f"{count:,} additions to a set", [f"{_MODELS}:Registry"], [{"action": "register"}] * count
-    tasks = itertools.islice(_list_task_events(), 100_000)
-    yield f"100,000 changes to a dict of {_KEPT_TASKS} dicts", [f"{_MODELS}:Tasks"], tasks
+    tasks = itertools.islice(_list_task_events(), events)
+    yield f"{events:,} changes to a dict of {_KEPT_TASKS} dicts", [f"{_MODELS}:Tasks"], tasks
     raft = ["raft", "--requests", str(_RAFT_ENTRIES)]
     yield f"`raft` commits {_RAFT_ENTRIES} entries", raft, _list_raft_events(_RAFT_ENTRIES)
     for count in (1, 10_000):
@@ -65,14 +65,21 @@ def _print_row(name: str, model: Sequence[str], log: Path, runs: int) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("events", type=int, nargs="*", default=[100_000], help="lengths of etcd's logs")
+    parser.add_argument(
+        "events",
+        type=int,
+        nargs="*",
+        default=[100_000],
+        help="lengths of the logs; the generated ones take the largest",
+    )
     parser.add_argument("--runs", type=int, default=3)
     parser.add_argument("--only", choices=["generated", "etcd"])
     arguments = parser.parse_args()
     print("| events | CPU seconds | MB |\n|---|--:|--:|")
     with tempfile.TemporaryDirectory() as folder:
         driver, log = f"{folder}/driver", Path(folder, "log.ndjson")
-        for name, model, records in _list_generated_cases() if arguments.only != "etcd" else ():
+        generated = _list_generated_cases(max(arguments.events)) if arguments.only != "etcd" else ()
+        for name, model, records in generated:
             with log.open("w") as file:
                 file.writelines(f"{json.dumps(record)}\n" for record in records)
             _print_row(name, model, log, arguments.runs)

@@ -3,6 +3,8 @@
 Each engine runs behind a small server of registers (`stores/`), with a safe and an unsafe setting. Under
 `power`, the safe one must pass, and the unsafe one must fail. The builds need Go, a C compiler, and Debian's
 libsqlite3-dev, liblmdb-dev, libleveldb-dev and librocksdb-dev.
+
+A run has one node, and 60 steps in 2 simulated seconds.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """How the time of a search grows with its states, and shrinks with a second core.
 
-Run `python -m benchmarks.specifications.scaling` on an idle machine.
+Run `python -m benchmarks.specifications.scaling` on an idle machine. Three things limit the gain of a
+second core: tracked runs use one core, `multi_paxos` has short rounds, and after each fork both
+processes copy the pages that they change.
 """
 
 from __future__ import annotations

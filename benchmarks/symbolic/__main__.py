@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 from benchmarks.process import BenchmarkError, describe_machine, log
-from benchmarks.symbolic.jobs import run_comparison, suite
+from benchmarks.symbolic.jobs import keep_methods, run_comparison, suite
 from benchmarks.symbolic.report import header, lines, to_json
 
 
@@ -18,6 +18,7 @@ def _parse_arguments() -> argparse.Namespace:
     parser.add_argument("--runs", type=int, default=3, metavar="N", help="runs of each job [default: 3]")
     parser.add_argument("--limit", type=int, default=120, metavar="S", help="seconds a job may take [120]")
     parser.add_argument("--only", action="append", default=[], metavar="NAME", help="raft, orders ...")
+    parser.add_argument("--method", action="append", metavar="ROW", help="only this row of each table")
     parser.add_argument("--quick", action="store_true", help="smaller state spaces, each job once")
     parser.add_argument("--json", type=Path, metavar="FILE", help="write every figure of every run")
     args = parser.parse_args()
@@ -34,6 +35,8 @@ def main() -> None:
     tables = []
     try:
         comparisons = suite(args.quick, args.only)
+        if args.method:
+            comparisons = keep_methods(comparisons, args.method)
         print(*header(environment), sep="\n", flush=True)
         for comparison in comparisons:
             tables.append(run_comparison(comparison, args.runs, args.limit, log))

@@ -141,6 +141,19 @@ def suite(quick: bool, only: Sequence[str]) -> list[Comparison]:
     return [comparison for comparison in comparisons if not only or comparison.name.startswith(tuple(only))]
 
 
+def keep_methods(comparisons: Sequence[Comparison], names: Sequence[str]) -> list[Comparison]:
+    """Return the comparisons that have one of these methods, without their other methods."""
+    available = dict.fromkeys(method for comparison in comparisons for method in comparison.methods)
+    for name in names:
+        if name not in available:
+            raise BenchmarkError(f"there is no method {name!r}; available: {'; '.join(available)}")
+    return [
+        replace(comparison, methods=methods)
+        for comparison in comparisons
+        if (methods := {name: job for name, job in comparison.methods.items() if name in names})
+    ]
+
+
 def _iter_comparisons(sizes: Mapping[str, Any]) -> Iterator[Comparison]:
     commit = "two_phase_commit:TwoPhaseCommit"
     for nodes in sizes["commit"]:

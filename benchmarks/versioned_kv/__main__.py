@@ -8,6 +8,7 @@ import sys
 import tempfile
 from dataclasses import dataclass
 from fnmatch import fnmatch
+from math import inf
 from pathlib import Path
 from statistics import median
 from typing import Final, NamedTuple
@@ -102,6 +103,9 @@ def _compare(job: Job, path: Path, porcupine: Path | None, rounds: int) -> list[
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.versioned_kv", description=__doc__)
     parser.add_argument("--only", default="*", metavar="NAME", help="such as 'ranges*'")
+    parser.add_argument(
+        "--up-to", type=int, default=inf, metavar="N", help="only rows of at most N operations"
+    )
     parser.add_argument("--runs", type=int, default=3)
     parser.add_argument("--scale", type=float, default=1, help="multiply the sizes by this")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="keep the histories in DIR, and reuse them")
@@ -109,6 +113,9 @@ def main() -> None:
     jobs = [job for job in JOBS if fnmatch(job.name, args.only)]
     if not jobs:
         parser.error(f"--only: there are {', '.join(dict.fromkeys(job.name for job in JOBS))}")
+    if args.up_to < (smallest := min(job.operations for job in jobs)):
+        parser.error(f"--up-to: the smallest row has {smallest} operations")
+    jobs = [job for job in jobs if job.operations <= args.up_to]
     with tempfile.TemporaryDirectory() as temporary:
         folder = (args.keep or Path(temporary)).resolve()
         folder.mkdir(parents=True, exist_ok=True)

@@ -8,6 +8,7 @@ import sys
 from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -109,14 +110,16 @@ class Twin:
         return total
 
 
-def simulate_pair(dscheck: CommandLine, node: Node, bug: str, seed: int, *, quick: bool) -> Pair:
+def simulate_pair(
+    dscheck: CommandLine, node: Node, bug: str, seed: int, *, quick: bool, correct_runs: int = CORRECT_RUNS
+) -> Pair:
     """Each bug has its own seeds, because some share their correct twin."""
     first = (seed * len(NAMES) + NAMES.index(bug)) * _SEEDS_PER_BUG
     faults = BUGS[bug].faults if quick else BUGS[bug].survived_faults
     buggy, correct = (Twin(dscheck, node, bug, is_buggy, faults) for is_buggy in (True, False))
     return Pair(
         buggy.simulate(first, f"--runs={QUICK_BUGGY_RUNS}") if quick else buggy.search_within_budget(first),
-        correct.simulate(first, f"--runs={QUICK_CORRECT_RUNS if quick else CORRECT_RUNS}"),
+        correct.simulate(first, f"--runs={QUICK_CORRECT_RUNS if quick else correct_runs}"),
     )
 
 
@@ -136,14 +139,17 @@ def measure(request: Request) -> Report:
     nodes = {language: build_node(language, request.folder) for language in languages}
     rows: defaultdict[str, list[Trial]] = defaultdict(list)
     pairs, before, trials = {}, [], []
+    run_pair = partial(
+        simulate_pair, seed=request.seed, quick=request.quick, correct_runs=request.correct_runs
+    )
     for bug in request.names:
         language = BUGS[bug].language
         node = nodes[language]
         if request.baseline:
-            pair = simulate_pair(request.baseline, node, bug, request.seed, quick=request.quick)
+            pair = run_pair(request.baseline, node, bug)
             before += [search.trial for search in pair]
             rows[f"{language} programs, baseline"] += [search.trial for search in pair]
-        pairs[bug] = simulate_pair(request.dscheck, node, bug, request.seed, quick=request.quick)
+        pairs[bug] = run_pair(request.dscheck, node, bug)
         for search in pairs[bug]:
             trials.append(search.trial)
             rows[f"{language} programs"].append(search.trial)

@@ -1,0 +1,158 @@
+"""The run that docs/benchmarks.md reports: `python -m benchmarks --into DIR`, in about 35 CPU minutes.
+
+Each part's output is saved as DIR/PART.txt. A part that has its file is not run again, so an interrupted run
+continues; delete the file to repeat a part. The exit code is 1 if that of a part was not 0, which for
+detection also follows a missed bug.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from benchmarks.process import ROOT, describe_machine, log, read_cpu_seconds
+
+
+class Part(NamedTuple):
+    command: str
+    """A module of this package, and its arguments. A name in braces stands for the path of that option."""
+    programs: str = ""
+    needs_root: bool = False
+
+    def list_arguments(self, paths: Mapping[str, object]) -> list[str]:
+        """Return the arguments of `python -m`. Raise KeyError if a path is missing."""
+        return [word.format_map(paths) for word in shlex.split(f"benchmarks.{self.command}")]
+
+
+def _only(*names: str) -> str:
+    return " ".join(f"--only {shlex.quote(name)}" for name in names)
+
+
+def _detect(arguments: str) -> str:
+    return f"detection {arguments} --keep {{into}}/twins --list wrong"
+
+
+_TLC: Final = "specifications --tlc {tlc} --examples {examples}"
+_UNTUNED_PORTS: Final = ("elevator", "allocator", "write_through_cache", "acp_nb")
+"""The ports that were written after dscheck was first tuned on the others."""
+_SPACES: Final = (
+    *("two_phase_commit-7", "ring_election", "philosophers", "small_raft", "single_copy_register-6"),
+    "ring_of_processes",
+)
+_SYMBOLIC_MODELS: Final = (
+    *("two_phase_commit nodes=9", "two_phase_commit nodes=50", "raft", "plain_raft terms=1"),
+    *("paxos", "single_copy_register"),
+)
+_BOTH_ENGINES: Final = "--method 'saturation, all properties' --method 'explicit, all properties'"
+_CHECKS: Final = ("etcd", "register-1-20-1k", "queue-1M", "list-append-100k", "causal-1M", "si-5k")
+_SERVERS: Final = ("redis", "etcd", "nats", "postgres-replica", "zookeeper")
+
+PARTS: Final = {
+    # Counts come before timings. A sample is chosen by position, size or age, never by its result.
+    "slips": Part(_detect("explore")),
+    "logs": Part(_detect("verify")),
+    "stores": Part(_detect("stores")),
+    "forbidden-logs": Part(_detect("follow --seed 1")),
+    "implementations": Part(_detect("conforms --every 8")),
+    "views": Part("views --every 10"),
+    "races": Part(_detect("linearizable --seed 3 --every 7")),
+    "walks": Part(_detect("walks --every 8")),
+    "system-calls": Part(
+        "simulation.linux test_posix test_select test_poll test_epoll test_fcntl", "unshare"
+    ),
+    "service": Part(_detect("record --quick --only '*_*' --only panics"), needs_root=True),
+    "node-bugs": Part(_detect("simulate --seed 1 --every 3 --correct-runs 6"), "go"),
+    "languages": Part("simulation --seeds 3", "go rustc node javac"),
+    "servers": Part(f"servers repeat --runs 1 {_only(*_SERVERS)}", "redis-server etcd nats-server java"),
+    "start-up": Part("startup"),
+    "follow": Part("follow 20000 --only generated"),
+    "reading": Part("histories.logs --rows 250000"),
+    "revisions": Part("versioned_kv --only revisions --scale 0.25"),
+    "naive": Part("naive --runs 1"),
+    "symbolic": Part(f"symbolic --runs 1 {_only(*_SYMBOLIC_MODELS)} {_BOTH_ENGINES}"),
+    "porcupine": Part("verify.whole_commands --runs 3", "go"),
+    "porcupine-stores": Part("versioned_kv --up-to 20000", "go"),
+    "checks": Part(f"verify --logs {{logs}} {_only(*_CHECKS)}", "go"),
+    "spin": Part(f"explore --one-thread {_only(*_SPACES)}", "spin cc cargo"),
+    "spin-large": Part("explore --one-thread --runs 1 --only two_phase_commit-9", "spin cc cargo"),
+    "tlc": Part(f"{_TLC} --only jobs", "java unshare"),
+    "tlc-large": Part(f"{_TLC} --runs 1 {_only('lists_of_dicts', *_UNTUNED_PORTS)}", "java unshare"),
+}
+
+
+def _parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="python -m benchmarks", description=__doc__)
+    add = parser.add_argument
+    add("--into", type=Path, metavar="DIR", help="the folder for the outputs")
+    add("--list", action="store_true", help="only print the command of each part")
+    add("--only", action="append", choices=PARTS, metavar="PART", help="only this part; repeatable")
+    add("--tlc", type=Path, metavar="JAR", help="tla2tools.jar")
+    add("--examples", type=Path, metavar="CHECKOUT", help="of github.com/tlaplus/Examples")
+    add("--logs", type=Path, metavar="DIR", help="the folder test_data of Porcupine's repository")
+    args = parser.parse_args()
+    if not args.into and not args.list:
+        parser.error("give --into DIR for the outputs, or --list")
+    for option in ("tlc", "examples", "logs"):
+        if (path := getattr(args, option)) and not path.exists():
+            parser.error(f"--{option}: {path} does not exist")
+    return args
+
+
+def _list_missing(part: Part, paths: Mapping[str, Path]) -> list[str]:
+    missing = [program for program in part.programs.split() if not shutil.which(program)]
+    options = [option for option in ("tlc", "examples", "logs") if f"{{{option}}}" in part.command]
+    missing += [f"--{option}" for option in options if option not in paths]
+    if part.needs_root and os.geteuid() != 0:
+        missing.append("root")
+    return missing
+
+
+def _run(arguments: list[str], output: Path) -> int:
+    """Return the exit code. `output` appears only when the command has ended."""
+    partial, start = output.with_suffix(".partial"), read_cpu_seconds()
+    with partial.open("w", encoding="utf-8") as file:
+        print(f"$ python -m {shlex.join(arguments)}", json.dumps(describe_machine()), sep="\n", file=file)
+        file.flush()
+        command = [sys.executable, "-m", *arguments]
+        code = subprocess.run(command, cwd=ROOT, stdout=file, stderr=file, check=False).returncode
+        summary = f"exit code {code}, {read_cpu_seconds() - start:.0f} CPU s"
+        print(summary, file=file)
+    partial.rename(output)
+    log(f"{output.stem}: {summary}")
+    return code
+
+
+def main() -> None:
+    args = _parse_arguments()
+    parts = {name: part for name, part in PARTS.items() if name in (args.only or PARTS)}
+    if args.list:
+        for name, part in parts.items():
+            print(f"{name:17} python -m benchmarks.{part.command}")
+        return
+    paths = {option: path.resolve() for option, path in vars(args).items() if isinstance(path, Path)}
+    try:
+        args.into.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        sys.exit(f"--into: cannot create the folder {args.into}: {error.strerror}")
+    has_failed = False
+    for name, part in parts.items():
+        output = args.into / f"{name}.txt"
+        if output.exists():
+            log(f"{name}: already in {output}")
+        elif missing := _list_missing(part, paths):
+            log(f"{name}: skipped, because it needs {' and '.join(missing)}")
+        else:
+            has_failed |= _run(part.list_arguments(paths), output) != 0
+    sys.exit(1 if has_failed else 0)
+
+
+if __name__ == "__main__":
+    main()
