@@ -1,4 +1,4 @@
-"""Counts a run's calls and faults for its account, the part of a result that says what was tested.
+"""Counts a test run's calls and faults for its account.
 
 Calls are counted from the lines of the recorded history. Here one read succeeded, and one never returned:
 
@@ -8,10 +8,6 @@ Calls are counted from the lines of the recorded history. Here one read succeede
 ...     b'{"type":"ok","time":3,"process":"ann"}',
 ... ])
 {'read': {'ok': 1, 'failed': 0, 'unknown': 1}}
-
-Faults are counted from `Injection` records, one for each planned fault. A fault has *struck* if it took
-effect, for example because it hit a message or a running server. Its *recovery time* is the time from its end
-to the next successful call. That is measured only for a fault that runs alone, without overlapping others.
 """
 
 from __future__ import annotations
@@ -45,12 +41,11 @@ belongs to the last invocation of its process.
 
 
 def suggest_waiting() -> str:
-    """Return the advice for a system that has not recovered in time."""
     return f"see the nodes' logs; if they need more time, raise {format_option('recovery_timeout')}"
 
 
 def explain_failed_step(name: str, error: str) -> Doubt:
-    """Return the doubt for a step of the user's system that has failed every time."""
+    """Return the doubt for a `@step` method of the user's system that has failed every time."""
     return Doubt(f"the step {name} never succeeded (last error: {error})", "fix the cause, or run for longer")
 
 
@@ -96,10 +91,7 @@ def count_calls_since_success(lines: Iterable[bytes]) -> dict[str, int]:
 def list_exercises(
     outcomes: Mapping[str, Mapping[str, int]], faults: Mapping[str, Sequence[Injection]]
 ) -> Iterator[Exercise]:
-    """Yield the account's entries, such as "2 kill faults: 2 struck, 2 recovered within 0.05 s".
-
-    `outcomes` is the result of `count_outcomes`, and `faults` has the injections of each fault by its name.
-    """
+    """Yield the account's entries, such as "2 kill faults: 2 struck, 2 recovered within 0.05 s"."""
     for function, counts_by_outcome in outcomes.items():
         yield Exercise(f"{function} call", sum(counts_by_outcome.values()), dict(counts_by_outcome))
     for name, injections in faults.items():
@@ -131,10 +123,7 @@ def warn_of_few_writes(outcomes: Mapping[str, Mapping[str, int]]) -> Iterator[st
 
 
 def find_unrecovered_faults(injections: Iterable[Injection]) -> Iterator[Doubt]:
-    """Yield a doubt, which makes the verdict undecided, for each fault after which no call succeeded.
-
-    This applies only to faults that ran alone and struck.
-    """
+    """Yield a doubt for each fault that ran alone and struck, and after which no call succeeded."""
     for injection in injections:
         if injection.is_unrecovered:
             yield Doubt(f"no operation succeeded after the fault {injection.step.fault}", suggest_waiting())

@@ -1,18 +1,6 @@
 """What the harness needs from a real or a simulated system: a clock, nodes, and a load of clients.
 
-`record` and `simulate` each implement `Clock`, `Nodes` and `Load`, and pass them as an `Environment`. The
-harness then uses them in three phases:
-
-1. It runs the *plan*, a list of timed calls and faults. A call goes to `Load.start_step`. For a fault, the
-   nemesis enters the context from `Nodes.prepare`, and leaves it when the fault is to be healed.
-2. In the *recovery phase*, all faults are over. It calls `Load.probe` until the clients' calls succeed again.
-3. It takes the *final reads*: `Load.start_final_read` reads all data from one node, to find lost writes.
-
-Times are in nanoseconds.
-
-The *nemesis* is the part of the harness that injects faults. A *step* is an entry of the plan. A step for a
-fault may have a *trigger*, an event for which it waits. A *function* is a kind of client call, such as `read`
-or `cas`.
+`record` and `simulate` each implement `Clock`, `Nodes` and `Load`, and pass them as an `Environment`.
 """
 
 from __future__ import annotations
@@ -69,11 +57,10 @@ class Fault:
     is_over: bool = False
     """Whether there is no reason to wait before healing it, as after a command that failed."""
     error: str = ""
-    """Why a step of the user's system failed, on the last node where it did."""
+    """Why a `@step` method of the user's system failed, on the last node where it did."""
 
     @property
     def kind(self) -> str:
-        """The name without the choice of targets: `kill` for `kill:leader`."""
         return get_fault_kind(self.name)
 
 
@@ -133,23 +120,19 @@ class Nodes(ABC):
         """Wait for nodes that are still starting after the end of a fault."""
 
     def list_absent(self) -> Sequence[str]:
-        """Return the nodes that are stopped on purpose, or were never started. They need not recover."""
         return ()
 
     def list_failed(self) -> Sequence[str]:
-        """Return the nodes that have exited by themselves, or have not come back after a fault."""
         return ()
 
     def list_silent(self) -> Sequence[str]:
-        """Return the nodes that do not respond to a health check."""
         return ()
 
 
 class Unanswered(NamedTuple):
     """Requests of one type that timed out at a node, which has answered no later request of that type.
 
-    One timeout may be due to a fault. But a node that never answers a `cas` again may be in a deadlock. So
-    until it answers one, the node *owes an answer*.
+    One timeout may be due to a fault. But a node that never answers a `cas` again may be in a deadlock.
     """
 
     node: str
@@ -190,9 +173,7 @@ class Load(ABC):
     recorder: Recorder
     final_reads: FinalReads
     advice_on_answers = ""
-    """Text that is appended to the advice "look for a deadlock", which the user gets if a node owes an
-    answer.
-    """
+    """Text that is appended to the advice "look for a deadlock"."""
 
     @abstractmethod
     def start_step(self, step: CallStep) -> None:
@@ -235,7 +216,6 @@ class Load(ABC):
         """Start an attempt to read all data from a node. It continues where the previous attempt failed."""
 
     def list_owing_nodes(self) -> Sequence[str]:
-        """Return the nodes that owe an answer."""
         return [unanswered.node for unanswered in self.list_unanswered()]
 
     def has_untried_function(self) -> bool:
@@ -258,8 +238,6 @@ class Load(ABC):
 
 
 class Environment(NamedTuple):
-    """The three parts that are either real or simulated."""
-
     clock: Clock
     nodes: Nodes
     load: Load
@@ -277,7 +255,6 @@ class Deadline:
         self._end = self._clock.update() + duration
 
     def shorten(self, duration: int) -> None:
-        """Let the wait end after at most `duration` from now."""
         self._end = min(self._end, self._clock.update() + duration)
 
     @property

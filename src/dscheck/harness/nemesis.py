@@ -1,21 +1,17 @@
-"""The nemesis, as Jepsen calls it: injects and heals the faults of a run, and records them in the history.
+"""The nemesis, as Jepsen calls it: injects and heals the faults of a test run, and records them in the
+history.
 
-Each fault is a *step* of the run's plan. Take "kill the leader at 2 s for 0.5 s, after its next write to a
-file". It passes through these methods of `Nemesis`:
+Take the plan step "kill the leader at 2 s for 0.5 s, after its next write to a file". It passes through these
+methods of `Nemesis`:
 
     schedule  now                   puts the step on the clock
-    _arm      at 2 s                finds the leader, and waits for the *trigger*, here its next write
+    _arm      at 2 s                finds the leader, and waits for the trigger, here its next write
     _begin    at that write         records the start of the fault, and kills the node
     _end      0.5 s after `_begin`  restarts the node, and records the end
 
 Steps that are passed to `schedule` may overlap, as in a simulation. A step with the trigger `healthy` goes to
 `run_alone` instead, which also waits for the system before and after it. All faults of real servers have that
 trigger. What a fault does to the nodes is up to `Nodes.prepare`.
-
-The trigger `time` begins a step as soon as it is due. The `Environment` has three parts, each real or
-simulated: the *clock*, which runs scheduled callbacks while it advances; the *nodes*; and the *load*, which
-is the clients with their recorder. Times are in units of which `SECOND` make a second, and `clock.update()`
-returns the current one.
 """
 
 from __future__ import annotations
@@ -57,12 +53,10 @@ class Injection:
 
     @property
     def has_struck(self) -> bool:
-        """Whether it took effect, for example because it hit a message or a running program."""
         return self.fault is not None and self.fault.has_struck
 
     @property
     def is_unrecovered(self) -> bool:
-        """Whether it ran alone and took effect, and no operation succeeded after it."""
         return self.step.trigger == "healthy" and self.has_struck and self.recovery_time is None
 
 
@@ -103,17 +97,11 @@ class Nemesis:
 
     @property
     def can_continue(self) -> bool:
-        """Whether further faults may be injected.
-
-        They may not if the nodes have given a reason to stop (`interruption`), if a node has failed, or if
-        the system has not recovered from the last step.
-        """
         if self._nodes.interruption or self._nodes.list_failed():
             return False
         return not (self.injections and self.injections[-1].is_unrecovered)
 
     def schedule(self, time: int, step: FaultStep) -> Injection:
-        """Put a step on the clock for this time. It may overlap others."""
         injection = Injection(step, time, is_skipped=not self._nodes.accept(step, time))
         self.injections.append(injection)
         if not injection.is_skipped:
@@ -130,7 +118,6 @@ class Nemesis:
         elif is_ready:
             injection = self.schedule(self._clock.update(), step)
             self.wait_until_healed()
-            # `is_healed` is False if the fault may still be in effect, so that no recovery can be expected.
             if injection.has_struck and self._nodes.is_healed:
                 injection.recovery_time = self._wait_for_success(timeout)
         else:
@@ -183,11 +170,7 @@ class Nemesis:
         self._clock.schedule(self._clock.now + MAX_TRIGGER_WAIT, begin_without_trigger)
 
     def _choose_targets(self, step: FaultStep) -> tuple[str, ...]:
-        """Return the nodes that a step hits.
-
-        For a fault such as `kill:leader`, that is the leader. For a partition it is all nodes, the leader
-        first. For any other fault, it is the nodes that the step names.
-        """
+        """Return the nodes that a step hits. For a partition, these are all nodes, with the leader first."""
         if step.fault in PARTITIONS:
             return tuple(dict.fromkeys((self._nodes.find_leader(step), *step.nodes, *self._nodes.names)))
         return (self._nodes.find_leader(step),) if step.fault.endswith(":leader") else step.nodes
@@ -204,7 +187,6 @@ class Nemesis:
         injection.effects.enter_context(effect)
         if self._nodes.end_when_done(fault, partial(self._end, injection)):
             return
-        # `is_over` means that there is nothing to wait for, as when the command that injects it has failed.
         duration = 0 if fault.is_over else step.duration
         self._clock.schedule(self._clock.update() + duration, self._end, injection)
 

@@ -38,6 +38,6 @@ Nodes are numbered from 0, which is the leader.
 
 
 def list_cut_links(partition: str, nodes: Sequence[_Node]) -> list[tuple[_Node, _Node]]:
-    """Return the pairs of a sender and a receiver that a partition separates. `nodes[0]` is the leader."""
+    """Return the links that a partition cuts. `nodes[0]` is the leader."""
     is_cut, links = PARTITIONS[partition], permutations(range(len(nodes)), 2)
     return [(nodes[source], nodes[target]) for source, target in links if is_cut(source, target, len(nodes))]

@@ -1,4 +1,4 @@
-"""The input of a run as data: a *plan* is a seed and a list of timed *steps*, each a call or a fault.
+"""The input of a test run as data: a seed and a list of timed steps, each a call or a fault.
 
 In this plan a client calls n0 at the start, and n1 is killed after one second, for half a second:
 
@@ -6,8 +6,8 @@ In this plan a client calls n0 at the start, and n1 is killed after one second, 
 >>> Plan.from_json(plan.to_json()) == plan
 True
 
-`record` and `simulate` save the plan of a run as JSON, so that it can be run again. Users may edit that file,
-so every field is validated. Times are in nanoseconds.
+`record` and `simulate` save a plan as JSON, so that it can be run again. Users may edit that file, so every
+field is validated.
 """
 
 from __future__ import annotations
@@ -20,7 +20,6 @@ from dscheck.common.options import OptionError
 from dscheck.common.stored import Shape, StoredFileError, find_mismatch
 
 PLAN_FILE: Final = "plan.json"
-"""Its name in the folder of a run."""
 
 MICROSECOND: Final = 10**3
 MILLISECOND: Final = 10**6
@@ -166,7 +165,6 @@ class Plan:
 
     @property
     def random_seed(self) -> int:
-        """The seed from which the run's random numbers come."""
         return self.seed if self.origin is None else self.origin
 
     def to_json(self) -> dict[str, Any]:
@@ -213,10 +211,6 @@ _FAULT_SHAPE: Final[Shape] = {
 
 
 def require_shape(data: object, shape: Shape, name: str) -> None:
-    """Raise StoredFileError unless JSON data has the fields and types of `shape`.
-
-    In a shape, `[str]` is a list of strings, a set lists the allowed values, and `?` marks an optional field.
-    """
     if problem := find_mismatch(data, shape, name):
         raise StoredFileError(problem)
 

@@ -4,24 +4,14 @@ Suppose that a crash has lost an acknowledged write, and no client reads that ke
 then linearizable, although the system is broken. The same goes for a node that is in a deadlock, since calls
 that time out contradict nothing. So after the last fault, `Recovery.run`:
 
-1. waits for the nodes that are still restarting;
-2. *probes*: it makes further calls, until each function that worked before has succeeded again, and no node
-   *owes an answer*. A node owes one after a request has timed out, until it answers another of that type;
-3. stops the clients, and waits until the nodes are healthy and the replicas have had time to catch up;
-4. takes the *final reads*: it reads all data from each node, and retries after errors.
+  1. waits for the nodes that are still restarting;
+  2. probes: it makes further calls, until each function that worked before has succeeded again, and no node
+     owes an answer;
+  3. stops the clients, and waits until the nodes are healthy and the replicas have had time to catch up;
+  4. takes the final reads: it reads all data from each node, and retries after errors.
 
-If a step does not succeed in time, that proves no violation. `build_account` reports it as a *doubt*, which
-turns the verdict "holds" into "undecided", or in mild cases as a warning.
-
-The `Environment` is real or simulated, and has three parts: the clock, the nodes, and the *load*, which is
-the clients. Other terms:
-
-* The nodes are *healthy* if all are up, and agree on a leader if the system has one.
-* A node has *failed* if it has exited by itself, or has not come back after a fault. That is a violation,
-  which is reported elsewhere. A *silent* node has not failed, but does not respond to a health check.
-* An *absent* node is stopped on purpose, or was never started. It gets no probe and no final read.
-* A *function* is a kind of call, such as `read` or `cas`. It is *unrecovered* if it once succeeded, but fails
-  in this phase. It is *untried* if it has not succeeded in this phase, perhaps only because it is rare.
+If one of these does not succeed in time, that proves no violation. It gives a doubt or, in mild cases, a
+warning.
 """
 
 from __future__ import annotations
@@ -55,8 +45,6 @@ MIN_IGNORED: Final = 3
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecoveryRules:
-    """How a run ends. Times are in nanoseconds."""
-
     timeout: int
     """The time limit for each wait."""
     has_final_read: bool
@@ -90,7 +78,6 @@ class Recovery:
 
     @property
     def _timeout(self) -> int:
-        """The time limit for a wait, plus the offset by which a clock fault may delay a node's timers."""
         return self._rules.timeout + self._nodes.max_clock_offset
 
     def run(self, *, had_faults: bool) -> None:
@@ -119,17 +106,13 @@ class Recovery:
         return [name for name in self._load.list_owing_nodes() if name not in absent]
 
     def _list_nodes_to_probe(self) -> list[str]:
-        """Return all nodes while some function still fails, and otherwise those that owe an answer."""
         if self._load.list_unrecovered():
             return self._list_present()
         return self._list_owing_nodes()
 
     def _probe(self) -> None:
-        """Make further calls until each function has succeeded again, and no node owes an answer.
-
-        The nodes take turns, and one is skipped unless it needs a probe. For the first two seconds, an
-        untried function is a reason to probe too.
-        """
+        """The nodes take turns. For the first two seconds, a function that may only be rare is a reason to
+        probe too."""
         deadline = Deadline(self._environment, self._timeout)
         rare_function_deadline = Deadline(self._environment, _OPTIONAL_WAIT)
         self._has_probed = True
@@ -146,7 +129,6 @@ class Recovery:
                 self._load.probe(name)
 
     def _settle_and_read(self) -> None:
-        """Let the calls end and the replicas catch up, and take the final reads."""
         self._have_calls_ended = self._load.stop() and self._load.wait_until_idle(self._timeout)
         # A read is not final while a call may still write, or while a fault may still be in effect.
         if self._have_calls_ended and self._nodes.is_healed:
@@ -161,14 +143,13 @@ class Recovery:
         self._load.end_final_reads(self._timeout)
 
     def _wait_for_nodes(self) -> None:
-        """Wait until the nodes are healthy, or one has failed. If neither happens, note the silent ones."""
         nodes, deadline = self._nodes, Deadline(self._environment, self._timeout)
         is_decided = deadline.wait_for(lambda: bool(nodes.list_failed()) or nodes.is_healthy())
         self._is_healthy = is_decided and not nodes.list_failed()
         self._silent_nodes = [] if is_decided else list(nodes.list_silent())
 
     def _read_every_node(self) -> None:
-        """Take the final reads. The time limit starts again if the failed attempts have read more data."""
+        """The time limit starts again if the failed attempts have read more data."""
         self._load.reset_final_reads(is_settled=self._is_healthy)
         # If no call has succeeded since the last fault despite the probes, the reads are unlikely to succeed.
         is_hopeless = self._has_probed and self._had_faults and self._load.is_unavailable()
@@ -179,7 +160,6 @@ class Recovery:
                 return
 
     def _retry_reads(self, deadline: Deadline) -> None:
-        """Attempt the final read of each unread node, until all are complete or the deadline has passed."""
         while self._have_calls_ended:
             for name in self._list_unread():
                 self._load.start_final_read(name)
@@ -194,10 +174,8 @@ class Recovery:
                 return
 
     def _list_unread(self) -> list[str]:
-        """Return the nodes that still need a final read.
-
-        A node that has failed needs none. Nor does one that redirects its clients, once another was read.
-        """
+        """A node that has failed needs no final read. Nor does one that redirects its clients, once another
+        was read."""
         reads = self._load.final_reads
         exempt = {
             *reads.completed,
@@ -223,7 +201,6 @@ class Recovery:
         return list(dict.fromkeys([*self._silent_nodes, *stuck])) or unread or self._list_present()
 
     def build_account(self) -> Account:
-        """Return what the recovery phase has assumed, its doubts and its warnings."""
         rules = self._rules
         assumptions = [_ABSENT] if self._nodes.list_absent() else []
         if self._has_settled and rules.settle:
@@ -240,7 +217,6 @@ class Recovery:
         )
 
     def _find_unavailability(self) -> Iterator[Doubt]:
-        """Yield a doubt for each sign that the system did not work at the end of the run."""
         if not self._list_present():
             yield Doubt("no node was running at the end of the run", "let the steps keep one running")
         for name in self._silent_nodes:
@@ -272,7 +248,7 @@ class Recovery:
         return f"the final read of {name} did not complete: {error}"
 
     def _find_stuck_nodes(self) -> Iterator[Doubt]:
-        """Yield a doubt for each node that keeps ignoring requests. No consistency level forbids that."""
+        """No consistency level forbids ignoring requests, so that is only a doubt."""
         remedy = f"look for a deadlock{self._load.advice_on_answers}"
         for node, request, sent in self._list_unanswered():
             if sent >= MIN_IGNORED:

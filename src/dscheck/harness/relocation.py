@@ -1,7 +1,7 @@
 """Finds the user's files when a saved plan is run in another checkout, as when its folder comes from CI.
 
-A plan names files by absolute paths, and stores its *place*: the working folder and the Python environment of
-the run. A *move* maps a folder of that time to the one that now has its files:
+A plan names files by absolute paths, and stores its `place`: the working folder and the Python environment of
+the test run. A *move* maps a folder of that time to the one that now has its files:
 
 >>> replace_paths("/ci/db/system.py:Db /ci/db2/log", {"/ci/db": "/laptop/db"})
 '/laptop/db/system.py:Db /ci/db2/log'
@@ -50,8 +50,6 @@ def replace_paths(
 
 @dataclass(frozen=True)
 class Relocation:
-    """Where the files of a saved plan are now."""
-
     moves: Mapping[str, str] = field(default_factory=dict)
     """The new path of each folder, by its saved one."""
     working_folder: str = ""

@@ -1,4 +1,4 @@
-"""The rules by which each revision executes a simulated plan.
+"""The rules by which each plan revision executes a simulated plan.
 
 A saved plan stores its revision, and must repeat exactly in every later release. So a change to what a run
 does is a new field here, and no other code compares revisions:

@@ -1,18 +1,13 @@
-"""Runs a plan, a list of timed calls and faults, on real or simulated nodes.
+"""Runs a plan on real or simulated nodes.
 
     harness = Harness(Environment(clock, nodes, load), rules)
     harness.start(plan.steps)
     harness.run()
     account = harness.build_account()
 
-Calls go to the clients (`Load`), and faults to the `Nemesis`. After the last step comes the recovery phase,
-which waits until the system works again and reads all its data. The clients record the history themselves.
-The account only says what the run has assumed, and what it has failed to test.
-
-A fault step has a *trigger*, which says when it begins. Most steps are scheduled at their time, and may
-overlap. A step with the trigger `healthy` runs alone: it waits for healthy nodes, is injected and healed, and
-then waits for a call to succeed. The nemesis keeps an *injection* for each step that it has been given, whose
-`fault` is None until the fault begins. Times are in nanoseconds.
+Calls go to the clients, and faults to the nemesis. After the last step comes the recovery phase. The clients
+record the history themselves. The account only says what the test run has assumed, and what it has failed to
+test.
 """
 
 from __future__ import annotations
@@ -39,7 +34,6 @@ class Harness:
         self._sequential_steps: list[FaultStep] = []
         """The faults with the trigger `healthy`. Each waits until the system has recovered from the last."""
         self._last_time = 0
-        """The time of the plan's last step."""
         self.nemesis = Nemesis(environment)
         self.start_time = 0
         """The times of the plan count from here."""
@@ -51,7 +45,6 @@ class Harness:
         return self._clock.update() - self.start_time
 
     def start(self, steps: Iterable[Step]) -> None:
-        """Schedule the steps of a plan."""
         self.start_time = self._clock.update()
         for step in steps:
             time = self.start_time + step.time
@@ -82,11 +75,7 @@ class Harness:
         self._recovery.run(had_faults=any(injection.fault for injection in nemesis.injections))
 
     def _wait_until(self, time: int) -> bool:
-        """Wait for a time of the plan. Return False as soon as no further fault may be injected.
-
-        That is so if a node has failed, if the system has not recovered from the last step, or if the nodes
-        have given another reason to stop (their `interruption`).
-        """
+        """Wait for a time of the plan. Return False as soon as no further fault may be injected."""
         must_stop = self._clock.advance(max(0, time - self.elapsed), lambda: not self.nemesis.can_continue)
         return not must_stop
 
@@ -102,10 +91,9 @@ class Harness:
         return [] if self.recovery_time is None else self._recovery.list_unrecovered_nodes()
 
     def build_account(self) -> Account:
-        """Return what the end of the run leaves in doubt, and what it assumes."""
         doubts = [self._nodes.interruption] if self._nodes.interruption else []
-        # A fault after which no call succeeded is a doubt, which makes the verdict undecided. But recovery
-        # cannot be expected if a fault may still be in effect, and a failed node is a violation anyway.
+        # Recovery cannot be expected if a fault may still be in effect, and a failed node is a violation
+        # anyway.
         if self._nodes.is_healed and not self._nodes.list_failed():
             doubts += find_unrecovered_faults(self.nemesis.injections)
         return Account(untested=tuple(doubts)) + self._recovery.build_account()

@@ -1,18 +1,35 @@
 """Jepsen-style recording: start a real system, run a workload against it, inject faults, write a history.
 
-Start at `run`, which uses the other modules in this order:
+This package only records; `dscheck.consistency` checks the histories. In reading order:
 
-    network/    a host for each node, and links between them that faults can cut
-    systems/    starts the servers, as `processes`, and opens the clients' sessions
-    workloads/  the operations that the `clients` perform and record
-    load        the clients, as `dscheck.harness` controls them during the run
-    nodes       the same for the servers; it injects the `faults` and `command_faults`,
-                and runs the `steps` that a user's system declares
-    accounting  writes what the run has tested into the history's header
-    plan_file   saves the options and faults, so that the run can be repeated
+    run             the entry point, `Run`
+    network/        a host for each node, and links between them that faults can cut
+    systems/        starts the servers, and opens the clients' sessions
+    workloads/      the operations that the clients perform and record
+    lookup          finds the class of a system or a workload
+    runtime         time, ports and random names, which a simulation replaces
+    processes       `Server`, the processes of one node; `supervisor` ends them if dscheck dies
+    load            the clients, as the harness controls them
+      clients       their threads or processes
+      routing       moves a client to the leader
+      attempts      which kinds of operation have succeeded
+    nodes           the servers, as the harness controls them
+      health        which of them respond, and which have failed
+      faults        the built-in faults, with their mechanisms in `clocks` and `disks`
+      command_faults  faults that the user's `commands` inject and heal
+      steps         methods of a user's system that run like faults
+    real_clock      the harness's clock
+    accounting      writes what the test run has tested into the history's header
+    plan_file       saves the options and faults, so that the test run can be repeated
+    matrix/         a separate command, which runs fixed schedules of transactions
 
-`matrix/` is a separate command, which runs fixed schedules of transactions instead of a random workload. This
-package only records. `dscheck.consistency` checks the histories.
+`dscheck.harness` defines the terms of plans, faults and recovery. Nodes are numbered from 0, but from 1 in
+messages. Other terms:
+
+  - A *user's server* is one that dscheck did not start. It is named by a URL.
+  - A *workload step* is one call of the workload's `act`, which may make several operations.
+  - An *own step* is a method of a user's system that is marked with `@step`.
+  - A *finding* is a violation that no recorded result shows, such as a table that is gone.
 """
 
 from typing import TYPE_CHECKING

@@ -1,15 +1,11 @@
 """Builds the account of a recorded run, and stores it in the header of its history.
 
-If every write of a run timed out, its history is linearizable but has tested nothing. So the *account* counts
-the calls and faults, and has a *doubt* for each gap, such as "no write succeeded" or "the fault drop never
-took effect". `dscheck verify` reads it from the header, and a doubt turns "holds" into "undecided".
+If every write timed out, the history is linearizable but has tested nothing. So the account counts the calls
+and faults, and has a doubt for each gap, such as "no write succeeded". `dscheck verify` reads it from the
+header.
 
 The header is the file's first line, but the account is known only at the end. So `build_initial_header` pads
 that line with spaces, and `store_account` overwrites it without copying the history.
-
-An `Account` has `exercised`, the counts, and `untested`, the doubts; `+` joins two accounts. An `Injection`
-is one planned occurrence of a fault, which `has_struck` if it took effect. The *recovery phase* ends a run:
-it waits for the system after the last fault, and then makes the final reads.
 """
 
 from __future__ import annotations
@@ -34,7 +30,6 @@ from dscheck.recording.load import RealLoad
 
 _PADDING: Final = "x-padding"
 _RESERVED_BYTES: Final = 4_000
-"""Space in the header that is reserved for the account."""
 _UNFINISHED: Final = Doubt("the run has not ended, or was killed before its final checks", "record again")
 
 
@@ -47,15 +42,10 @@ def build_account(
     has_failure: bool,
     was_cut_short: bool,
 ) -> Account:
-    """Return the account of a run whose history has been closed.
+    """Return the account of a test run whose history has been closed.
 
-    Args:
-        history: The history file.
-        harness: The harness that ran the faults and the recovery phase.
-        load: The clients.
-        faults: The faults that the user requested.
-        has_failure: Whether a node has failed. That ends the faults early, so a missing one is no doubt.
-        was_cut_short: Whether a client saw a violation that ended the run before the recovery phase.
+    `has_failure` says that a node has failed. That ends the faults early, so a missing one is no doubt.
+    `was_cut_short` says that a finding ended the run before the recovery phase.
     """
     with history.open("rb") as lines:
         outcomes = count_outcomes(lines)
@@ -66,7 +56,6 @@ def build_account(
         for name in names
     }
     exercised = list(list_exercises(outcomes, injections))
-    # If the final reads were made on several nodes, say on how many.
     if (read_nodes := len(load.final_reads.completed)) > 1:
         exercised.append(Exercise("node", read_nodes, {"read at the end": read_nodes}))
     calls = Account(
@@ -97,7 +86,6 @@ def _find_failing_functions(outcomes: Mapping[str, Mapping[str, int]], attempts:
 def _find_ineffective_faults(
     faults: Mapping[str, Sequence[Injection]], commands: Collection[str]
 ) -> Iterator[Doubt]:
-    """Yield a doubt for each fault that never took effect. `commands` names the user's own faults."""
     for name, injections in faults.items():
         if any(injection.has_struck for injection in injections):
             continue
@@ -109,7 +97,6 @@ def _find_ineffective_faults(
 
 
 def redact_account(account: Account, redact: Callable[[str], str]) -> Account:
-    """Mask the passwords in the system's errors."""
     doubts = (Doubt(redact(doubt.reason), redact(doubt.remedy)) for doubt in account.untested)
     return replace(account, untested=tuple(doubts), warnings=tuple(map(redact, account.warnings)))
 
@@ -123,11 +110,8 @@ def build_initial_header(header: Mapping[str, Any]) -> dict[str, Any]:
 def store_account(
     account: Account, history: Path, failures: Sequence[NodeFailure] = (), findings: Sequence[Finding] = ()
 ) -> None:
-    """Write the account into the header of a closed history, in place if it fits.
-
-    `failures` and `findings` go there too. They are violations that no operation's result shows: a node that
-    crashed by itself, or a client's observation such as a table that is gone.
-    """
+    """Write the account, the failures and the findings into the header of a closed history, in place if it
+    fits."""
     with history.open("r+b") as file:
         old_header = file.readline()
         header = json.loads(old_header)

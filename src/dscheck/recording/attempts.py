@@ -1,7 +1,7 @@
 """Tracks, across processes, whether each kind of operation has succeeded, and its last error.
 
-A *kind* is the name of a function, or a label such as "read-only transaction". The *recovery phase* begins
-when the last fault has been healed. Here writes worked at first, but have not recovered:
+A kind is the name of a function, or a label such as "read-only transaction". Here writes worked at first, but
+have not recovered:
 
 >>> attempts = Attempts()
 >>> attempts.record_success(["read", "write"])
@@ -10,8 +10,8 @@ when the last fault has been healed. Here writes worked at first, but have not r
 >>> attempts.failing_since_recovery()
 {'write': 'no leader'}
 
-The clients write to the table, and the harness reads it to decide when the system works again. Clients may be
-forked processes, so the table is a ctypes structure of fixed size, which can be put in shared memory.
+Clients may be forked processes, so the table is a ctypes structure of fixed size, which can be put in shared
+memory.
 """
 
 from __future__ import annotations
@@ -49,7 +49,6 @@ class _Entry(Structure):
     last_answered: int
     """The start time of the newest call that got an answer, which may have been an error."""
     error: str
-    """The text of the latest failure."""
 
 
 class Attempts(Structure):
@@ -105,7 +104,6 @@ class Attempts(Structure):
         }
 
     def have_all_recovered(self) -> bool:
-        """Return whether every kind has succeeded in the recovery phase."""
         return all(entry.has_succeeded_in_recovery for entry in self._entries if entry.name)
 
     def failing_since_recovery(self) -> dict[str, str]:
@@ -127,7 +125,6 @@ class Attempts(Structure):
 
 
 def _list_causes(error: BaseException | None) -> Iterator[BaseException]:
-    """Yield an error, and then the chain of errors that led to it."""
     seen: set[int] = set()
     while error is not None and id(error) not in seen:
         seen.add(id(error))

@@ -1,7 +1,6 @@
 """Runs the clients of a workload in threads, either in this process or in forked worker processes.
 
-`ClientThreads` and `ClientProcesses` have the same interface: `start` runs a `ClientLoop` for each client's
-number, `stop` ends them, and `failure` is the first exception that one of them raised.
+`ClientThreads` and `ClientProcesses` have the same interface.
 """
 
 from __future__ import annotations
@@ -25,14 +24,11 @@ from dscheck.recording.systems.findings import FindingError
 ClientLoop = Callable[[int, Event], None]
 """Runs the client with the given number until the event is set."""
 _POLL_SECONDS: Final = 0.05
-"""The interval at which a worker process checks for a failed client and a dead parent."""
 _GRACE_SECONDS: Final = 5.0
 """Time for clients to finish their current operation after one has failed or the parent has died."""
 
 
 class ClientThreads:
-    """Clients that run as threads of this process, and so share the GIL."""
-
     def __init__(self, client_loop: ClientLoop) -> None:
         self._client_loop, self._stop_event = client_loop, Event()
         self._threads: list[Thread] = []
@@ -40,7 +36,6 @@ class ClientThreads:
         """The first exception that ended a client."""
 
     def start(self, numbers: Sequence[int]) -> None:
-        """Start a thread for each of these client numbers."""
         for number in numbers:
             thread = Thread(target=self._run, args=[number], name=f"client {number}", daemon=True)
             thread.start()
@@ -100,14 +95,12 @@ class ClientProcesses:
             # The request is never read, so it stays visible in later rounds, until all clients have stopped.
             is_stop_requested = pipe.poll(_POLL_SECONDS)
             if (is_stop_requested and threads.stop(_POLL_SECONDS)) or threads.failure:
-                # The only reply: the error, or None after a clean stop.
                 pipe.send(threads.failure and _make_portable(threads.failure))
                 break
         threads.stop(_GRACE_SECONDS)
 
     @property
     def failure(self) -> DscheckError | None:
-        """The first error that a worker reported."""
         self._receive_replies()
         return next(filter(None, self._replies.values()), None)
 
@@ -138,10 +131,7 @@ class ClientProcesses:
 
 
 def _make_portable(error: BaseException) -> DscheckError:
-    """Return an error that can be pickled for the parent.
-
-    A `FindingError` reports a violation that a client has observed in the system, so it keeps its class.
-    """
+    """Return an error that can be pickled for the parent. A finding keeps its class."""
     return error if isinstance(error, FindingError) else DscheckError(format_error(error))
 
 
@@ -154,7 +144,6 @@ def format_error(error: BaseException) -> str:
 
 
 def _join_all(running: Sequence[Thread | BaseProcess], seconds: float) -> bool:
-    """Wait for threads or processes, and return whether all of them ended within `seconds`."""
     deadline = monotonic() + seconds
     for worker in running:
         worker.join(max(0.0, deadline - monotonic()))

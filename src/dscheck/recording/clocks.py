@@ -34,7 +34,6 @@ class Clock:
         }
 
     def set_offset(self, seconds: int) -> None:
-        """Set the clock `seconds` ahead of the real time."""
         # of fixed width and written in place, so that a server never finds the file empty
         os.pwrite(self._file.fileno(), b"%+05d\n" % seconds, 0)
 

@@ -4,11 +4,10 @@
 
 Each time that this fault is due, one of the three nodes is drawn, say b. `docker kill b` runs, and five
 seconds later `docker start b`. The heal command runs even after an error or Ctrl-C, so that the user's
-cluster is not left broken. `commands` parses and runs the commands.
+cluster is not left broken.
 
-The private methods that choose targets and run commands are also used by the modules `nodes` and `run`, which
-inject the faults of a recording. They have an underscore because users subclass `CommandFault`, and a public
-name could clash with one of theirs.
+Other modules use some private methods of `CommandFault`. They have an underscore because users subclass it,
+and a public name could clash with one of theirs.
 """
 
 from __future__ import annotations
@@ -173,9 +172,8 @@ class CommandFault:
     ) -> Iterator[bool]:
         """Inject the fault, yield whether that succeeded, and heal it. Raises HealError."""
         with interrupt_once() as defer_signals:
-            # `interrupt_once` turns the first signal into KeyboardInterrupt. Later signals, and all signals
-            # after `defer_signals()`, wait until the block ends, so none can interrupt the heal command. The
-            # first one may arrive just before that call, and so healing needs a `finally` of its own.
+            # No signal may interrupt the heal command. The first one may arrive just before
+            # `defer_signals()`, so healing needs a `finally` of its own.
             try:
                 try:
                     yield self._run("inject", targets, system, report)
@@ -189,7 +187,6 @@ class CommandFault:
     def _run(self, step: str, targets: Sequence[str], system: System, report: Callable[[str], None]) -> bool:
         """Run the inject or heal command, report its failures, and return whether there were none."""
         arguments = self._arguments[step]
-        # NODE is the text `{node}`. A command without it runs once.
         nodes = targets if NODE in " ".join(arguments) else [""]
         commands = [[argument.replace(NODE, node) for argument in arguments] for node in nodes]
         with interrupt_once() as defer_signals:

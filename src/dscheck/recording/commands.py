@@ -41,8 +41,6 @@ _MAX_OUTPUT_BYTES: Final = 2_000
 
 @dataclass(frozen=True, slots=True)
 class Completed:
-    """A command that has ended."""
-
     problem: str
     """Such as "exited with status 1"; empty if it succeeded."""
     output: str
@@ -86,7 +84,6 @@ def _find_script(arguments: Sequence[str]) -> str:
 
 
 def require_safe_name(name: str) -> None:
-    """Raise DscheckError unless a node's name can be put into any argument."""
     if not _NODE_NAME.fullmatch(name):
         raise DscheckError(
             f"{name!r} cannot be the name of a node: with `--node-names`, give names that start with a "

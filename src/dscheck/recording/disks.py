@@ -69,13 +69,11 @@ def delay_syncs(processes: Sequence[int], log: Path) -> Iterator[None]:
 
 
 def count_delayed_syncs(log: Path) -> int:
-    """Return the number of syncs that `delay_syncs` has delayed, according to its log."""
     calls = "|".join(_SYNC_CALLS.split(",")).encode()
     return len(re.findall(rb"\b(?:%s)\(" % calls, log.read_bytes())) if log.exists() else 0
 
 
 def require_strace() -> None:
-    """Raise DscheckError unless strace can attach to an idle process."""
     with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as idle, NamedTemporaryFile() as log:
         try:
             with delay_syncs([idle.pid], Path(log.name)):
@@ -88,7 +86,6 @@ class Disk:
     """A file system for all of a system's data. Only synced writes are certain to survive a power loss."""
 
     def __init__(self, image: Path, folder: Path) -> None:
-        """Create an ext4 image and mount it on `folder`. Raises DscheckError if that fails."""
         self._image, self.folder = image, folder
         with image.open("wb") as file:
             file.truncate(_IMAGE_BYTES)

@@ -10,13 +10,6 @@ network is a set of arguments for `Network.shape`. With node 2 as the leader:
 {'cut': [(2, 0), (2, 1), (0, 2), (1, 2)]}
 
 The first loses 30 % of the traffic. The second cuts these links, each from one node to another.
-
-A run calls `create_network` before it starts the servers, and `prepare` for each injection. Nodes are
-numbered from 0 here, and from 1 in messages.
-
-The *system* is what is being tested. It has one entry of `servers` for each node, and its `network` has one
-*host* for each node, which is that node's address and clock. `Network.shape` replaces the current network
-faults by those in its arguments, so a call without arguments heals them all.
 """
 
 from __future__ import annotations
@@ -51,7 +44,6 @@ _CLOCK_SKEW_SECONDS: Final = 60
 
 @contextmanager
 def _kill(system: System, nodes: Sequence[int]) -> Iterator[None]:
-    """Crash the servers, and restart them after the block."""
     for node in nodes:
         system.servers[node].kill()
     yield
@@ -60,7 +52,6 @@ def _kill(system: System, nodes: Sequence[int]) -> Iterator[None]:
 
 @contextmanager
 def _shut_down(system: System, nodes: Sequence[int]) -> Iterator[None]:
-    """Shut the servers down gracefully, and restart them after the block."""
     for node in nodes:
         system.servers[node].stop(system.stop_signal)
     yield
@@ -69,7 +60,6 @@ def _shut_down(system: System, nodes: Sequence[int]) -> Iterator[None]:
 
 @contextmanager
 def _pause(system: System, nodes: Sequence[int]) -> Iterator[None]:
-    """Suspend the servers with SIGSTOP, and resume them after the block."""
     with ExitStack() as servers:
         for node in nodes:
             servers.enter_context(system.servers[node].paused())
@@ -78,7 +68,6 @@ def _pause(system: System, nodes: Sequence[int]) -> Iterator[None]:
 
 @contextmanager
 def _skew_clocks(system: System, nodes: Sequence[int]) -> Iterator[None]:
-    """Move the nodes' clocks ahead, and back after the block."""
     clocks = [clock for node in nodes if (clock := system.network.hosts[node].clock)]
     for clock in clocks:
         clock.set_offset(_CLOCK_SKEW_SECONDS)
@@ -102,7 +91,6 @@ def _fail_over(system: System, nodes: Sequence[int]) -> Iterator[None]:
 
 @contextmanager
 def _cut_power(system: System, nodes: Sequence[int]) -> Iterator[None]:
-    """Crash all servers and discard their unsynced writes. Restart them after the block."""
     with _kill(system, nodes):
         assert system.disk is not None
         # The servers' diagnostic output is on the same disk, and is needed to explain a failure.
@@ -115,7 +103,6 @@ def _cut_power(system: System, nodes: Sequence[int]) -> Iterator[None]:
 
 @contextmanager
 def _shape_network(network: Network, faults: Mapping[str, Any]) -> Iterator[None]:
-    """Apply network faults during the block."""
     network.shape(**faults)
     yield
     network.shape()
@@ -152,17 +139,11 @@ FAULTS: Final = (
     POWER,
     *_NETWORK_FAULTS,
 )
-"""The names of all faults."""
 
 
 def create_network(faults: Sequence[str], system_type: type[System], size: int) -> Network:
-    """Return a network with one host for each node, which supports these faults.
-
-    Raises DscheckError, with the reason, if a fault is not possible.
-
-    `size` is the number of nodes. For a `clock` fault, each host also gets a clock that libfaketime can
-    shift.
-    """
+    """Return a network with one host for each of `size` nodes. Raises DscheckError if a fault is not
+    possible."""
     if FAILOVER in faults and not system_type.supports_failover:
         raise DscheckError(
             f"failover is not possible: {system_type.name} does not support promoting a replica; redis does"
@@ -220,7 +201,6 @@ def build_shape(fault: str, nodes: Sequence[int]) -> Mapping[str, Any]:
 
 
 def get_duration(system: System) -> float:
-    """Return the duration of each fault, in seconds."""
     return _SINGLE_NODE_FAULT_SECONDS if len(system.servers) == 1 else system.election_seconds
 
 
@@ -270,7 +250,6 @@ def prepare(
         description, effect = "all nodes", _cut_power(system, targets)
     else:
         description = f"node {', '.join(str(node + 1) for node in sorted(targets))}"
-        # `kind` is the name without its target: `kill` for `kill:leader`.
         effect = _SERVER_FAULTS[fault.kind](system, targets)
     return description, _observe(effect, system, fault, targets)
 
@@ -305,7 +284,6 @@ def _count_effects(fault: str, system: System) -> int | None:
 
 
 def suggest_remedy(fault: str) -> str:
-    """Return advice for a fault that never took effect."""
     if fault.startswith(SLOW_DISK):
         return "the server did not sync during the fault: record for longer, or make it sync"
     if fault in _NETWORK_FAULTS:
@@ -317,6 +295,5 @@ def suggest_remedy(fault: str) -> str:
 
 
 def require_servers(system: System) -> None:
-    """Raise DscheckError unless dscheck started the system's servers, which faults require."""
     if not system.servers:
         raise DscheckError(f"cannot inject faults into {system.name}: it has no server")

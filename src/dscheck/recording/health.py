@@ -12,7 +12,6 @@ from dscheck.recording.systems.system import System
 from dscheck.recording.systems.urls import split_nodes
 
 _LOG_LINES: Final = 10
-"""The number of lines from the end of a failed node's log that the report shows."""
 _MAX_LINE_CHARS: Final = 300
 
 
@@ -22,7 +21,6 @@ def is_users_server(system: System) -> bool:
 
 
 def count_nodes(system: System) -> int:
-    """Return the number of nodes: those in the URL of a user's server, or those that dscheck started."""
     return len(split_nodes(system.url)) if is_users_server(system) else len(system.network.hosts)
 
 
@@ -38,13 +36,12 @@ def list_silent_nodes(system: System, absent: Collection[int] | None = None) -> 
 
 
 def is_healthy(system: System, absent: Collection[int] | None = None) -> bool:
-    """Return whether no node is silent, and all agree on a leader if the system is known to have one."""
     needs_leader = system.has_leader and not is_users_server(system)  # a URL may not reveal its leader
     return not list_silent_nodes(system, absent) and (not needs_leader or system.leader() is not None)
 
 
 class NodeMonitor:
-    """Watches the servers that are running when it is created, and those that steps start later."""
+    """Watches the servers that are running when it is created, and those that own steps start later."""
 
     def __init__(self, system: System) -> None:
         self._system, self._has_steps = system, bool(list_steps(type(system)))
@@ -58,7 +55,6 @@ class NodeMonitor:
         return self._watched
 
     def list_failed_nodes(self) -> list[int]:
-        """Return the nodes that have exited by themselves, or have not come back after a fault."""
         return [node for node, server in self._servers.items() if server.describe_failure()]
 
     def list_failures(self, redact: Callable[[str], str]) -> list[NodeFailure]:

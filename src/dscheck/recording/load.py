@@ -1,27 +1,14 @@
-"""The clients of a recorded run. The *harness*, which drives the run and its faults, uses them as a `Load`.
+"""The clients of a recorded run, as a `Load` of the harness.
 
-Each client has a thread, in which it calls the workload's `act` again and again; one such call is a *step*.
-The run's seed and the client's number decide its random choices.
-
-After the last fault comes the *recovery phase*, in which the harness waits until calls succeed again, and
-then stops the clients. One further client for each node, a *final reader*, then calls the workload's
-`finish`, which reads all data.
+Each client has a thread, in which it repeats workload steps. The seed and the client's number decide its
+random choices. In the recovery phase, one further client for each node, a *final reader*, calls the
+workload's `finish`. Its thread makes one attempt for each request of the harness.
 
 A client's node is its number modulo the number of nodes. With 8 clients and 3 nodes, the numbers are:
 
     1 to 8      the clients
     9 to 11     the final readers of the nodes 0, 1 and 2
     from 12 on  further sessions, for clients that a `Router` moves to another node
-
-A *session* is a connection to one node. A client's `Router` opens another if that node is not the leader.
-
-`start` starts the clients. After the last fault, the harness calls:
-
-1. `begin_recovery`, and then `probe` while `list_unrecovered` or `list_unanswered` shows a problem.
-2. `stop`, to end the clients.
-3. `reset_final_reads`, and `start_final_read` for each node, which queues a request for the reader's thread.
-   That thread makes one attempt, enters the result in `final_reads`, and removes its node from `_reading`.
-4. `wait_until_idle`, which waits until `_reading` is empty. A failed attempt may then be requested again.
 """
 
 from __future__ import annotations
@@ -63,7 +50,6 @@ class SessionLoad(Load):
     """What real and simulated clients of a `System` share: the statistics of their calls, and final reads."""
 
     advice_on_answers = ", and see the node's log"
-    """Appended to the advice that the user gets if a node does not answer its requests."""
 
     def __init__(self, system: System, workload: Workload, recorder: Recorder, names: Sequence[str]) -> None:
         self._system, self._workload, self._names = system, workload, names
@@ -83,11 +69,9 @@ class SessionLoad(Load):
             attempts.begin_recovery()
 
     def list_unrecovered(self) -> Mapping[str, str]:
-        """Return the functions that once succeeded but have only failed in recovery, with their errors."""
         return self.progress.attempts.failing_since_recovery()
 
     def has_untried_function(self) -> bool:
-        """Whether some function has not succeeded in the recovery phase, though it may only be rare."""
         return not self.progress.attempts.have_all_recovered()
 
     def list_unanswered(self) -> Sequence[Unanswered]:
@@ -98,14 +82,11 @@ class SessionLoad(Load):
         ]
 
     def reset_final_reads(self, *, is_settled: bool) -> None:
-        # `is_settled` means that the nodes are healthy and have had time to catch up. Before that, a missing
-        # write may only be late. And a user's own `finish` may read only a part of the data. In neither case
-        # may a missing write count as lost.
+        # Until the nodes have settled, a missing write may only be late. And a user's own `finish` may read
+        # only a part of the data. In neither case may a missing write count as lost.
         self._marks_final_reads = is_settled and is_built_in(self._workload.finish)
 
     def _attempt_final_read(self, node: str, client: Client) -> None:
-        """Call the workload's `finish` once, and enter the result in `final_reads`."""
-        # `NoEffect` is a definite failure, and `session.errors` are those of the system's driver.
         expected_errors: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
         position = dict(client.memory)  # the workload keeps there how far it has read
         try:
@@ -164,7 +145,6 @@ class RealLoad(SessionLoad):
         self.clients.start(range(1, self._client_count + 1))
 
     def raise_failure(self) -> None:
-        """Raise the first exception that has ended a client, if any."""
         if failure := self.clients.failure or self._readers.failure:
             raise failure
 
@@ -178,11 +158,8 @@ class RealLoad(SessionLoad):
         self._clock.advance(_PROBE_INTERVAL)
 
     def stop(self) -> bool:
-        """Stop the clients, and return whether all have ended.
-
-        A timeout counts against a node until a later call to it is answered. While the clients stop, no later
-        call would come. So `is_recovering`, which enables the counting, is off during that time.
-        """
+        """A timeout counts against a node until a later call to it is answered. While the clients stop, no
+        later call would come. So `is_recovering`, which enables the counting, is off during that time."""
         if self._have_stopped is None:
             for replies in self._replies:
                 replies.is_recovering = False
@@ -192,10 +169,7 @@ class RealLoad(SessionLoad):
         return self._have_stopped
 
     def wait_until_idle(self, timeout: int) -> bool:
-        """Wait for the final reads, and return whether all have ended.
-
-        A long run has much to read, so the time limit starts again for as long as reads succeed.
-        """
+        """A long run has much to read, so the time limit starts again for as long as reads succeed."""
         while True:
             successes = self.count_successes()
             if self._clock.advance(timeout + int(CLIENT_TIMEOUT_SECONDS * SECOND), lambda: not self._reading):

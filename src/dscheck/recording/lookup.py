@@ -22,7 +22,6 @@ from dscheck.common.spelling import suggest
 
 
 def parse_file_path(name: str) -> Path:
-    """Return the file part of a name such as `./mine.py:Mine`."""
     return Path(f"{name.rpartition('.py')[0]}.py")
 
 

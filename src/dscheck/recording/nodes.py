@@ -1,30 +1,8 @@
-"""The servers of a recorded run, behind the interface `Nodes` of `dscheck.harness`, which runs the faults.
+"""The servers of a recorded run, as the `Nodes` of the harness.
 
 Faults come in *rounds*. With `--fault kill --fault pause`, a round is half a second without faults, then a
 kill, then a pause. Faults never overlap: each waits for healthy nodes, and for an operation to succeed after
-the previous one. `draw_rounds` yields a *step* for each, with its time, duration and targets. The harness
-then waits until `is_ready_for` that step, and injects it with `prepare`.
-
-A fault is either built in (`faults`), or a user's pair of commands (`CommandFault`), called a *command* here.
-Or it is a method that the system declares (`steps`), called an *own step*.
-
-For each step, the harness makes these calls:
-
-    is_ready_for(step)    until it is true; it stores the leader that it finds
-    give_up(step)         instead of the rest, if the nodes do not become ready in time
-    find_leader(step)     returns the stored leader, for a fault that aims at it
-    prepare(step, ...)    returns a context: entering it injects the fault, and leaving it heals the fault
-
-`prepare` gets a `Fault`, the record of this occurrence, and fills it in. `detail` describes it in the
-history, `has_struck` says that it took effect, and `is_over` that the harness need not wait before healing
-it.
-
-The harness also reads two inherited attributes. `interruption` is a `Doubt`, a reason with a remedy: once it
-is set, no further fault is injected. `is_healed` is false if a fault may still be in effect after its end.
-
-A command's `_target` is the ending of its name, as in `crash:leader`. It `_has_targets` if its command line
-names a node; otherwise it runs once, for the whole system. A node is *silent* if it does not respond to a
-health check, and has *failed* if it has exited by itself, or has not come back after a fault.
+the previous one. A fault is built in, a user's pair of commands, or an own step.
 """
 
 from __future__ import annotations
@@ -56,16 +34,11 @@ from dscheck.recording.steps import call_step, explain_unfinished, list_absent_n
 from dscheck.recording.systems.system import System
 
 _ROUND_INTERVAL: Final = SECOND // 2
-"""The fault-free time before each round of faults."""
 _QUOTED_NODES: Final = 3
 
 
 class RealNodes(Nodes):
-    """The nodes of a started `System`.
-
-    `report` shows a message to the user. `timeout` is the time to recover, in seconds. `session_errors` are
-    the exceptions by which the system's client reports a failed request.
-    """
+    """`report` shows a message to the user. `timeout` is the time to recover, in seconds."""
 
     def __init__(
         self,
@@ -89,11 +62,8 @@ class RealNodes(Nodes):
     def draw_rounds(
         self, names: Sequence[str], harness: Harness, duration: int, seed: int
     ) -> Iterator[FaultStep]:
-        """Yield rounds until `duration` has elapsed. Each has one step for each fault in `names`.
-
-        Times are in nanoseconds. All steps of a round get the same time, the earliest at which they may
-        begin.
-        """
+        """Yield rounds until `duration` has elapsed. All steps of a round get the earliest time at which they
+        may begin."""
         rng = Random(seed)
         while names:
             time = min(harness.elapsed + _ROUND_INTERVAL, duration)
@@ -102,11 +72,7 @@ class RealNodes(Nodes):
                 return
 
     def _draw_step(self, fault: str, time: int, rng: Random) -> FaultStep:
-        """Choose the duration and the targets of a fault.
-
-        The leader is not known yet, so a fault that aims at it gets all nodes as candidates. The trigger
-        "healthy" makes the harness wait for `is_ready_for`.
-        """
+        """The leader is not known yet, so a fault that aims at it gets all nodes as candidates."""
         if command := self._commands.get(fault):
             seconds, targets = command.seconds, command._draw_targets(self._system, rng) or self.names
         elif fault in self._own_steps:
@@ -124,7 +90,6 @@ class RealNodes(Nodes):
         return is_healthy(self._system)
 
     def is_ready_for(self, step: FaultStep) -> bool:
-        """Return whether the leader is known or, if the fault needs none, whether all nodes respond."""
         system, command = self._system, self._commands.get(step.fault)
         if command and command._target != "leader":
             return not list_silent_nodes(system)
@@ -134,10 +99,8 @@ class RealNodes(Nodes):
         return self._leader is not None
 
     def give_up(self, step: FaultStep) -> None:
-        """Report a fault that was not injected. A built-in one ends the faults of the run.
-
-        A user's server may need long to come back, so after a command the next one is still tried.
-        """
+        """A built-in fault ends the faults of the run. But a user's server may need long to come back, so
+        after a command the next one is still tried."""
         if step.fault in self._commands:
             self._report(
                 f"{step.fault} was not injected: a node did not respond, or no single leader was known"
@@ -253,7 +216,6 @@ class RealNodes(Nodes):
         return [self.names[node] for node in list_silent_nodes(self._system)]
 
     def report_logs(self, names: Sequence[str], redact: Callable[[str], str]) -> None:
-        """Show the end of the logs of these nodes, which did not recover."""
         for name in names[:_QUOTED_NODES]:
             if log := remove_colours(self._monitor.quote_log(self.names.index(name), redact)):
                 self._report(f"{name} at the end of the run:")
@@ -261,7 +223,7 @@ class RealNodes(Nodes):
                     self._report(f"  log: {line}")
 
     def collect_failures(self, redact: Callable[[str], str]) -> list[NodeFailure]:
-        """Return the nodes that have exited by themselves or have not come back. Each is a violation.
+        """Return the nodes that have failed.
 
         If the run has commands, one of them may have stopped the node. Then none is returned, and
         `interruption` makes the verdict undecided instead.

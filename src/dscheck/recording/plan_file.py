@@ -1,6 +1,6 @@
 """Writes and reads the `plan.json` of a recorded run, from which `record --plan` repeats it.
 
-The file has the run's options, and the faults that it injected, with times in nanoseconds. In part:
+The file has the run's options, and the faults that it injected. In part:
 
     {"system": "redis", "system_options": {"nodes": 3, ...}, "workload": "cas", "load_options": {...},
      "plan": {"seed": 0, "steps": [{"time": 501694395, "fault": "kill", "nodes": ["node 1"], ...}]}}
@@ -45,46 +45,35 @@ _SHAPE: Final = {
     "plan": dict,
     **PLACE_SHAPE,
 }
-"""The file's fields and their types. `(str, None)` also allows null, and "*" stands for any key."""
 SYSTEM_OPTIONS: Final = tuple(_SYSTEM_OPTIONS)
 LOAD_OPTIONS: Final = tuple(_LOAD_OPTIONS)
 
 
 class SavedPlan(NamedTuple):
-    """What is needed to record a run again."""
-
     system: str
-    """The system under test: a built-in name, or `file.py:Class`."""
+    """A built-in name, or `file.py:Class`."""
     has_url: bool
     """Whether the run used a user's server, whose URL must be given again."""
     system_options: Mapping[str, Any]
-    """Arguments of `Run`, the class that starts the system and injects the faults, by name."""
+    """Arguments of `Run`, by name."""
     workload: str
-    """What the clients do: a built-in name, or `file.py:Class`."""
+    """A built-in name, or `file.py:Class`."""
     load_options: Mapping[str, Any]
-    """Arguments of the `Workload`, such as the number of clients, by name."""
+    """Arguments of `Run` and of the workload, such as the number of clients, by name."""
     commands: list[str]
     """The names of the faults that the user has defined by shell commands. The commands are not saved."""
     node_names: list[str]
     """The names by which those commands refer to the nodes, if the user has chosen them."""
     plan: Plan
-    """The seed, and a *step* for each fault: its time, its duration and its nodes."""
 
     @property
     def faults(self) -> list[str]:
-        """The names of the faults that its steps inject."""
         return list(dict.fromkeys(step.fault for step in self.plan.steps if isinstance(step, FaultStep)))
 
 
 def check_steps(plan: Plan, targets: Mapping[str, Sequence[str]]) -> None:
-    """Raise DscheckError unless each step is one of a run's faults, on nodes that this fault can hit.
-
-    `targets` maps the name of each of the run's faults to the names of those nodes.
-
-    The plans of `simulate` can also have calls as steps, and faults that wait for a message or a write. A
-    recorded run supports only the trigger "healthy": such a fault waits until the nodes are healthy, and the
-    system has recovered from the previous fault.
-    """
+    """Raise DscheckError unless each step is one of a run's faults, on the nodes that `targets` has for that
+    fault."""
     for index, step in enumerate(plan.steps):
         if not isinstance(step, FaultStep) or step.trigger != "healthy":
             problem = 'a recorded run takes only faults, with the trigger "healthy"'

@@ -1,17 +1,7 @@
 """Starting, signalling and stopping server processes. None outlives dscheck, however it exits.
 
-`Server` is the main class. It does not run its command as a child of dscheck, but below a `supervisor`
-process, which kills the command and all its descendants if dscheck dies. The functions after it are what
-systems need to start a server: finding programs and ports, running set-up commands, and waiting.
-
-The supervisor is a Python script, and `Server` exchanges lines of JSON with it:
-
-    to the supervisor     {"command": [...], "options": {...}, "parent": 4711}    4711 is dscheck's own id
-    from the supervisor   {"pid": 4720}, or {"error": [...]}                      when the command starts
-    from the supervisor   {"status": 0}                                           when that process exits
-
-On Linux, the supervisor adopts any daemon that the command leaves behind, so all processes of the server are
-its descendants. It exits, with the command's status, when none of them is left or the command has failed.
+A `Server` does not run its command as a child of dscheck, but below the script `supervisor`, which has their
+protocol. The other functions are what systems need to start a server.
 """
 
 from __future__ import annotations
@@ -49,9 +39,8 @@ from dscheck.recording.supervisor import parent_of as parent_of
 _TIMEOUT_SECONDS: Final = 60.0
 """The time limit for a server to stop, and by default to start."""
 _start_timeout: Final[ContextVar[float | None]] = ContextVar("start_timeout", default=None)
-"""The time limit for a start that `limit_starts` has set, if any."""
 _in_step: Final = ContextVar("in_step", default=False)
-"""Whether the calling thread runs a step of the user's system; see `mark_step`."""
+"""Whether the calling thread runs an own step."""
 _WAIT_LONGER: Final = "; to wait longer, use "
 _POLL_SECONDS: Final = 0.02
 _HAS_PROC: Final = sys.platform == "linux"
@@ -249,7 +238,7 @@ class Server:
 
     def _send(self, number: signal.Signals, processes: Sequence[int]) -> None:
         """Signal these processes, and first the server's group if its leader is among them."""
-        group = [-self._pid] if self._pid in processes else []  # a negative id names a group
+        group = [-self._pid] if self._pid in processes else []
         for process in [*group, *processes]:
             with suppress(ProcessLookupError):
                 os.kill(process, number)
@@ -284,7 +273,6 @@ class Server:
                     os.kill(process, by)
 
             def has_exited() -> bool:
-                # `parent_of` is None for a process that has exited
                 return self._has_ended or (_HAS_PROC and not any(map(parent_of, main)))
 
             wait_until(has_exited, _TIMEOUT_SECONDS)
@@ -308,7 +296,6 @@ def split_command(command: str | Sequence[object]) -> list[str]:
 
 
 def get_start_timeout() -> float:
-    """Return the time limit for a server to start, in seconds."""
     return _start_timeout.get() or _TIMEOUT_SECONDS
 
 
@@ -324,7 +311,7 @@ def limit_starts(seconds: float | None) -> Iterator[None]:
 
 @contextmanager
 def mark_step() -> Iterator[None]:
-    """Let servers know that the block is a step of the user's system, and not its setup or a fault."""
+    """Let servers know that the block is an own step, and not the system's setup or a fault."""
     token = _in_step.set(True)
     try:
         yield

@@ -36,7 +36,7 @@ class RealClock(Clock):
             if until is not None and until():
                 return True
             now = self.update()
-            next_due = events[0][0] if events else end  # the heap's first entry starts with its time
+            next_due = events[0][0] if events else end
             if events and next_due <= min(now, end):
                 _, _, action, arguments = heappop(events)
                 action(*arguments)

@@ -1,10 +1,7 @@
 """Moves a client to other nodes while its own node replies that it is not the leader.
 
-Suppose that a client's own node, its *home*, is node 0, which replies "not the leader; try node 2". That
-operation fails, and is not sent again. The client's next steps go to node 2, and after 0.1 s to node 0 again.
-
-A *step* is one call of the workload's `act`. The client's loop calls `choose_client` before each step, and
-`handle` after each error.
+Suppose that a client's home node is node 0, which replies "not the leader; try node 2". That operation fails,
+and is not sent again. The client's next workload steps go to node 2, and after 0.1 s to node 0 again.
 """
 
 from __future__ import annotations
@@ -55,7 +52,7 @@ class Router:
         self._return_time = 0.0
 
     def choose_client(self) -> Client:
-        """Return the client for the next step. Call this in the client's thread."""
+        """Return the client for the next workload step. Call this in the client's thread."""
         is_staying_away = self._next_node == self._node and self._node != self._home
         if is_staying_away and monotonic() > self._return_time:
             self._next_node = self._home
@@ -81,7 +78,7 @@ class Router:
         The client moves on if its node is not the leader, or if it is away from home and has lost its
         connection. It goes to the node that a redirect names, or else to the following one.
         """
-        # `NoEffect` means that the operation definitely failed. After any other error, the session is closed.
+        # After any error but `NoEffect`, the session is closed.
         is_unreachable = not isinstance(error, NoEffect) or not self._clients[self._node].session.is_open
         if isinstance(error, NotLeader) or (is_unreachable and self._node != self._home):
             leader = error.leader if isinstance(error, NotLeader) else None

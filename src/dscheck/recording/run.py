@@ -1,23 +1,14 @@
-"""A recording run: starts a system, drives it with a workload and faults, and writes a results folder.
+"""A test run in real time: starts a system, drives it with a workload and faults, and writes a folder.
 
-`Run.record` is the entry point. It creates the network, starts the system and lets the workload create its
-tables. Then it starts the clients, and `dscheck.harness` injects the faults and takes the final reads. The
-folder gets the servers' logs, and:
+`Run.record` creates the network, starts the system and lets the workload create its tables. Then it starts
+the clients, and the harness injects the faults and takes the final reads. The folder gets the servers' logs,
+and:
 
-    history.jsonl  the operations; its header has the *account*, which says what was and was not tested
+    history.jsonl  the operations, with the account in its header
     plan.json      the options and the injected faults, from which the run can be repeated
     run.json       the system's version, the settings and the account
 
 The system under test is called `database` here, whatever its kind.
-
-* The *load* is the clients, each of which repeats *steps* of the workload. A `Session` is one connection. It
-  raises `NoEffect` for a call that certainly had no effect, and its `errors` are its other expected errors.
-* A *plan* lists steps of faults with their times. Without one, faults are drawn at random, in *rounds* that
-  each inject a fault and end it. The harness's *nemesis* performs them.
-* In the *recovery phase*, the faults have ended. The run waits until the system works, and then takes the
-  *final reads*, which show whether data was lost.
-* A *finding* is a violation that no recorded result shows, such as a table that is gone. A node *failure* is
-  a server that exited by itself. Both are stored with the history.
 """
 
 from __future__ import annotations
@@ -73,13 +64,10 @@ HISTORY_FILE: Final = "history.jsonl"
 _METADATA_FILE: Final = "run.json"
 """The description of a run, written last."""
 _RECOVERY_TIMEOUT_SECONDS: Final = 30.0
-"""The default of `Run.recovery_timeout`."""
 _UNREPORTED_EXTRA_SECONDS: Final = 10
 """A plan may outlast `Run.seconds` by this much before the user gets a message about it."""
 _FILL_INTERVAL: Final = SECOND // 4
-"""The time between calls of `Workload.fill`, which adds rows for future keys."""
 _RETRY_INTERVAL: Final = 20 * MILLISECOND
-"""The pause between attempts at a final read."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -204,7 +192,6 @@ class Run:
         return [fault if isinstance(fault, str) else fault.name for fault in self.faults]
 
     def _check_faults(self, database: System, report: Callable[[str], None]) -> None:
-        """Raise DscheckError unless the faults and the plan fit the system's nodes."""
         names = name_nodes(count_nodes(database))
         # The nodes that each fault can hit: all of them, unless a command has its own list.
         targets: dict[str, Sequence[str]] = dict.fromkeys(self._fault_names, names)
@@ -223,7 +210,6 @@ class Run:
                 report(f"the run lasts until the plan's last step, at {seconds:.0f} s")
 
     def _validate(self) -> None:
-        """Raise DscheckError if the settings contradict each other, or the system does not support them."""
         require_offered(self.database, self.workload)
         select_steps(self.database, (fault for fault in self.faults if isinstance(fault, str)), FAULTS)
         for fault in self.faults:
@@ -247,7 +233,6 @@ class Run:
             raise DscheckError(f"clients {qualifier} must share one process: remove `--processes`")
 
     def _describe_settings(self) -> dict[str, Any]:
-        """Return the settings that are needed to reproduce the load."""
         workload = self.workload
         load = {
             "workload": get_workload_name(workload),
@@ -270,7 +255,7 @@ class Run:
         """
         if count_nodes(database) > 1:
             return True
-        # SYSTEMS has the built-in systems. One that dscheck starts itself has no hidden replicas.
+        # A built-in system that dscheck starts itself has no hidden replicas.
         is_users_system = bool(self.url) or format_system_source(self.database) not in SYSTEMS
         level = _get_promised_level(database, self.workload) or database.level
         return is_users_system and level not in ("linearizable", "strict-serializable")
@@ -294,7 +279,6 @@ class Run:
             rate=self.rate,
             seed=self.seed,
         )
-        # `settle` is how long the final reads wait for the replicas to catch up.
         rules = RecoveryRules(
             timeout=to_nanoseconds(timeout),
             has_final_read=has_final_read(self.workload),
@@ -303,7 +287,6 @@ class Run:
         )
         harness = Harness(Environment(clock, nodes, load), rules)
         findings: list[Finding] = []
-        # The clock calls this while it waits, so that an error in a client ends the run.
         clock.check = load.raise_failure
         try:
             with recorder, closing(load):
@@ -351,7 +334,6 @@ class Run:
         nodes: RealNodes,
         load: RealLoad,
     ) -> None:
-        """Wait until the clients work, and then run the given plan, or else rounds of faults."""
         duration = to_nanoseconds(self.seconds)
         harness.start(self.plan.steps if self.plan else ())
         # No leader was found at the start, but the first election may only be slow. So wait until a step
@@ -368,11 +350,8 @@ class Run:
         expected_errors: tuple[type[BaseException], ...] = (NoEffect, *session.errors)
 
         def fill() -> None:
-            """Add rows for future keys, and schedule the next call, until the clients' time is over.
-
-            Some workloads move on to new keys, whose rows must exist first. Nothing is added while the
-            nemesis is in the middle of a step. `recovery_time` is None until the recovery phase.
-            """
+            """Add rows for future keys, which must exist before a workload moves on to them, and schedule the
+            next call."""
             if harness.recovery_time is None and harness.elapsed < duration:
                 try:
                     if not harness.nemesis.is_running_step:
@@ -413,7 +392,6 @@ class Run:
 
 
 def require_offered(system: type[System], workload: Workload) -> None:
-    """Raise DscheckError unless the system has the interface that the workload needs."""
     if (needs := workload.needs) not in system.offers:
         advice = f"use `--workload {system.default_workload}`"
         if get_workload_name(workload) == system.default_workload:
@@ -424,16 +402,12 @@ def require_offered(system: type[System], workload: Workload) -> None:
 
 
 def _get_promised_level(system: System, workload: Workload) -> str | None:
-    """Return the consistency level that the history should satisfy, if the workload or system names one."""
     return workload.verify_level or system.consistency_names.get(system.level)
 
 
 def build_header(system: System, workload: Workload, *, has_faults: bool) -> dict[str, Any]:
-    """Return the header of a run's history.
-
-    Its *hints* are for the checker. WHOLE_FINAL_READS says that the final reads cover all data, so that a
-    missing write is lost. That is known only of a built-in `finish`, the workload's method that makes them.
-    """
+    """WHOLE_FINAL_READS says that the final reads cover all data, so that a missing write is lost. That is
+    known only of a built-in `finish`."""
     header = workload._build_header(system, has_faults=has_faults)
     hints = {
         WHOLE_FINAL_READS: has_final_read(workload) and is_built_in(workload.finish),
@@ -444,7 +418,6 @@ def build_header(system: System, workload: Workload, *, has_faults: bool) -> dic
 
 @contextmanager
 def _announce_start_logs(folder: Path, report: Callable[[str], None]) -> Iterator[None]:
-    """If the servers fail to start, say where their logs are."""
     try:
         yield
     except DscheckError:
@@ -467,7 +440,6 @@ def _tolerate_leftover_schema(folder: Path, report: Callable[[str], None]) -> It
 
 @contextmanager
 def _explain_errors(session: Session, folder: Path, report: Callable[[str], None]) -> Iterator[None]:
-    """Convert errors during a run to DscheckError, and report the partial history after Ctrl-C."""
     expected_errors: tuple[type[BaseException], ...] = (NoEffect, *session.errors)
     try:
         yield

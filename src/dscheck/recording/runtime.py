@@ -18,8 +18,6 @@ from typing import Final
 
 
 class Runtime:
-    """The real clock, randomness, ports and folders."""
-
     is_simulated = False
 
     def monotonic_ns(self) -> int:
@@ -39,15 +37,12 @@ class Runtime:
 
     @contextmanager
     def create_folder(self) -> Iterator[Path]:
-        """Yield the temporary folder of a system."""
         with TemporaryDirectory(prefix="dscheck-") as folder:
             yield Path(folder)
 
     def choose_server_class(self, requested: type) -> type:
-        """Return the class to instantiate when a system asks for `requested`, a class of server processes.
-
-        The constructor of `processes.Server` calls this, so that a simulation can substitute its own class.
-        """
+        """Return the class that `processes.Server` instantiates for `requested`, so that a simulation can
+        substitute its own."""
         return requested
 
 
@@ -97,5 +92,4 @@ def sleep(seconds: float) -> None:
 
 
 def token_hex(size: int) -> str:
-    """Return `size` random bytes in hexadecimal, like `secrets.token_hex`."""
     return get_runtime().token_hex(size)

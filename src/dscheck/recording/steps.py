@@ -1,4 +1,4 @@
-"""Methods of a user's `System` that a plan runs like faults: a snapshot, a new member, an upgrade.
+"""Own steps: methods of a user's `System` that a plan runs like faults, such as a snapshot or an upgrade.
 
 >>> class Store:
 ...     @step
@@ -7,7 +7,7 @@
 ['compact']
 
 With `--fault compact`, real and simulated runs call that method through `call_step`. Steps may stop and start
-servers. A node is *absent* while its server is not started: it has not joined yet, or a step has stopped it.
+servers, and so make nodes absent.
 """
 
 from __future__ import annotations
@@ -29,7 +29,6 @@ from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.system import NoEffect, System
 
 _MARK: Final = "dscheck_step"
-"""The attribute by which a step's function is recognised."""
 _FAILED_REQUESTS: Final = (ConnectionError, TimeoutError)
 _Method = TypeVar("_Method", bound=Callable[[Any, int], object])
 

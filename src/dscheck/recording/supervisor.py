@@ -11,8 +11,10 @@ Elsewhere it kills the server's process group.
     output  {"status": 0}, when that process exits
 
 `options` are arguments of `subprocess.Popen`, and `parent` is dscheck's process id. The input may also name a
-`folder`, which is deleted if dscheck dies. The server writes to the supervisor's standard error. On SIGTERM,
-the supervisor kills the tree and exits. Its exit status is the server's, as a shell reports it.
+`folder`, which is deleted if dscheck dies. The server writes to the supervisor's standard error.
+
+The supervisor exits when no descendant is left, or the command has failed. On SIGTERM, it kills the tree
+first. Its exit status is the server's, as a shell reports it.
 """
 
 from __future__ import annotations

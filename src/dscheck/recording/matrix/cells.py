@@ -1,10 +1,7 @@
 """Cells and rows of the isolation matrix, filled from a real database or from the catalogue's model.
 
-A row is one isolation level of one system, and a column is one anomaly. For example, the mark `va` in the
-column of lost updates says that the level prevented them, and that the database aborted a transaction.
-
-A *schedule* is the fixed interleaving of transactions that tests for one anomaly. An *account* says what a
-result rests on; its `exercised` counts what was tested, each count with a unit and a breakdown into `parts`.
+For example, the mark `va` in the column of lost updates says that the level prevented them, and that the
+database aborted a transaction.
 """
 
 from __future__ import annotations
@@ -21,19 +18,14 @@ LEGEND: Final = (
     "X = permitted (X6: in a model, after 6 steps), v = prevented, ? = undecided",
     "w = a transaction waited for a lock, a = the database aborted a transaction",
 )
-"""The meaning of the marks in a cell: first the verdicts, then how an anomaly was prevented."""
 
 
 @dataclass(frozen=True, slots=True)
 class Cell:
-    """The result for one anomaly at one isolation level."""
-
     schedule: Schedule
-    """The transactions that test for the anomaly."""
     mark: str
     """`X`, `v` or `?`, followed by further marks (see `LEGEND`)."""
     summary: str
-    """The result in words."""
     counts: Mapping[str, int | None]
     """The named numbers that the result is based on."""
     model: str
@@ -44,15 +36,12 @@ class Cell:
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One level of one system."""
-
     system: str
     level: str
     cells: tuple[Cell, ...]
 
     @property
     def schedules(self) -> list[Schedule]:
-        """The schedule of each column."""
         return [cell.schedule for cell in self.cells]
 
 
@@ -68,6 +57,5 @@ def sum_accounts(rows: Iterable[Row]) -> Account:
 
 
 def collect_columns(rows: Iterable[Row]) -> list[Schedule]:
-    """Return the schedules that occur in any row, in the order of `SCHEDULES`."""
     names = {schedule.name for row in rows for schedule in row.schedules}
     return [schedule for schedule in SCHEDULES if schedule.name in names]

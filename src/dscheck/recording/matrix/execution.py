@@ -1,4 +1,4 @@
-"""Executes a schedule, a fixed interleaving of SQL transactions, with one thread and connection for each.
+"""Executes a schedule, with one thread and connection for each transaction.
 
 Suppose that transaction 1 has updated a row, and the next step is an update of the same row by transaction 2.
 That step may block until 1 commits, which is a later step. So `execute_schedule` submits the steps in order,
@@ -6,10 +6,6 @@ and goes on when a step has either finished or is blocked.
 
 But a slow step may be waiting for a lock, or the machine may be busy. To distinguish the two, a *probe*
 updates an unrelated table: if its updates finish and the step does not, the step is blocked.
-
-A schedule's `steps` are (transaction number, SQL statement) pairs. The `matrix` command uses the resulting
-`Execution` to decide whether the database allowed an anomaly, or prevented it by blocking or aborting a
-transaction.
 """
 
 from __future__ import annotations
@@ -190,7 +186,6 @@ class _TransactionThread:
 
     @property
     def is_idle(self) -> bool:
-        """Whether all submitted steps have finished."""
         return not self._steps or self.last_step.done()
 
     def submit(self, statement: str) -> Future[Rows]:
@@ -232,7 +227,6 @@ class _TransactionThread:
         return ()
 
     def close(self) -> None:
-        """Disconnect after the last step."""
         self._steps.append(self._thread.submit(self._close))
         self._thread.shutdown(wait=False)
 

@@ -4,13 +4,7 @@
                               G0    G1a   G1b   G1c   OTV   P2    PMP   PMP-w P4
     read-committed            vw    v     v     v     vw    X     X     X     X
 
-A row is an isolation level, and a column is an anomaly. A cell's *mark* begins with `X` if the level permits
-the anomaly, `v` if it prevents it, and `?` if that is undecided. A `w` follows if a transaction waited for a
-lock, and an `a` if one was aborted. A row takes seconds to compute, so the text is printed row by row, in
-columns of a fixed width.
-
-Each anomaly has a `Schedule`: the interleaved transactions that test for it, as in the Hermitage test suite.
-A `Line` is a text with a *role*, such as "heading" or "good", which selects its style in the terminal.
+A row takes seconds to compute, so the text is printed row by row, in columns of a fixed width.
 """
 
 from __future__ import annotations
@@ -30,7 +24,6 @@ from dscheck.recording.matrix.cells import LEGEND, Cell, Row, collect_columns, s
 from dscheck.recording.matrix.schedules import Schedule
 
 _VERDICTS: Final = {"X": Verdict.VIOLATED, "?": Verdict.UNDECIDED, "v": Verdict.HOLDS}
-"""The meaning of a mark's first character: the anomaly is permitted, undecided or prevented."""
 _LEVEL_WIDTH: Final = 26
 _MARK_WIDTH: Final = 6
 _MARKS_PER_LINE: Final = 9
@@ -66,7 +59,6 @@ def _abbreviate(schedule: Schedule) -> str:
 
 
 def format_footer(rows: list[Row]) -> Iterator[Line]:
-    """Yield the legend, and the account: what was tested in all cells together, and any doubts."""
     permitted = {cell.schedule.name for row in rows for cell in row.cells if not cell.mark.startswith("v")}
     for block in (*_build_legend(rows, _abbreviate, shown=permitted), Facts(sum_accounts(rows).facts())):
         yield Line("plain", "")
@@ -80,8 +72,6 @@ def _build_legend(
     anomalies = []
     for schedule in collect_columns(rows):
         anomalies.append(Fact(get_label(schedule), schedule.description, "note"))
-        # `model` is the arguments that select a faulty model with this anomaly. `model_label` is "example",
-        # or says that the model shows only the anomaly's basic form.
         if shown is None or schedule.name in shown:
             anomalies.append(Fact("", f"{schedule.model_label}: dscheck explore {schedule.model}", "note"))
     return [Preformatted([Line("note", text) for text in LEGEND]), Facts(anomalies)]
@@ -97,7 +87,6 @@ def render_page(rows: list[Row]) -> str:
 
 
 def _render_marks(rows: list[Row]) -> str:
-    """Return the table of one system, with a tooltip for each anomaly and each mark."""
     titles = "".join(
         f'<th title="{escape(schedule.description)}">{escape(schedule.name)}'
         for schedule in rows[0].schedules

@@ -1,8 +1,7 @@
 """Fifteen schedules, each of which tests whether an isolation level permits one anomaly.
 
-A *schedule* is a fixed interleaving of the statements of two or three transactions. It starts with two rows:
-id 1 has the value 10, and id 2 has the value 20. In P4, the lost update, two transactions read row 1, and
-then write 11 and 12. If both read 10 and commit, no serial order explains that:
+Each starts with two rows: id 1 has the value 10, and id 2 has the value 20. In P4, the lost update, two
+transactions read row 1, and then write 11 and 12. If both read 10 and commit, no serial order explains that:
 
 >>> [schedule] = [schedule for schedule in SCHEDULES if schedule.name == "P4"]
 >>> both_read_10 = {1: ((1, 10),), 2: ((1, 10),)}  # the rows that steps 1 and 2 returned
@@ -34,14 +33,10 @@ INITIAL_ROWS: Final = {1: 10, 2: 20}
 
 @dataclass(frozen=True, slots=True)
 class Execution:
-    """The outcome of executing a schedule once."""
-
     steps: Steps
-    """The interleaving that was executed."""
     rows: Mapping[int, Rows]
     """The rows that each step returned. Steps are numbered from 1."""
     committed: frozenset[int]
-    """The transactions that committed."""
     final_rows: Mapping[int, int]
     """The final contents of the table: values by id."""
     waited: bool = False
@@ -58,13 +53,13 @@ class Execution:
         return {row[0]: row[1] for row in self.rows.get(step, ())}
 
     def values_read(self, *steps: int) -> list[int]:
-        """Return all values that these steps read, in order."""
         return [value for step in steps for value in self.rows_read(step).values()]
 
 
 @dataclass(frozen=True, slots=True)
 class Schedule:
-    """Transactions that can show one anomaly, and the interleavings to try."""
+    """Two or three transactions that can show one anomaly, and the fixed interleavings of their statements to
+    try."""
 
     name: str
     """Adya's name for the anomaly, or its usual name in the literature."""
@@ -85,7 +80,6 @@ class Schedule:
     """Otherwise, the mutant that has the basic form of the anomaly."""
 
     def shows_anomaly(self, execution: Execution) -> bool:
-        """Return whether an execution has this anomaly."""
         if self.signature:
             return self.signature(execution)
         return (
@@ -110,12 +104,10 @@ class Schedule:
 
     @property
     def model(self) -> str:
-        """The arguments of `dscheck explore` that demonstrate the anomaly."""
         return f"isolation --mutant {self.mutant or self.related_mutant}"
 
     @property
     def model_label(self) -> str:
-        """The label that precedes the `dscheck explore` command."""
         return "example" if self.mutant else "example of its basic form"
 
 

@@ -1,17 +1,13 @@
-"""Builds the isolation matrix: one row for each system and level, one column for each anomaly.
+"""Computes the cells of the isolation matrix.
 
-`compute_rows` is the entry point. For each cell it runs the anomaly's schedule, a fixed interleaving of
-transactions, several times. The cell's mark is:
+A cell's schedule is repeated several times. Each repetition, or `run`, executes its interleavings up to the
+first that shows the anomaly. The cell's mark is:
 
-    X  if the anomaly occurred in every run
-    v  if it occurred in none, and every run was a real test
-    ?  otherwise, as when the database aborted all transactions of a run
+    X  if the anomaly occurred in every repetition
+    v  if it occurred in none, and every execution was a real test
+    ?  otherwise, as when the database aborted all transactions of an execution
 
 A `v` or `?` is followed by `w` if a transaction waited for a lock, and by `a` if one was aborted.
-
-An *execution* plays one interleaving once. A schedule may have alternative interleavings, so a *run* is one
-or more executions, up to the first that shows the anomaly. A cell's *account* counts what was tested. It has
-a *doubt* if an execution was no real test, and a doubt prevents the mark `v`.
 """
 
 from __future__ import annotations
@@ -36,15 +32,9 @@ from dscheck.recording.systems.databases.sql import Database
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """The rows of the matrix, in the order in which they were computed."""
-
     rows: list[Row] = field(default_factory=list)
 
     def to_json(self) -> list[dict[str, Any]]:
-        """Return one object for each row, which begins with the name and version of the file format.
-
-        A cell's `model` is the arguments of `dscheck explore` that show its anomaly in a model.
-        """
         return [
             {
                 **MATRIX.header(),
@@ -64,7 +54,6 @@ class Table:
         ]
 
     def to_html(self) -> str:
-        """Return a complete HTML page."""
         return report.render_page(self.rows)
 
 
@@ -93,7 +82,6 @@ def compute_rows(
         program: The private server's executable, or its folder.
     """
     check_strictness(strict=strict, allow_vacuous=allow_vacuous)
-    # An account with nothing but these two options. It is added to that of each cell.
     strictness = Account(allow_vacuous=allow_vacuous, strict=strict)
     # A user's server may be behind a connection pool, and a wait for a connection would look like a lock.
     concurrency = 1 if url else len(SCHEDULES)
@@ -106,8 +94,6 @@ def compute_rows(
             require_connections(server)
 
         def compute_cell(level: str, schedule: Schedule) -> Cell:
-            # `probe_database` holds a table that no transaction locks. Updates of that table show whether a
-            # step that has not returned waits for a lock, or the whole server is slow.
             with server.at_level(level) as target, server.at_level(level) as probe_database:
                 runs = [
                     _try_interleavings(schedule, target, probe_database)
@@ -125,7 +111,6 @@ def compute_rows(
 
 
 def _try_interleavings(schedule: Schedule, database: Database, probe_database: Database) -> list[Execution]:
-    """Execute the interleavings of a schedule until one shows its anomaly. That is one run."""
     executions = []
     for steps in (schedule.steps, *schedule.alternatives):
         executions.append(execute_schedule(replace(schedule, steps=steps), database, probe_database))
@@ -135,17 +120,14 @@ def _try_interleavings(schedule: Schedule, database: Database, probe_database: D
 
 
 def _build_account(schedule: Schedule, runs: Sequence[Sequence[Execution]], level: str) -> Account:
-    """Count the transactions by outcome, and report the executions that tested nothing."""
     executions = [execution for run in runs for execution in run]
-    # A step is (the number of its transaction, its statement). A transaction is *refused* if the database
-    # aborted it, and *rolled back* if it was neither committed nor refused.
+    # A transaction is "refused" if the database aborted it, and "rolled back" if it was neither committed nor
+    # refused.
     total = len({number for number, _ in schedule.steps}) * len(executions)
     committed = sum(len(execution.committed) for execution in executions)
     refused = sum(len(execution.aborted_transactions) for execution in executions)
     parts = {"committed": committed, "refused": refused, "rolled back": total - committed - refused}
     has_anomaly = any(map(schedule.shows_anomaly, executions))
-    # `explain_vacuity` says why an execution was no real test, or returns "". That matters only if the
-    # anomaly never occurred.
     reasons = () if has_anomaly else map(schedule.explain_vacuity, executions)
     remedy = "look for triggers, policies or a proxy that interfere with new tables"
     return Account(

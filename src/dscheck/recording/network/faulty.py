@@ -26,8 +26,6 @@ _REPLY_TIMEOUT_SECONDS: Final = 10.0
 
 
 class FaultyNetwork(Network):
-    """Hosts and the forwarding process between them (`switch` or `relay`), controlled by JSON lines."""
-
     def __init__(self, hosts: Sequence[Host], program: str, devices: Sequence[int] = ()) -> None:
         """Run the script `program`, and pass it the file descriptors `devices`."""
         self.hosts = hosts
@@ -44,7 +42,6 @@ class FaultyNetwork(Network):
         )
 
     def send(self, message: object) -> None:
-        """Send a message to the forwarding process, without waiting for a reply."""
         assert self._process.stdin is not None
         with suppress(BrokenPipeError):
             os.write(self._process.stdin.fileno(), json.dumps(message).encode() + b"\n")
@@ -72,7 +69,6 @@ class FaultyNetwork(Network):
                 fcntl.lockf(self._lock_file, fcntl.LOCK_UN)
 
     def shape(self, **faults: Any) -> None:
-        """Replace the active faults; without arguments, heal the network. Store the reply in `affected`."""
         self.affected = int(self.request(faults))
 
     def close(self) -> None:

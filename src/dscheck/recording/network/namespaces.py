@@ -1,9 +1,8 @@
 """A network in which each node has its own Linux network namespace.
 
-The hosts have the addresses 10.0.0.1, 10.0.0.2 and so on. Each has a TUN device, a virtual interface whose
-packets a program reads and writes through a file descriptor. The process `switch` holds all these
-descriptors, and so forwards, drops or delays every packet between two hosts. One further host, after
-those of the nodes, is for clients that open their own sockets.
+The hosts have the addresses 10.0.0.1, 10.0.0.2 and so on, and each has a TUN device. The process `switch`
+holds the descriptors of all these, and so forwards, drops or delays every packet between two hosts. One
+further host, after those of the nodes, is for clients that open their own sockets.
 
 The namespaces are anonymous, so the kernel removes them when dscheck's last process exits. The machine's own
 interfaces and firewall rules are never changed.
@@ -42,8 +41,6 @@ _IFF_UP: Final = 1
 
 
 class NamespaceHost(Host):
-    """A host with its own network namespace and a private address."""
-
     def __init__(self, number: int) -> None:
         """Raises OSError if creating a namespace is not permitted."""
         self.address = f"10.0.0.{number}"
@@ -51,11 +48,9 @@ class NamespaceHost(Host):
             self._namespace, self.device = thread.submit(_create_namespace, self.address).result()
 
     def enter(self) -> None:
-        """Move the calling thread, or a newly forked server process, into this host's namespace."""
         call_libc("setns", self._namespace, _CLONE_NEWNET)
 
     def run(self, function: Callable[[], T]) -> T:
-        """Call `function` in the namespace. A socket that it creates stays there, in any thread."""
         with ThreadPoolExecutor(1) as thread:  # a temporary thread: leaving a namespace may be forbidden
             thread.submit(self.enter).result()
             return thread.submit(function).result()
@@ -66,8 +61,6 @@ class NamespaceHost(Host):
 
 
 class NamespaceNetwork(FaultyNetwork):
-    """Hosts in network namespaces, connected by `switch`."""
-
     description = "each node has its own network namespace"
 
     def __init__(self, size: int) -> None:
@@ -83,7 +76,7 @@ class NamespaceNetwork(FaultyNetwork):
                 f"NET_ADMIN --device {_TUN}`"
             ) from error
         devices = [host.device for host in (*hosts, self._client_host)]
-        super().__init__(hosts, switch.__file__, devices)  # starts the switch, and passes it the devices
+        super().__init__(hosts, switch.__file__, devices)
         for device in devices:  # the switch has inherited them
             os.close(device)
         self._original_namespace: int | None = None

@@ -6,9 +6,6 @@ cut, delay or reset the traffic between two hosts.
 
 This only works for systems whose nodes can advertise a different address, and it cannot affect individual
 packets. A single node has no peers, so there the faults act between the node and its clients.
-
-Hosts are numbered from 0. The inherited methods `send` and `request` pass a message to the relay, and
-`request` returns its reply.
 """
 
 from __future__ import annotations
@@ -31,11 +28,9 @@ class ProxiedHost(Host):
         self._number, self._network = number, network
 
     def enter(self) -> None:
-        """Make the calling process a part of this host."""
         self._network.send({"process": os.getpid(), "host": self._number})
 
     def reached_at(self, port: int) -> int:
-        """Return the port to advertise for a server that listens on `port` of this host."""
         return self._network.get_proxy_port(self._network.client_host, self._number, port)
 
     def connect(self, address: str, port: int, timeout: float) -> socket.socket:
@@ -45,8 +40,6 @@ class ProxiedHost(Host):
 
 
 class ProxyNetwork(FaultyNetwork):
-    """Hosts connected by proxies. With a single host, its clients connect through a proxy instead."""
-
     def __init__(self, size: int, reason: str = "") -> None:
         """Create `size` hosts. `reason` says why a cluster cannot use network namespaces instead."""
         super().__init__([ProxiedHost(number, self) for number in range(size)], relay.__file__)

@@ -1,6 +1,6 @@
 """TCP proxies on the loopback interface that block, delay or reset connections on request.
 
-This script runs as a separate process and imports nothing from dscheck. It reads JSON lines:
+This script reads JSON lines, and exits when its standard input is closed. A session here is a Unix session.
 
     {"source": 0, "target": 1, "port": 80}
         Open a proxy from one host to a port of another, and reply with the proxy's port. If the source is
@@ -14,11 +14,6 @@ This script runs as a separate process and imports nothing from dscheck. It read
         probabilities for each chunk of data.
 
 A TCP stream cannot lose bytes, so data on a cut link waits until the link is healed.
-
-The script exits when its standard input is closed.
-
-A *host* is the number of one node of the system under test; all hosts are on this machine. A *session* is a
-Unix session: a process and, normally, all its descendants. A *link* is one direction between two hosts.
 """
 
 from __future__ import annotations
@@ -45,14 +40,11 @@ _LOOPBACK: Final = "127.0.0.1"
 CLIENTS: Final = -1
 
 Link = tuple[int, int]
-"""A source host and a target host."""
 ChunkQueue = asyncio.Queue[tuple[float, bytes]]
 """Chunks in flight, each with the time at which it was sent. An empty chunk marks the end."""
 
 
 class Relay:
-    """Forwards TCP connections between hosts."""
-
     def __init__(self) -> None:
         self._hosts: dict[int, int] = {}
         """Maps the session id of a process to its host."""
@@ -65,7 +57,6 @@ class Relay:
         self.shape({})
 
     def shape(self, faults: dict[str, Any]) -> None:
-        """Replace the active faults."""
         self._cut = {tuple(pair) for pair in faults.get("cut", ())}
         self._loss_rate, self._delay = faults.get("loss", 0.0), faults.get("delay", 0.0)
         self._reset_rate = faults.get("reset", 0.0)
@@ -74,7 +65,6 @@ class Relay:
         self._changed = asyncio.Event()
 
     async def run(self) -> None:
-        """Handle requests until standard input is closed."""
         lines = asyncio.StreamReader()
         loop = asyncio.get_running_loop()
         await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
@@ -89,8 +79,6 @@ class Relay:
                     print(self._affected, flush=True)
 
     async def _open_proxy(self, source: int | None, target: int, port: int) -> int:
-        """Open a proxy and return its port."""
-
         async def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             # The local and the remote port of this connection, as the connecting process sees them.
             ports = writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1]
@@ -168,7 +156,6 @@ class Relay:
 
 
 async def _read_chunks(source: asyncio.StreamReader, chunks: ChunkQueue) -> None:
-    """Queue all data of a stream, and then the empty chunk that marks its end."""
     while True:
         chunk = await source.read(_CHUNK_BYTES)
         await chunks.put((asyncio.get_running_loop().time(), chunk))
@@ -177,7 +164,6 @@ async def _read_chunks(source: asyncio.StreamReader, chunks: ChunkQueue) -> None
 
 
 def _reset(writer: asyncio.StreamWriter) -> None:
-    """Abort a connection with a TCP reset."""
     with suppress(OSError):  # it may already be closed
         # With SO_LINGER on and a timeout of 0, closing a socket sends a reset.
         no_linger = struct.pack("ii", 1, 0)

@@ -1,8 +1,8 @@
 """A packet switch between hosts that drops, delays or duplicates packets and resets connections on request.
 
-This script runs as a separate process, so that busy clients cannot delay packets, and imports nothing from
-dscheck. Its arguments are the file descriptors of the TUN devices of hosts 0, 1 and so on. The last host is
-that of the clients, which faults spare. Each line of input is a JSON object that replaces the active faults:
+This script runs as a separate process, so that busy clients cannot delay packets. Its arguments are the file
+descriptors of the TUN devices of hosts 0, 1 and so on. The last host is that of the clients, which faults
+spare. Each line of input is a JSON object that replaces the active faults:
 
     cut          pairs of source and target hosts whose packets are all dropped
     loss         the probability that a packet is dropped
@@ -38,8 +38,6 @@ _RST_ACK: Final = 0x14
 
 
 class Switch:
-    """Forwards IP packets between hosts."""
-
     def __init__(self, devices: list[int]) -> None:
         self._devices = dict(enumerate(devices))
         self._hosts = {device: host for host, device in self._devices.items()}
@@ -49,13 +47,11 @@ class Switch:
         self.shape({})
 
     def shape(self, faults: dict[str, Any]) -> None:
-        """Replace the active faults."""
         self._cut = {tuple(pair) for pair in faults.get("cut", ())}
         self._loss_rate, self._delay = faults.get("loss", 0.0), faults.get("delay", 0.0)
         self._duplication_rate, self._reset_rate = faults.get("duplication", 0.0), faults.get("reset", 0.0)
 
     def run(self) -> None:
-        """Forward packets and handle requests until standard input is closed."""
         events = select.epoll()
         for source in (sys.stdin.fileno(), *self._hosts):
             os.set_blocking(source, False)
@@ -75,12 +71,10 @@ class Switch:
                 self._deliver(target, packet)
 
     def _next_due(self) -> float:
-        """Return the time at which the first delayed packet is due."""
         due, _, _ = self._delayed[0]
         return due
 
     def _forward(self, device: int) -> None:
-        """Forward all pending packets of one host."""
         source = self._hosts[device]
         while True:
             try:

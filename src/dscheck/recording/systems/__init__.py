@@ -1,15 +1,36 @@
 """The systems that can be recorded, and their lookup by name or URL.
 
-`system` has the base classes `System` and `Session`; `library`, `lines` and `consumer` extend them for common
-cases. The built-in systems are in `databases/`, `key_value/`, `brokers/` and `s3/`. The other modules:
+In reading order:
 
-    programs, server_settings     start a private server, which belongs to the run
-    urls, connecting              reach a user's server, which is given by a URL
-    command_system, node          start the nodes of a user's class
-    library_session, call_thread  call a user's client library
-    lost_reply                    finds out whether that library repeats requests
-    interfaces                    the methods of a session that each workload needs
-    findings, invalid             errors that end a run: the system's fault, and the request's
+    system           the base classes `System` and `Session`
+    interfaces       the methods of a session that each workload needs
+    consumer         the base class of sessions on job queues
+    findings         errors that end a run as a violation
+    invalid          errors that end a run because a request can never work
+    programs         finds the executable of a private server
+    server_settings  the user's settings for private servers
+    urls             parses the URL of a user's server; `connecting` reaches it
+    command_system   the base of the two classes for users, whose nodes are commands:
+      lines          `JsonLinesSystem`
+      library        `LibrarySystem`, with its `node` and its `library_session`
+    call_thread      limits the time of a client library's calls
+    lost_reply       finds out whether that library repeats requests
+    databases/, key_value/, brokers/, s3/   the built-in systems
+
+The exception of a session's method gives the call's outcome:
+
+    NoEffect             the call certainly failed
+    NotLeader            likewise, and the client should try another node
+    one of its `errors`  the call is indeterminate
+    FindingError         the run ends with a violation
+    marked as invalid    the run ends with an error
+
+Terms:
+
+  - A *private server* is started by dscheck in a temporary folder, and faults may kill it. On a user's
+    server, a run keeps its data in a schema or key prefix of its own.
+  - A system's *level* is its own name for an isolation level or read mode. `dscheck verify` checks a
+    consistency level.
 """
 
 from __future__ import annotations
@@ -88,13 +109,12 @@ def resolve_database(target: str) -> tuple[type[Database], str]:
     system, url = resolve_system(target)
     if not issubclass(system, Database):
         raise DscheckError(f"{system.name} has no transactions")
-    if 1 not in system.sizes:  # its possible numbers of nodes
+    if 1 not in system.sizes:
         raise DscheckError(f"schedules run on a single server, but {system.name} has several")
     return system, url
 
 
 def format_system_source(system: type[System]) -> str:
-    """Return the name or the file from which a system is loaded."""
     return format_source(system, SYSTEMS, __name__)
 
 

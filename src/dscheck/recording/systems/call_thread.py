@@ -25,7 +25,6 @@ class CallThread:
         self._calls: SimpleQueue[tuple[Callable[[], Any], Future[Any]] | None] = SimpleQueue()
         self._runner: asyncio.Runner | None = None
         self.is_blocked = False
-        """Whether a call has exceeded its time limit."""
         Thread(target=copy_context().run, args=[self._serve], daemon=True).start()
 
     def call(self, function: Callable[[], Any], seconds: float) -> Any:

@@ -27,9 +27,8 @@ _Connection = TypeVar("_Connection")
 def connect_to_any(url: str, connect: Callable[[int], _Connection], first: int = 0) -> _Connection:
     """Call `connect` with the index of each of the URL's nodes in turn, and return the first connection.
 
-    It starts at the node `first`. `connect` raises NoEffect for a node that is down or accepts no writes.
-    That exception means that a request certainly had no effect. If all nodes fail, this function raises it
-    too, with each node's reason.
+    It starts at the node `first`. `connect` raises NoEffect for a node that is down or accepts no writes. If
+    all nodes fail, this function raises it too, with each node's reason.
     """
     addresses = list_addresses(url)
     if len(addresses) == 1:
@@ -45,7 +44,6 @@ def connect_to_any(url: str, connect: Callable[[int], _Connection], first: int =
 
 
 def foreign_node_error(url: str, node: int) -> DscheckError:
-    """Return the error for a node that does not have the other nodes' data."""
     return DscheckError(
         f"{redact(url, [url])}: node {list_addresses(url)[node]} does not share its data with the others: "
         "name only the nodes of one cluster, and check that they replicate"

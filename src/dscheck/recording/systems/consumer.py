@@ -1,8 +1,4 @@
-"""The base class for sessions on queues that redeliver a job until it is acknowledged.
-
-A *session* is one client's connection. Its `errors` are the exceptions of the system's client library. It
-raises `NoEffect` for a call that certainly changed nothing, which is then recorded as failed.
-"""
+"""The base class for sessions on queues that redeliver a job until it is acknowledged."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""*Findings*: violations that no result in a history can express, such as a table that is gone.
+"""The errors by which a client reports a finding, such as a table that is gone.
 
 If a table has vanished, every query of it fails, and a history of failed operations satisfies any consistency
 level. So the client code that notices the loss raises a `FindingError`. That ends the run. The error is

@@ -1,8 +1,7 @@
 """The interfaces that a system lists in `offers`: the workloads that use each, and their methods.
 
-A `System` is a database under test, and a `Session` is one client's connection to it. A *workload* generates
-the clients' operations, and calls the methods of one interface on their sessions. A user's session class may
-lack such a method. The table `INTERFACES` lets the error say which workloads need it:
+A user's session class may lack such a method. The table `INTERFACES` lets the error say which workloads need
+it:
 
 >>> describe_workloads(find_interface("dequeue"))
 'the workload queue'
@@ -16,8 +15,6 @@ from dscheck.common.errors import DscheckError
 
 
 class Interface(NamedTuple):
-    """A group of operations that built-in workloads use."""
-
     workloads: tuple[str, ...]
     """The first is the default."""
     methods: tuple[str, ...]
@@ -55,7 +52,6 @@ class OfferedWorkload:
 
 
 def find_interface(method: str) -> Interface | None:
-    """Return the interface that a method of `Session` belongs to."""
     return next((interface for interface in INTERFACES.values() if method in interface.methods), None)
 
 

@@ -18,7 +18,6 @@ from dscheck.common.errors import DscheckError
 _MARK: Final = "dscheck_invalid_request"
 """The attribute of a marked error, which holds the text of the request."""
 _MAX_REQUEST_CHARS: Final = 500
-"""Longer requests are truncated in messages."""
 
 
 def mark_invalid(error: Exception, *request: object) -> Exception:
@@ -35,7 +34,7 @@ def mark_invalid(error: Exception, *request: object) -> Exception:
         The same exception.
     """
     text = " ".join(map(str, request))
-    setattr(error, _MARK, " ".join(text.split()))  # on one line
+    setattr(error, _MARK, " ".join(text.split()))
     return error
 
 

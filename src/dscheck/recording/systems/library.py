@@ -209,7 +209,6 @@ class LibrarySystem(CommandSystem):
         return False
 
     def _try(self, node: int, attempt: _Attempt) -> str | None:
-        """Make an attempt with a new client, and return what went wrong, if anything."""
         with closing(self.session(node)) as session:
             try:
                 return attempt(session)

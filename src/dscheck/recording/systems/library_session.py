@@ -67,7 +67,6 @@ class LibrarySession(Consumer):
         return self._thread is not None
 
     def run(self, statement: str, *values: Any) -> Any:
-        """Call the system's method of that name with the client and these values."""
         return self._run_method(statement, values, self._system.timeout_seconds)
 
     def run_hook(self, name: str, *values: Any) -> Any:

@@ -1,14 +1,4 @@
-"""The base class for user-defined systems whose nodes speak a JSON Lines protocol over TCP.
-
-A `System` starts the nodes, which are numbered from 0. Each client gets a *session*, a connection whose
-methods, such as `read` and `enqueue`, are what the workloads call. An exception from such a method gives the
-call's outcome:
-
-    NoEffect               the call certainly failed
-    NotLeader              likewise, and the client should try another node: the leader, if it is named
-    one of `errors`        the outcome is unknown
-    with `mark_invalid`    no retry can succeed, so `raise_if_invalid` ends the run
-"""
+"""The base class for user-defined systems whose nodes speak a JSON Lines protocol over TCP."""
 
 from __future__ import annotations
 
@@ -82,7 +72,6 @@ class JsonLinesSystem(CommandSystem):
     def launch(self) -> None:
         """Start all nodes, and find out whether they elect a single leader."""
         self.restart(range(len(self.servers)))
-        # `has_leader` is True unless a subclass says otherwise. It is cleared if no single leader appears.
         if self.has_leader:
             wait_until(self._has_settled_leadership, _ELECTIONS_AT_START * self.election_seconds)
             self.has_leader = self.leader() is not None
@@ -97,7 +86,6 @@ class JsonLinesSystem(CommandSystem):
         return JsonLinesSession(self, client % len(self.clients))
 
     def _query_leadership(self, node: int) -> bool | None:
-        """Return whether a node is the leader, or None if it does not respond."""
         with closing(self.session(node)) as session:
             expected_errors: tuple[type[BaseException], ...] = (NoEffect, *session.errors)
             try:
@@ -185,7 +173,6 @@ class JsonLinesSession(SocketSession, Consumer):
         self.run("done", delivery)
 
     def send(self, value: int) -> int:
-        """Append a value to the log, and return its offset."""
         return int(self.run("send", value))
 
     def poll(self, after: int) -> list[tuple[int, int]]:

@@ -37,8 +37,6 @@ _VERSION_PATTERNS: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Program:
-    """The executable of a server, and where to get it."""
-
     name: str
     package: str
     """Its Debian package."""
@@ -88,7 +86,6 @@ class Program:
             candidates = [choice, os.path.abspath(path)]
         for candidate in candidates:
             if found := which(candidate):
-                # Debian's start script of RabbitMQ would use the installed service's own folder and logs.
                 if is_service_wrapper(found):
                     raise DscheckError(f"{found} would run the machine's own service: remove `--program`")
                 return Path(os.path.abspath(found))

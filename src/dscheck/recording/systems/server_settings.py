@@ -1,17 +1,16 @@
 """The settings that a user gives the servers of a run, as in `--setting fsync=off`.
 
-A *system* is the Python class that starts the servers of one kind of database. A setting that is silently
-ignored would make a weak configuration look safe. So a system must *read* each setting while it starts, by
-looking it up in `ServerSettings`, or the run is refused. It should also *confirm* each setting, which means
-that it has checked that the server uses it. The user sees which were not confirmed:
+A setting that is silently ignored would make a weak configuration look safe. So a system must read each
+setting while it starts, by looking it up in `ServerSettings`, or the run is refused. It should also confirm
+each setting, which means that it has checked that the server uses it. The user sees which were not confirmed:
 
 >>> settings = ServerSettings({"fsync": "off", "work_mem": "4M"})
 >>> settings.confirm_value("fsync", actual="false")
 >>> settings.describe()
 'settings: fsync=off, work_mem=4M (not confirmed)'
 
-Settings of addresses and files are *reserved*, because they could expose a server, or let it write outside
-the run's folder. `SettingRules` refuses them.
+Settings of addresses and files are reserved, because they could expose a server, or let it write outside the
+run's folder. `SettingRules` refuses them.
 """
 
 from __future__ import annotations
@@ -125,7 +124,6 @@ class ServerSettings(Mapping[str, str]):
         self.confirm(name)
 
     def require_known(self, name: str, known: Collection[str]) -> None:
-        """Raise DscheckError unless a setting is among those that the server knows."""
         if name not in known:
             similar = " or ".join(similar_names(name, known))
             advice = f"did you mean {similar}?" if similar else "see its documentation for the names"
@@ -140,7 +138,6 @@ class ServerSettings(Mapping[str, str]):
             )
 
     def refuse(self, name: str, reason: str) -> DscheckError:
-        """Return the error for a setting that cannot be used."""
         return DscheckError(f"cannot use the setting {name}={self._values[name]}: {reason}")
 
     def explain_failure(self, error: DscheckError, log: str) -> DscheckError:
@@ -185,7 +182,6 @@ def format_properties(properties: Mapping[str, object]) -> str:
 
 
 def require_distinct(names: Collection[str]) -> None:
-    """Raise DscheckError if two names are spellings of the same setting."""
     seen = set[str]()
     for name in names:
         if normalize_name(name) in seen:

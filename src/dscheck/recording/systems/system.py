@@ -2,15 +2,6 @@
 
 A run enters `System.started`, which calls the subclass's `start`, and later `stop`. In between, each client
 gets a `Session`, on which the workload calls methods such as `read` and `write`.
-
-There are two kinds of server. A *private* one is started by dscheck in a temporary folder, and faults may
-kill it. A *user's server* is given by a URL, and the run keeps its data there in a schema or key prefix of
-its own.
-
-A *workload* generates the clients' operations. A `Server` is the process of one node, and a `Host` is the
-place in the network where it runs. A system's *level* is its own name for an isolation level or read mode,
-whereas a *consistency level* is what `dscheck verify` checks. The *final reads* are taken at the end of a
-run, after all faults have been healed.
 """
 
 from __future__ import annotations
@@ -273,7 +264,6 @@ class System(ABC, metaclass=aliases.Overridable):
             reason = "a URL names a running server" if url else f"{cls.name} has no server program to choose"
             raise DscheckError(f"cannot run the program {program}: {reason}")
         with ExitStack() as stack:
-            # After `defer_signals()`, Ctrl-C is delayed until the clean-up has finished.
             defer_signals = stack.enter_context(interrupt_once())
             folder = stack.enter_context(get_runtime().create_folder())
             folder.chmod(0o755)  # servers may run as another user

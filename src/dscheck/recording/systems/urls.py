@@ -44,14 +44,12 @@ def invalid_url_error(url: str, reason: str) -> DscheckError:
 
 
 def split_nodes(url: str) -> list[str]:
-    """Return a URL for each node of a URL such as `etcd://me@a:2379,b:2379`. Each has the login and path."""
     if not (parts := _AUTHORITY.fullmatch(url)):
         return [url]
     return [f"{parts['start']}{node}{parts['end']}" for node in parts["nodes"].split(",")]
 
 
 def select_nodes(url: str, nodes: Sequence[int]) -> str:
-    """Return a URL with only these of its nodes."""
     if not (parts := _AUTHORITY.fullmatch(url)):
         return url
     addresses = parts["nodes"].split(",")

@@ -1,6 +1,18 @@
 """Workloads, which generate the operations of clients, and their lookup by name.
 
-`workload` has the base class. Each other module has a group of built-in workloads, as `WORKLOADS` lists them.
+In reading order:
+
+    workload      the base class, and the `Client` through which operations are recorded
+    objects       single operations on registers, counters and sets
+    transactions  transactions that provoke isolation anomalies
+    applications  a bank, payments and a rate limiter, in SQL
+    locks         a lock with fencing tokens, and a lease
+    messaging     a queue, an outbox and a log
+    buckets       conditional writes and listings of S3
+    revisions     etcd's revisions, leases and watches, with `revision_calls` and `watcher`
+
+In this package, a step is a workload step. Written values come from `Client.next` and are unique, so each
+read shows which write it saw.
 """
 
 from __future__ import annotations

@@ -1,15 +1,7 @@
 """Workloads that imitate applications of an SQL database: a bank, payments, and a rate limiter.
 
-Each `client.call` block is one database transaction, and one operation in the history. The blocks read and
-then write without explicit locks, so they are correct only if the isolation level is strong enough.
-
-Each client calls `act` repeatedly, and `finish` reads all data at the end of the run. `tables` has the
-statements that set up the database, and `header` says how the history is to be checked. In SQL, `@.name` is a
-table in the run's schema. Raising `NoEffect` rolls the transaction back, and records a definite failure.
-
-`self.key(client, uses=N)` chooses one of a few active keys, of which the oldest is replaced after every N
-steps. `_resume_keys` yields all keys that were in use, here in batches of one. If `finish` is repeated after
-an error, it goes on at the key that failed.
+Each `client.call` block is one database transaction. The blocks read and then write without explicit locks,
+so they are correct only if the isolation level is strong enough.
 """
 
 from __future__ import annotations
@@ -103,12 +95,10 @@ class Payments(Workload):
             if rows:  # a repetition gets the receipt of the first request
                 [call.result] = rows[0]
             else:
-                # The receipt is a number that is unique in the run.
                 call.result = client.next()
                 run("INSERT INTO @.payments VALUES (?, ?, ?, ?)", account, payment, amount, call.result)
 
     def finish(self, client: Client) -> None:
-        """Read the total of every account."""
         for [account] in self._resume_keys(client):
             _read_total(client, account)
 
@@ -137,7 +127,7 @@ class RateLimiter(Workload):
         "CREATE TABLE @.buckets (id INTEGER PRIMARY KEY, tokens BIGINT NOT NULL, moment BIGINT NOT NULL)",
     )
     key_table = ("buckets", f"{_CAPACITY * _UNITS_PER_TOKEN}, 0")
-    """The table that gets a row for each key, and its other columns at first: a full bucket at time 0."""
+    """A full bucket at time 0."""
     header: ClassVar = {
         "datatype": "rate-limiter",
         "hints": {"capacity": _CAPACITY, "rate": _TOKENS_PER_SECOND},

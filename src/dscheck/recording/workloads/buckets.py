@@ -3,25 +3,16 @@
 S3 gives each version of an object an ETag. A put with If-None-Match must succeed only if the key is absent,
 and one with If-Match only if the key still has the given ETag.
 
-Each client begins with the *opening*, a fixed sequence of requests on a key of its own. So even the shortest
+Each client begins with the opening, a fixed sequence of requests on a key of its own. So even the shortest
 run tests every request, and a server that ignores a condition is caught without any concurrency.
 
-The rest of a run has *rounds*, each in a new folder, which keeps listings short. The number of steps that all
+The rest of a run has rounds, each in a new folder, which keeps listings short. The number of steps that all
 clients have completed decides the round and its phase, so that all are in the same one:
 
     steps 0 to 31   the clients race to create the keys 0/0, 0/1, ...
     steps 32 to 63  they race to replace 0/0
     steps 64 to 95  they write and read keys of the folder 0/ at random
     from step 96    the same in the folder 1/
-
-A *step* is one call of `act`, which each client makes in a loop. `finish` is the final read, after all
-faults. `client.call` records its block as one operation of a key-value store with versions. `client.memory`
-is a dict that the client keeps between steps, and `client.next()` returns a number that is unique in the run.
-
-A request that raises `NoEffect` has certainly failed, and after an `OSError` its outcome is unknown. Either
-ends the step. A put whose condition is false raises nothing, and returns `{"succeeded": False}`.
-`client.progress.attempts` counts successes and failures by kind of request. A kind that never succeeds was
-not tested, and makes the run undecided.
 """
 
 from __future__ import annotations
@@ -149,7 +140,7 @@ class ConditionalWrites(Workload):
 
     needs = "S3"
     header: ClassVar = {"datatype": "versioned-kv", "hints": {"versions": "tags"}}
-    """The header of the history: its data type, whose versions are arbitrary tags and not counters."""
+    """Its versions are arbitrary tags, and not counters."""
     _writes: ClassVar[tuple[_Request, ...]] = (_put, _delete, _create, _replace)
     """The writes that the workload uses. Subclasses leave out those that a server may not implement."""
 
@@ -163,7 +154,6 @@ class ConditionalWrites(Workload):
             _get(client, f"{folder}/0")
             self._write(client, _replace, f"{folder}/0")
         else:
-            # A folder has `self.keys` keys, and `_weights` may favour the first ones.
             [number] = client.random.choices(range(self.keys), self._weights)
             if client.random.random() < 0.7:
                 self._write(client, client.random.choice(self._writes), f"{folder}/{number}")
@@ -188,7 +178,7 @@ class ConditionalWrites(Workload):
         write(client, key)
 
     def finish(self, client: Client) -> None:
-        """List every folder, and read its objects. After an error, go on with the request that failed.
+        """List every folder, and read its objects.
 
         After an error, this is called again. `memory` therefore has the folders that remain, and the keys
         that remain in the current folder. Each is removed only once it has been read.

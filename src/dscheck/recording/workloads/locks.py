@@ -1,13 +1,4 @@
-"""Workloads of mutual exclusion: a lock with fencing tokens, and a lease.
-
-Each `client.call` block is one operation in the history, and in an SQL database one transaction.
-`self.key(client, uses=N)` chooses one of a few active locks, of which the oldest is replaced after every N
-steps.
-
-A *step* is one call of `act`, which each client repeats. `finish` runs after all clients have stopped, to
-show the final state. If a `client.call` block raises `NoEffect`, its operation is recorded as failed. After
-any other error its outcome is unknown. `header` is the header of the history, and names its data type.
-"""
+"""Workloads of mutual exclusion: a lock with fencing tokens, and a lease."""
 
 from __future__ import annotations
 
@@ -31,9 +22,7 @@ class Lock(Workload):
     """
 
     tables = ("CREATE TABLE @.locks (id INTEGER PRIMARY KEY, held INTEGER NOT NULL, token INTEGER NOT NULL)",)
-    """`@.` is replaced by whatever qualifies the names of the run's tables."""
     key_table = ("locks", "0, 0")
-    """The table that gets a row for each key, and the initial values of `held` and `token`."""
     header: ClassVar = {"datatype": "lock"}
 
     def act(self, client: Client) -> None:
@@ -50,7 +39,6 @@ class Lock(Workload):
 
     def finish(self, client: Client) -> None:
         """Try to acquire every lock, which shows whether it is held, and its last token."""
-        # This yields each key that was in use. If `finish` runs again after an error, it resumes there.
         for [key] in self._resume_keys(client):
             self._try_acquire(client, key)
 
@@ -95,7 +83,6 @@ class Lease(Workload):
     """
 
     needs = "leases"
-    """The system's sessions must have `lend`, which requests a lease, and `give_back`, which releases it."""
     header: ClassVar = {"datatype": "mutex"}
 
     def act(self, client: Client) -> None:
@@ -108,7 +95,6 @@ class Lease(Workload):
 
     def _hold_lease(self, client: Client, key: int) -> None:
         """Acquire a lease, hold it briefly, and release it. Raises _LeaseRefused if it is not granted."""
-        # `next` returns a number that is unique in the run, so each attempt has its own name as a holder.
         holder, start_time = client.next(), monotonic()
         with client.call("acquire", key=key):
             is_granted = client.session.lend(key, holder, _LEASE_SECONDS)
@@ -122,7 +108,7 @@ class Lease(Workload):
                 client.session.give_back(key, holder)
                 client.progress.attempts.record_success([_SERVER_RELEASE])
             except expected_errors as error:
-                raise_if_invalid(error)  # a request that the server can never accept ends the run
+                raise_if_invalid(error)
                 client.progress.attempts.record_failure([_SERVER_RELEASE], summarize_error(error))
                 # After any other error the state of the connection is unknown, so the next call gets a new
                 # one.

@@ -1,18 +1,4 @@
-"""Workloads that deliver messages: a job queue, a transactional outbox, and a log.
-
-Each `client.call` block is one operation in the history, and in an SQL database one transaction. Jobs and
-records are unique numbers, so the checker can see which were lost or delivered twice. `finish` runs at the
-end of the run, and again after an error; `client.memory` keeps a client's state between calls.
-
-The harness calls `act` repeatedly for each client; one such call is a *step*. Raising `NoEffect` in a block
-records its operation as failed. The class attributes are:
-
-* `needs`: the kind of interface that the system's sessions must have.
-* `header`: the first line of the history, which names its data type for the checker.
-* `tables`: the SQL that creates the tables. `@.name` stands for the full name of this run's table.
-* `_final_read_fits_any_act`: `finish` reads the whole queue or log, so it also sees whatever the `act` of a
-  subclass has written.
-"""
+"""Workloads that deliver messages: a job queue, a transactional outbox, and a log."""
 
 from __future__ import annotations
 
@@ -59,11 +45,9 @@ class Queue(Workload):
         return job
 
     def put(self, session: Session, job: int) -> None:
-        """Add a job."""
         session.enqueue(job)
 
     def take(self, session: Session) -> int | None:
-        """Remove and return a job, or return None if there is none."""
         return session.dequeue()
 
 

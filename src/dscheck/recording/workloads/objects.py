@@ -1,17 +1,4 @@
-"""Workloads of single operations on registers, counters and sets.
-
-Each `client.call` block is one operation in the history, and in an SQL database one transaction.
-`client.next()` is a value that no other write has, so each read shows which write it saw. `self.key(client,
-uses=N)` chooses one of a few active keys, of which the oldest is replaced after every N steps. `finish` reads
-all data at the end of the run.
-
-Each client calls `act` again and again, and one such call is a *step*. `client.session` is its connection to
-the system. A workload declares the interface that it `needs` from the system (SQL by default), the `header`
-of the history, and any SQL `tables`. In SQL, `@.` stands for the prefix of this run's tables.
-
-`finish` is called again after an error. `_resume_keys` yields the keys that were in use, each in a batch of
-one, and then continues at the key that failed.
-"""
+"""Workloads of single operations on registers, counters and sets."""
 
 from __future__ import annotations
 
@@ -23,10 +10,7 @@ from dscheck.recording.workloads.workload import Client, Workload
 
 
 class RegisterCalls(Workload):
-    """A workload of single operations on registers."""
-
     def finish(self, client: Client) -> None:
-        """Read every register."""
         for [key] in self._resume_keys(client):
             _read_register(client, key)
 
@@ -56,7 +40,7 @@ class CompareAndSet(RegisterCalls):
                 # A user's `cas` may return None whether or not it wrote. `new` is unique, so a read of it
                 # proves that it did. Otherwise the outcome is unknown.
                 if call.result is None and not _has_value(client, key, new):
-                    call.outcome = "info"  # indeterminate
+                    call.outcome = "info"
 
 
 def _has_value(client: Client, key: int, value: int) -> bool:
@@ -147,7 +131,6 @@ class Elements(Workload):
 
     needs = "set"
     _final_read_fits_any_act = True
-    """`finish` reads the whole set, so it also suits a user's subclass that overrides `act`."""
     header: ClassVar = {"datatype": "set"}
 
     def act(self, client: Client) -> None:
@@ -161,7 +144,6 @@ class Elements(Workload):
             client.session.add(element)
 
     def finish(self, client: Client) -> None:
-        """Read the whole set."""
         with client.call("read") as call:
             call.result = client.session.elements()
 
@@ -198,7 +180,6 @@ class SortedSet(Workload):
                     run(update if old_scores else insert, call.result, board, member)
 
     def finish(self, client: Client) -> None:
-        """Read every board."""
         for [board] in self._resume_keys(client):
             _read_board(client, board)
 

@@ -26,7 +26,6 @@ def open_store(client: Client, *, is_linearizable: bool = False) -> EtcdStore:
 
 
 def record_call(client: Client, store: EtcdStore, function: str, argument: Fields) -> Fields:
-    """Make one call, record it in the history, and return its result."""
     rest = {field: value for field, value in argument.items() if field != "key"}
     with client.call(function, rest or None, key=argument.get("key")) as call:
         call.result = result = store.call(function, argument)

@@ -1,12 +1,8 @@
 """A workload for etcd's revisions, transactions, ranges, compaction, leases and watches.
 
-etcd numbers all changes of its store with *revisions*. A client can read the state at a past revision, until
-a *compaction* discards it. A *watch* streams the changes from a given revision on, and a *lease* deletes its
-keys unless it is renewed in time.
-
 Each client has an `_Actor`, which makes random calls on the keys k0, k1 and so on, and a `Watcher`, which
 records the events of its watch. Calls and results are those of the data type `versioned-kv`, in which an
-entry's `version` is the revision of its last change. An error in a call ends the client's current `act`.
+entry's `version` is the revision of its last change.
 """
 
 from __future__ import annotations

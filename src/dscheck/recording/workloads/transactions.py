@@ -4,15 +4,6 @@ In a `client.transaction()` block, `client.session` accesses the database, and `
 access in the history. So this line reads a key, and records the value:
 
     transaction.read(key, client.session.read(key))
-
-Every written value is unique, so each read shows which write it saw. `self.key(client, uses=N)` chooses one
-of a few active keys, of which the oldest is replaced after every N calls of `act`. `self.steps` draws the
-accesses of a transaction, with True for a read and False for a write. In SQL, `@.name` is a table in the
-run's schema.
-
-Each client calls `act` repeatedly, and `client.next()` returns a new value. At the end of a run, `finish`
-reads the data, so that a lost write shows. `_resume_keys` yields ranges of all keys that were used; if
-`finish` is called again after an error, it goes on with the range that failed.
 """
 
 from __future__ import annotations
@@ -28,10 +19,7 @@ _KEYS_PER_TRANSACTION: Final = 16
 
 
 class RegisterTransactions(Workload):
-    """A workload of transactions on registers."""
-
     def finish(self, client: Client) -> None:
-        """Read every register."""
         for keys in self._resume_keys(client, _KEYS_PER_TRANSACTION):
             with client.transaction(only_reads=True) as transaction:
                 for key in keys:
@@ -39,7 +27,6 @@ class RegisterTransactions(Workload):
 
 
 def _write_register(client: Client, transaction: Transaction, key: int) -> None:
-    """Write a new, unique value."""
     value = client.next()
     transaction.write(key, value)
     client.session.write(key, value)
@@ -105,8 +92,7 @@ class Append(Workload):
     """
 
     tables = ("CREATE TABLE @.lists (id INTEGER PRIMARY KEY, items TEXT NOT NULL)",)
-    # The table that gets a row for every key in advance, and the initial value of `items`. That is a space,
-    # because in some SQL modes an empty string is NULL.
+    # A list is a space at first, because in some SQL modes an empty string is NULL.
     key_table = ("lists", "' '")
 
     def act(self, client: Client) -> None:
@@ -127,7 +113,6 @@ class Append(Workload):
                         raise explain_missing_row(client.session, "lists", key)
 
     def finish(self, client: Client) -> None:
-        """Read every list."""
         for keys in self._resume_keys(client, _KEYS_PER_TRANSACTION):
             with client.transaction(only_reads=True) as transaction:
                 for key in keys:
@@ -145,9 +130,8 @@ _SEATS_PER_GROUP: Final = 4
 class Phantom(Workload):
     """A transaction queries a group of seats, then either takes one if all are free, or repeats the query.
 
-    A seat is taken if its row exists, and each key stands for one group. A *phantom* is a row that another
-    transaction inserts into the queried range. It shows as two different results of the query, or as two
-    transactions that both find the group free and both take a seat.
+    A seat is taken if its row exists, and each key stands for one group. A phantom shows as two different
+    results of the query, or as two transactions that both find the group free and both take a seat.
     """
 
     tables = ("CREATE TABLE @.seats (id INTEGER PRIMARY KEY, value INTEGER)",)
@@ -165,7 +149,6 @@ class Phantom(Workload):
                 _query_seats(client, transaction, seats)
 
     def finish(self, client: Client) -> None:
-        """Read every seat."""
         for groups in self._resume_keys(client, _KEYS_PER_TRANSACTION):
             with client.transaction(only_reads=True) as transaction:
                 seats = range(groups.start * _SEATS_PER_GROUP, groups.stop * _SEATS_PER_GROUP)

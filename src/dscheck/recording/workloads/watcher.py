@@ -1,8 +1,7 @@
 """Record the events of a watch on etcd, which streams the changes of some keys from a given revision on.
 
 The checker finds wrong events later. A watch that falls silent or is cancelled without cause leaves nothing
-to check, so the watcher raises `ProtocolError`, which is reported as a violation. One valid cause is a
-*compaction*, which discards the revisions before a given one.
+to check, so the watcher raises `ProtocolError`. One valid cause is a compaction.
 """
 
 from __future__ import annotations

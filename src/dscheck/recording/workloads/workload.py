@@ -1,15 +1,9 @@
 """The base class for workloads, and the `Client` through which they run and record operations.
 
-A run calls `Workload.prepare` once. Then each client calls `act` in a loop; one such call is a *step*. At the
-end, `finish` is the *final read*: it reads all data, so that a lost write shows in the history.
-
 A history is easier to check if no key has many operations, but races need contention. So the clients share a
 small window of keys, which moves on as steps complete. With `keys=4`, `self.key(client, uses=12)` returns one
 of the keys 0 to 3 during the first 12 steps, one of 1 to 4 during the next 12, and so on. In an SQL database
 each key needs a row, which `fill` inserts ahead of the window.
-
-A `Session` is a client's connection to one node of the system under test. It raises `NoEffect` for an
-operation that certainly did not happen. The *recovery phase* is the part of a run after its last fault.
 """
 
 from __future__ import annotations

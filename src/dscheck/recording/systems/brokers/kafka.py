@@ -3,10 +3,6 @@
 Each node is both a broker and a KRaft controller. The only interface is the log: `send` is a produce request,
 and `poll` a fetch request. Kafka's offsets start at 0 and those of a history at 1, so the session adds one.
 
-`Kafka` starts the servers, and a `KafkaSession` is the connection of one client. If a session raises
-`NoEffect`, the operation is recorded as failed. After one of its `errors`, the operation is *indeterminate*:
-it may or may not have taken effect. `LostDataError` reports a violation directly.
-
 "Partition" means the topic's partition, unless it says "network partition".
 """
 
@@ -57,16 +53,11 @@ class Kafka(System):
     """A record is acknowledged by `all` in-sync replicas (at least a majority), or by the `leader` alone."""
 
     name = driver = extra = "kafka"
-    """The name of the system, of its Python client module, and of the optional dependency with that module.
-    """
     levels: ClassVar = {"all": "-1", "leader": "1"}
     """Each level's value of `acks` in a produce request."""
     offers = ("log",)
     sizes = range(1, 10)
-    """The supported numbers of nodes."""
     election_seconds = 8.0
-    """The time to replace a lost leader, and so the duration of each fault."""
-    # The user may add server settings, except those that match this pattern, on which dscheck depends.
     _setting_rules = SettingRules(
         reserved="listener|^((node|broker)_id|process_roles|controller_quorum_(voters|bootstrap)|num_partitions"
         "|auto_create_topics|config_providers|security_|sasl_)|reporters$"
@@ -206,7 +197,6 @@ class KafkaSession(Session):
             raise OSError(f"Kafka returned {self._kafka.errors.for_code(response.error_code).message}")
 
     def send(self, value: int) -> int:
-        """Append a value to the log, and return its offset in the history."""
         batch = self._kafka.record.MemoryRecordsBuilder(magic=2, compression_type=0, batch_size=_FETCH_BYTES)
         batch.append(timestamp=None, key=None, value=str(value).encode())
         batch.close()

@@ -9,16 +9,6 @@ All data is in that stream:
 
 The session implements the NATS text protocol itself, so that each request is sent once, on a socket that
 faults can affect. Requests to JetStream are messages to the subjects `$JS.API.*`.
-
-`Nats` starts the servers for `dscheck record`, and gives each client a *session*, its connection. The errors
-of a session decide what the history records:
-
-    NoEffect               the call certainly changed nothing
-    OSError, ValueError    the outcome is unknown
-    LostDataError          something that the run created is gone, which ends the run as a violation
-
-`require_present` raises the last if its test keeps reporting the thing as missing for some seconds. A
-*consumer* is JetStream's record of which messages were delivered and acknowledged.
 """
 
 from __future__ import annotations
@@ -63,13 +53,7 @@ _WRONG_SEQUENCE: Final = (10071, 10164)
 
 
 class Nats(System):
-    """A cluster of NATS servers.
-
-    The user chooses one of the `levels`: reads are served by the stream's `leader`, or `direct` by any
-    replica. `sizes` are the possible numbers of nodes. `advertises` says that a node can announce another
-    address to its peers than it listens on, so that proxies can inject faults between them. The user may not
-    change the `reserved` settings.
-    """
+    """A cluster of NATS servers. Reads are served by the stream's `leader`, or `direct` by any replica."""
 
     name = "nats"
     server_program = Program("nats-server", "nats-server", "NATS", ("usr/sbin",))
@@ -88,7 +72,6 @@ class Nats(System):
         nats = self.find_server()
         self.ports = [find_free_port() for _ in hosts]
         cluster_ports = [find_free_port() for _ in hosts]
-        # The address at which the other nodes reach each node, which may be that of a proxy.
         peers = self.network.reached_at(cluster_ports)
         routes = ",".join(f"nats://{peer}" for peer in peers)
         for node, host in enumerate(hosts):
@@ -210,7 +193,6 @@ class NatsSession(SocketSession, Consumer):
             return self._read_reply()
         except OSError as error:
             if _INVALID.search(str(error)):
-                # Such a request can never work, so it ends the run instead of being recorded as a failure.
                 mark_invalid(error, statement, *values)
             raise
 
@@ -254,10 +236,7 @@ class NatsSession(SocketSession, Consumer):
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
-        """Wrap one operation. The base class acknowledges a job that the block took, if the block completes.
-
-        Raises LostDataError if the block fails because the stream is gone.
-        """
+        """Raises LostDataError if the block fails because the stream is gone."""
         try:
             with super().transaction():
                 yield
@@ -381,7 +360,6 @@ class NatsSession(SocketSession, Consumer):
         return self._publish(f"record.{value}", value)
 
     def poll(self, after: int) -> list[tuple[int, int]]:
-        """Return the next (offset, value) records of the log after the offset `after`."""
         records = list[tuple[int, int]]()
         while len(records) < _POLL_BATCH_SIZE:
             value, after = self._get_message(self._is_direct, seq=after + 1, next_by_subj="record.*")

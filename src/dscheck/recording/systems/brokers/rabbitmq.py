@@ -6,10 +6,6 @@ the server, through a temporary Erlang node.
 
 Erlang's port mapper, epmd, would listen on all interfaces. Without it, all nodes must use the same port for
 each other, so each needs an address of its own.
-
-A *job* is a message with one integer. A run's *level* is `persistent` or `transient`, and selects the kind of
-queue. Each node has a `Host`, whose `run` calls a function in that node's network namespace. A session raises
-`NoEffect` if an operation certainly did nothing, and one of its `errors` if the outcome is unknown.
 """
 
 from __future__ import annotations
@@ -50,7 +46,6 @@ _COUNT_QUERIES: Final = {
 name for the queue `jobs` of the virtual host `/`.
 """
 _LEADER_QUERY: Final = "{ok, _, {_, Result}} = rpc:call(Node, ra, members, [{'%2F_jobs', Node}])"
-"""Erlang code that finds the queue's leader."""
 _SETTINGS: Final = ("log.console = true", "log.file = false", "loopback_users = none")
 
 
@@ -72,7 +67,6 @@ class RabbitMQ(System):
     sizes = range(1, 10)
     election_seconds = 5.0
     shares_address = False
-    # The user's `--setting` is refused if its name matches `reserved`.
     _setting_rules = SettingRules(
         reserved="listen|definitions|^(distribution|cluster_formation|loopback_users|log_(console$|syslog)|auth_"
         "|default_(user|pass|vhost|permissions)|proxy_protocol"
@@ -216,7 +210,6 @@ class RabbitSession(Consumer):
         return getattr(self._channel, statement)(*values, **options)
 
     def prepare(self) -> None:
-        """Declare the queue."""
         arguments = _QUEUE_ARGUMENTS[self._system.level]
         self.connect()
         self._connection.sock.settimeout(_ADMIN_TIMEOUT_SECONDS)  # the nodes must elect the queue's leader
@@ -228,14 +221,9 @@ class RabbitSession(Consumer):
         self.run("basic_publish", message, routing_key=_QUEUE, mandatory=True)
 
     def receive(self) -> tuple[int, int] | None:
-        """Return a job and the tag for `acknowledge`; None if the queue is empty and no client holds a job.
-
-        The base class calls this for a dequeue, and calls `acknowledge` when the client has finished the job.
-        """
         try:
             message = self.run("basic_get", _QUEUE)
         except self._system.module.exceptions.NotFound:
-            # If the queue stays missing for some seconds, this ends the run with a report of lost data.
             require_present(self._lacks_queue, f"the queue {_QUEUE}")
             raise
         self._system.consumers.add(self)

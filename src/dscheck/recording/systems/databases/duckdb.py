@@ -10,13 +10,7 @@ from dscheck.recording.systems.server_settings import SettingRules
 
 
 class DuckDB(Database):
-    """DuckDB provides snapshot isolation, and aborts the second writer in a conflict.
-
-    `module` is the imported `driver`, which the optional dependency `extra` installs. `levels` has the
-    statement that selects each isolation level, and `mark` is the placeholder for a value in a statement.
-    `server_settings` are the user's settings for the database. They must not match `reserved`, and `confirm`
-    declares that they are in effect.
-    """
+    """DuckDB provides snapshot isolation, and aborts the second writer in a conflict."""
 
     name = "duckdb"
     driver = "duckdb"
@@ -53,7 +47,6 @@ class DuckDB(Database):
         return f"DuckDB {self.module.__version__}"
 
     def is_refused(self, error: BaseException) -> bool:
-        """Return whether an error from COMMIT means that the transaction has definitely failed."""
         return isinstance(error, self.module.TransactionException)
 
     def is_conflict(self, error: BaseException) -> bool:

@@ -6,8 +6,8 @@
     NoEffect       the row is new, and this node may not have received it yet
     DscheckError   a user's workload has deleted it, or never created it
 
-To distinguish them, the clients' database sessions pass their statements to an `Inventory`. A row's *key* is
-its first column, and a workload inserts the initial rows with the keys 0, 1, 2, and so on:
+To distinguish them, the sessions pass their statements to an `Inventory`. A row's key is its first column,
+and a workload inserts the initial rows with the keys 0, 1, 2, and so on:
 
 >>> inventory = Inventory(grace_seconds=0)
 >>> inventory.note_committed("CREATE TABLE registers (id INTEGER, value INTEGER)")
@@ -99,7 +99,6 @@ class Inventory:
             table.ready_time = monotonic()
 
     def has_created(self, name: str, key: int) -> bool:
-        """Return whether the run has inserted the row with this key."""
         table = self._find(name)
         return table is not None and isinstance(key, int) and 0 <= key < table.key_limit
 

@@ -2,18 +2,6 @@
 
 Without a URL, `start` creates a data folder and starts a private server. With one, it creates a database for
 the run on the user's server, which `stop` drops. That database is what the base classes call the schema.
-
-The base classes provide:
-
-* `module`, the driver PyMySQL. The first argument of its errors is the server's error number.
-* `schema_name`, the name of the run's database on a user's server, which is empty for a private server.
-  `_reserve_schema` creates that database, and sets `schema` to an object that can drop it.
-* `_open`, which calls `_open_node` to connect to a node that accepts writes. A URL may name several nodes.
-* `level`, the isolation level of the run, and `syncs`, whether a private server must sync to disk.
-* `server_settings`, the user's options for a private server. Each is *confirmed* after the start, by
-  checking that the server really uses it.
-* `explain_errors`, which turns an error of the driver into a DscheckError, and `label`, the server's name in
-  messages.
 """
 
 from __future__ import annotations
@@ -69,18 +57,13 @@ class MariaDB(DatabaseServer):
     name = "mariadb"
     driver = "pymysql"
     extra = "mariadb"
-    """The optional dependency of dscheck that installs the driver."""
     levels: ClassVar = dict.fromkeys(
         ("repeatable-read", "read-committed", "read-uncommitted", "serializable", _SNAPSHOT),
         "START TRANSACTION",
     )
-    """The statement that begins a transaction at each level. The first level is the default."""
     consistency_names: ClassVar = {"repeatable-read": "mysql:repeatable-read", _SNAPSHOT: _SNAPSHOT}
-    """What these levels promise, by the names that `dscheck verify` uses."""
     shares_tables = True
-    """One server can run different levels on different tables without interference."""
     quoted = MARIADB_QUOTED
-    """Matches the strings, quoted names and comments of the SQL dialect."""
     server_program = _PROGRAM
     _setting_rules = SettingRules(
         reserved="^(wsrep|mysqlx|admin_|feedback|(early_)?plugin_load|init_|log_error$|user$|chroot$)|defaults"
@@ -88,11 +71,6 @@ class MariaDB(DatabaseServer):
         set_by_level="^(transaction|tx)_isolation$",
         has_flags=True,
     )
-    """The server settings that the user may not give.
-
-    dscheck depends on the `reserved` ones, and each client overrides those that are `set_by_level`.
-    `has_flags` allows a setting without a value.
-    """
 
     _database: str | None = None
     """The database that holds the run's tables, once it exists."""
@@ -123,7 +101,6 @@ class MariaDB(DatabaseServer):
         return cast("type[Self]", MariaDB if version.startswith("MariaDB") else MySQL)
 
     def start(self) -> None:
-        """Start a private server or, given a URL, create a database on the user's server."""
         if self.schema_name:
             self._reserve_schema()
             self._database = self.schema_name
@@ -219,7 +196,6 @@ class MariaDB(DatabaseServer):
                 self.server_settings.confirm_value(name, actual)
 
     def answers(self, node: int = 0) -> bool:
-        """Return whether a node accepts a connection."""
         with suppress(self.module.Error):
             url = self._node_urls[node]
             # with a read timeout, because another program may have taken the port, and may never reply
@@ -306,11 +282,9 @@ class MariaDB(DatabaseServer):
             return _query_version(connection)
 
     def is_invalid(self, error: BaseException) -> bool:
-        """Return whether the statement itself is wrong, so that no retry can succeed."""
         return super().is_invalid(error) or (bool(error.args) and error.args[0] in _INVALID)
 
     def is_refused(self, error: BaseException) -> bool:
-        """Return whether the error shows that the transaction certainly did not commit."""
         return bool(error.args) and error.args[0] in _ABORT_CODES
 
 

@@ -5,18 +5,6 @@ On a user's server, a run must not touch the user's tables. So it creates a sche
 pooler such as PgBouncer does not keep settings, so behind one, each statement carries the setting itself:
 
     SET LOCAL search_path = dscheck_1a2b3c4d, pg_temp; SET LOCAL application_name = ...; SELECT ...
-
-`Postgres` inherits these attributes:
-
-* `schema_name` is the name of the run's schema on a user's server. It is empty for a private server, so it
-  also distinguishes the two cases. `schema` is the object that creates and drops that schema.
-* `module` is the imported driver, psycopg.
-* `server_settings` are the user's settings for a private server. Each must be *confirmed* once the server is
-  up, so that a setting without effect does not go unnoticed.
-* `syncs` says whether a private server must sync its writes to disk.
-
-A run is *simulated* under `record --simulate`, where the server runs in simulated time and on a simulated
-network.
 """
 
 from __future__ import annotations
@@ -71,7 +59,6 @@ class Postgres(DatabaseServer):
     name = "postgres"
     driver = "psycopg"
     extra = "postgres"
-    # `record --simulate` supports this driver; see `_connect_in_simulation`.
     _simulated_driver = driver
     stop_signal = signal.SIGINT  # after SIGTERM it would wait for its clients to leave
     levels: ClassVar = {
@@ -80,11 +67,8 @@ class Postgres(DatabaseServer):
         "repeatable-read": "BEGIN ISOLATION LEVEL REPEATABLE READ",
         "serializable": "BEGIN ISOLATION LEVEL SERIALIZABLE",
     }
-    # One server can run different levels at once, each on its own tables.
     shares_tables = True
     server_program = _PROGRAM
-    # Patterns for the user's settings that are refused. dscheck depends on those that match `reserved`. Those
-    # that match `set_by_level` would have no effect, because each transaction names its level.
     _setting_rules = SettingRules(
         reserved="^(unix_socket|bonjour|primary_conninfo|logging_collector|log_destination)",
         set_by_level="transaction_isolation$",
@@ -94,7 +78,6 @@ class Postgres(DatabaseServer):
     """The start-up options that choose the schema; None behind a pooler, which may reject them."""
 
     def start(self) -> None:
-        """Start a private server or, given a URL, create a schema on the user's server."""
         if self.schema_name:
             self._create_schema()
             return
@@ -240,11 +223,9 @@ class Postgres(DatabaseServer):
         return f"PostgreSQL {version.partition(' ')[0]}"
 
     def is_refused(self, error: BaseException) -> bool:
-        """Return whether an error from COMMIT proves that the transaction had no effect."""
         return getattr(error, "sqlstate", None) in _ABORT_CODES
 
     def is_invalid(self, error: BaseException) -> bool:
-        """Return whether an error is about the statement itself, such as its syntax or its names."""
         if (state := getattr(error, "sqlstate", None)) is None:  # raised by the driver
             return super().is_invalid(error)
         return state.startswith(_INVALID) and state not in _DUPLICATES
@@ -253,7 +234,6 @@ class Postgres(DatabaseServer):
         return getattr(error, "sqlstate", None) in _CONFLICTS
 
     def count_blocked(self, session: SqlSession) -> int:
-        """Return how many of the run's clients certainly wait for a lock; 0 if that is not known."""
         if self.schema_name:  # only then do the run's connections have an application name
             with suppress(self.module.Error):  # the role may lack the permission
                 return len(session.run(_SELECT_BLOCKED, self.schema_name))

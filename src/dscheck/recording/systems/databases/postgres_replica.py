@@ -2,11 +2,6 @@
 
 Node 0 is always the primary. Each client writes there, and reads from one replica. So a read may miss a
 committed write, unless the level makes COMMIT wait until every replica has applied it.
-
-`Replicated` starts the servers for `dscheck record`, each on a *host* with its own network address. It gives
-each client a `ReplicaSession`. A *level* is a mode that the user chooses: `levels` has the SQL that begins
-its transactions, and `consistency_names` has the guarantee against which the history is checked. `sizes` are
-the possible numbers of nodes.
 """
 
 from __future__ import annotations

@@ -7,14 +7,11 @@ common to all. Its main job is to report each transaction's outcome correctly:
     an error of COMMIT that `is_refused`      NoEffect
     any other error of COMMIT                 the driver's error: the outcome is unknown
 
-A *run* is one recording, in which each client has a session, and a *workload* generates the calls. The server
-is either *private*, started by dscheck, or a *user's server*, given as a URL. Only in the second case is
-`schema_name` set: all tables are then in a schema that belongs to the run. A *level* is an isolation level.
+`schema_name` is set only on a user's server, where all tables are in a schema that belongs to the run.
 
-A workload inserts one row for each key before it uses the key; these are the *initial rows*. The sessions
-pass their statements to the database's `Inventory`, which thus knows the tables and rows that must exist. If
-one is missing, that is `LostDataError`, a violation. But where nodes may lag, a new one may be invisible for
-`GRACE_SECONDS`. A transaction that began within that time only fails with `NoEffect`.
+A workload inserts one row for each key before it uses the key; these are the initial rows. If one is missing,
+that is `LostDataError`, as the database's `Inventory` decides. But where nodes may lag, a new one may be
+invisible for `GRACE_SECONDS`. A transaction that began within that time only fails with `NoEffect`.
 """
 
 from __future__ import annotations
@@ -55,11 +52,7 @@ class _NoSchemaError(DscheckError):
 
 
 class Database(System):
-    """An SQL database.
-
-    `levels` maps each level to its BEGIN statement. `driver` names a PEP 249 module, and `module` is that
-    module. `offers` lists the interfaces that a workload can use through its sessions.
-    """
+    """An SQL database. `levels` maps each level to its BEGIN statement, and `driver` names a PEP 249 module."""
 
     offers = ("SQL", "registers", "set", "queue", "log")
     default_workload = "append"
@@ -76,7 +69,6 @@ class Database(System):
 
     @cached_property
     def _inventory(self) -> Inventory:
-        """The tables and initial rows that the run has created."""
         # Even a user's URL of one node may lead to a load balancer, and so to nodes that lag.
         may_lag = self.schema_name or len(self.network.hosts) > 1
         return Inventory(GRACE_SECONDS if may_lag else 0.0)
@@ -86,7 +78,6 @@ class Database(System):
         return list(self.levels)
 
     def qualified(self, table: str) -> str:
-        """Return the full name of a table of this run."""
         return f"{self.schema.name}.{table}" if self.schema else table
 
     def at_level(self, level: str) -> AbstractContextManager[Self]:
@@ -107,7 +98,6 @@ class Database(System):
         """Return a new connection in autocommit mode."""
 
     def convert_placeholders(self, statement: str) -> str:
-        """Return a statement with the driver's placeholders in place of `?`."""
         if self.mark == "%s":
             return to_format_style(statement, self.quoted)
         return statement.replace("?", self.mark)
@@ -175,7 +165,6 @@ class Database(System):
             )
 
     def answers(self, node: int = 0) -> bool:
-        """Return whether the server accepts a connection."""
         with suppress(self.module.Error):
             self.connect().close()
             return True
@@ -248,7 +237,6 @@ class SqlSession(Session):
             if missing := inventory.explain_missing_table(str(error), start_time):
                 raise missing from None
             if self.database.is_invalid(error):
-                # The statement can never work. The mark ends the run, unless the workload catches the error.
                 mark_invalid(error, statement)
             raise
         # Outside a transaction, the statement has been committed. The inventory reads the keys from its text,
@@ -258,7 +246,6 @@ class SqlSession(Session):
         return list(self._cursor.fetchall()) if self._cursor.description else []
 
     def begin(self) -> None:
-        """Begin a transaction at the run's isolation level."""
         self.run(self.database.levels[self.database.level])
 
     def commit(self) -> None:
@@ -290,7 +277,6 @@ class SqlSession(Session):
         self.commit()
 
     def roll_back(self) -> None:
-        """Roll back the current transaction, or close the connection if that fails."""
         try:
             self._cursor.execute("ROLLBACK")
         except Exception:  # no transaction is open, or the connection is lost
@@ -393,11 +379,7 @@ def read_row(session: Session, table: str, columns: str, key: int) -> tuple[Any,
 
 
 def explain_missing_row(session: Session, table: str, key: int) -> Exception:
-    """Return the error for an initial row that a statement did not find.
-
-    That is LostDataError, or NoEffect if the row may still arrive at this node, or DscheckError if the
-    workload has deleted it or never created it.
-    """
+    """Return the error for an initial row that a statement did not find; `inventory` explains the cases."""
     if not isinstance(session, SqlSession):
         return LostDataError(f"the row {key} of the table {table} is gone")
     start_time = session._transaction_start or monotonic()

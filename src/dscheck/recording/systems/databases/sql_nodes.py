@@ -1,12 +1,8 @@
 """SQL servers whose URL may name several nodes, as in `postgresql://a,b,c/db`.
 
-Clients use only *primaries*, the nodes that accept writes. Each client tries the nodes in turn, starting at
-its own, so that clients spread out if there are several primaries. After a failover, a client whose node has
-become read-only disconnects, and so searches again. With one node, all this is skipped.
-
-A *run* is one test by `dscheck record`. It keeps its tables in a schema of its own. A *session* is one
-client's connection, which is opened on demand. `self.module` is the database driver, and `NoEffect` is the
-error for a request that certainly changed nothing.
+Clients use only primaries. Each client tries the nodes in turn, starting at its own, so that clients spread
+out if there are several primaries. After a failover, a client whose node has become read-only disconnects,
+and so searches again. With one node, all this is skipped.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """SQLite, embedded in this process. Clients share one database file and its locks.
 
-This adapts SQLite for `dscheck record`; the base class `Database` runs the transactions. The user chooses a
-*level*, and `levels` has the statement that begins a transaction at each. A level that starts with `journal`
-uses a rollback journal, and the others use a write-ahead log. `server_settings` are the user's pragmas.
+A level that starts with `journal` uses a rollback journal, and the others use a write-ahead log. The user's
+settings are pragmas.
 """
 
 from __future__ import annotations
@@ -36,8 +35,7 @@ class Sqlite(Database):
         "journal-deferred": "BEGIN DEFERRED",
         "journal-immediate": "BEGIN IMMEDIATE",
     }
-    mark = "?"  # the placeholder for a value in a statement
-    # Patterns for the pragmas that the user may not set: dscheck depends on them, or the level decides them.
+    mark = "?"
     _setting_rules = SettingRules(reserved="heap_limit$|^query_only$", set_by_level="^read_uncommitted$")
 
     def start(self) -> None:
@@ -75,12 +73,9 @@ class Sqlite(Database):
         return f"SQLite {sqlite3.sqlite_version}"
 
     def is_invalid(self, error: BaseException) -> bool:
-        """Return whether the statement itself is wrong. SQLite has one generic code for all such errors."""
+        """SQLite has one generic code for all errors in a statement."""
         return super().is_invalid(error) or getattr(error, "sqlite_errorcode", None) == sqlite3.SQLITE_ERROR
 
     def is_refused(self, error: BaseException) -> bool:
-        """Return whether an error from COMMIT means that the transaction certainly had no effect.
-
-        A COMMIT that finds the file locked leaves the transaction open, and it is then rolled back.
-        """
+        """A COMMIT that finds the file locked leaves the transaction open, and it is then rolled back."""
         return isinstance(error, sqlite3.OperationalError) and "locked" in str(error)

@@ -57,10 +57,8 @@ class Endpoint:
     timeout: float
 
     def connect(self) -> socket.socket:
-        """Open a connection, with TLS if the URL demands it.
-
-        Raises NoEffect on failure, which records the operation as definitely failed, since nothing was sent.
-        """
+        """Open a connection, with TLS if the URL demands it. Raises NoEffect on failure, since nothing was
+        sent."""
         try:
             connection = socket.create_connection((self.host, self.port), self.timeout)
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)

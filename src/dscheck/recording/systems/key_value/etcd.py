@@ -6,12 +6,6 @@ Clients use its JSON gateway over HTTP, where keys and values are in base64. The
     3          the register 3; `cas` is a transaction that compares its value
     element 5  the element 5 of the set
     lock 3     the workload's lock 3 is held; the key is attached to an etcd lease, and is deleted with it
-
-dscheck starts the servers, unless the user gives a URL. In that case `key_space` is set, and all keys get a
-prefix that belongs to the run.
-
-A session raises `NoEffect` if an operation certainly did nothing, and one of its `errors` if the outcome is
-unknown.
 """
 
 from __future__ import annotations
@@ -53,13 +47,10 @@ class Etcd(System):
     levels: ClassVar = dict.fromkeys(("linearizable", "serializable"), "")
     """The read modes. The texts are empty, because each read selects the mode itself."""
     offers = ("registers", "set", "leases", "revisions")
-    """The kinds of workload that it supports. "revisions" tests versions and watches, through `run`."""
     sizes = range(1, 10)
     election_seconds = 3.0
     advertises = True
-    """A node can announce another address than it listens on, so a proxy can be put between the nodes."""
     server_program = Program("etcd", "etcd-server", "etcd")
-    # A `--setting` is refused if its name matches `reserved`. `has_flags` allows one without a value.
     _setting_rules = SettingRules(
         reserved="^(name|version|log_outputs?|force_new_cluster|initial_cluster(_state)?|enable_grpc_gateway)$"
         "|discovery|proxy|tracing|cert",
@@ -69,7 +60,6 @@ class Etcd(System):
     """The keys and leases of this run, on a user's server."""
 
     def start(self) -> None:
-        """Start private servers or, given a URL, reserve a key prefix on the user's server."""
         if self.url:
             self.key_space = EtcdKeys(self.url, self.schema_name)
             self.ports = [endpoint.port for endpoint in self.key_space.endpoints]
@@ -135,7 +125,6 @@ class Etcd(System):
         return bool(self._get_status(node))
 
     def leader(self) -> int | None:
-        """Return the index of the leader; None while a node is down, or the nodes disagree."""
         if self.key_space and len(self.ports) == 1:  # the URL's only node counts as the leader if it responds
             return super().leader()
         statuses = [self._get_status(node) for node in range(len(self.ports))]
@@ -182,7 +171,6 @@ class EtcdSession(Session):
             return self._connection.request(f"/v3/{path}", body)
         except GatewayError as error:
             if _INVALID.search(str(error)):
-                # No retry can succeed. The mark ends the run, unless the workload catches the error.
                 mark_invalid(error, path, *filter(None, [body]))
             raise
 
@@ -247,7 +235,7 @@ class EtcdSession(Session):
         pairs: list[dict[str, str]] = []
         while True:
             reply = self.run("kv/range", request)
-            check_page(request, reply)  # reports keys out of order, or an empty page that announces more
+            check_page(request, reply)
             pairs += reply.get("kvs", ())
             if not reply.get("more") or "range_end" not in request:
                 return pairs

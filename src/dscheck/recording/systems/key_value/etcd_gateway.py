@@ -109,9 +109,8 @@ def unwrap(message: dict[str, Any]) -> dict[str, Any]:
 def check_page(request: dict[str, Any], reply: dict[str, Any]) -> None:
     """Raise ProtocolError unless a page of a range is in order and can be continued.
 
-    etcd returns a long range of keys in *pages*. A reply has its pairs in `kvs`, and `more` if keys remain.
-    The next request starts after the last key of the page, so a page with `more` needs a key. A ProtocolError
-    counts as a violation by the server.
+    A reply has its pairs in `kvs`, and `more` if keys remain. The next request starts after the last key of
+    the page, so a page with `more` needs a key.
     """
     keys, start = [decode(pair["key"]) for pair in reply.get("kvs", ())], decode(request["key"])
     listing = f"the range from {start!r}"

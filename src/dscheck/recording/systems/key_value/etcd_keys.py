@@ -1,12 +1,7 @@
 """The keys and leases of a run on a user's etcd cluster.
 
-A run must not touch the user's data. So its keys have a prefix such as `dscheck_1a2b3c4d:`, and its leases
-have ids from a random range. `require_own_keys` refuses a request that names any other key. The base class
-`KeySpace` checks at the start that prefix and range are unused, and removes their contents at the end.
-
-It does so through the methods from `_shares_data` to `_advise`. It also provides `prefix`, the `endpoints`
-(one address for each node, by index), and `label`, the server's name in messages. Requests go to etcd's JSON
-gateway, which encodes keys in base64. `NoEffect` is the error for a request that was certainly not executed.
+Its keys have a prefix, and its leases have ids from a random range. `require_own_keys` refuses a request that
+names any other key.
 """
 
 from __future__ import annotations
@@ -39,8 +34,6 @@ _KEY_REQUESTS: Final = ("kv/range", "kv/put", "kv/deleterange", "kv/txn")
 
 
 class EtcdKeys(KeySpace):
-    """Connects and logs in to a user's cluster, and keeps the run within its own keys and leases."""
-
     def __init__(self, url: str, name: str) -> None:
         defaults = {key: os.environ.get(f"ETCDCTL_{key.upper()}", "") for key in ("cacert", "cert", "key")}
         defaults["user"], _, password = os.environ.get("ETCDCTL_USER", "").partition(":")
@@ -59,7 +52,6 @@ class EtcdKeys(KeySpace):
         """The node that checks and removes the keys. It changes after an error."""
 
     def connect(self, node: int) -> GatewayConnection:
-        """Connect to a node. Raises NoEffect on failure."""
         endpoint = self.endpoints[node]
         return GatewayConnection(endpoint.connect(), endpoint.host, endpoint.port)
 
@@ -100,7 +92,6 @@ class EtcdKeys(KeySpace):
             raise
 
     def _shares_data(self, node: int) -> bool:
-        """Return whether a node belongs to the same cluster as node 0."""
         return self._get_cluster_id(node) == self._get_cluster_id(0)
 
     def _get_cluster_id(self, node: int) -> object:
@@ -109,7 +100,6 @@ class EtcdKeys(KeySpace):
         return reply.get("header", {}).get("cluster_id")
 
     def _inspect(self, node: int) -> None:
-        """Set `version`. Raises DscheckError unless the node is an etcd of a supported version."""
         with closing(self.connect(node)) as connection:
             version = connection.request("/version").get("etcdserver")
         if not version:
@@ -133,7 +123,6 @@ class EtcdKeys(KeySpace):
         return not int(reply.get("count", 0)) and not self._list_leases()
 
     def _probe_removal(self) -> None:
-        """Delete under the still empty prefix, to find a missing permission before anything is written."""
         self._request_once("kv/deleterange", select_prefix(self.prefix))
 
     def _remove(self) -> None:
@@ -147,7 +136,6 @@ class EtcdKeys(KeySpace):
                         raise
 
     def _advise(self, message: str) -> str:
-        """Return the fix for an error message of the server; empty if there is none."""
         if "user name is empty" in message or "authentication failed" in message:
             return "give the user in the URL, and the password there or in ETCDCTL_PASSWORD"
         if "permission denied" in message:

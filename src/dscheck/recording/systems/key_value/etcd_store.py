@@ -6,19 +6,16 @@ without its base64, becomes a result with other names:
     etcd    {"value": "7", "mod_revision": "12", "create_revision": "4", "version": "3"}
     result  {"value": "7", "version": 12,        "created": 4,           "writes": 3}
 
-So `version` means the revision of the last change in a history, but the number of writes in etcd. Requests
-go through the *gateway*, etcd's JSON interface over HTTP. It writes 64-bit numbers as strings, and omits
-every field that is 0, false or empty.
+So `version` means the revision of the last change in a history, but the number of writes in etcd. The gateway
+writes 64-bit numbers as strings, and omits every field that is 0, false or empty.
 
-A *revision* is etcd's store-wide counter of changes. The functions, with the fields of their arguments, are:
+The functions, with the fields of their arguments, are:
 
     get, range, delete     `key`, or `prefix`, or `start` and `end`; a read may be `at` a past revision
     put                    `key`, `value`, and perhaps a `lease`, whose end deletes the key
     txn                    the comparisons `if`, and the steps `then` and `else`, each with its function `f`
     grant, renew, revoke   `lease`; `grant` also has its `ttl` in seconds
     compact                `at`, the revision before which old versions are discarded
-
-A call that raises `NoEffect` is recorded as failed: it changed nothing, and has no result.
 """
 
 from __future__ import annotations
@@ -116,7 +113,7 @@ class EtcdStore:
         request = self._encode(function, argument)
         reply = self.session.run(path, request)
         if function == "range":
-            check_page(request, reply)  # raises if, for example, the keys are not in order
+            check_page(request, reply)
         return {**self._decode(function, argument, reply), "revision": int(reply["header"]["revision"])}
 
     def _renew(self, argument: Fields) -> None:

@@ -25,7 +25,6 @@ from dscheck.recording.systems.urls import list_addresses
 _REMOVAL_TIMEOUT_SECONDS: Final = 15.0
 """A failed removal is retried for this long."""
 _ERRORS: Final = (NoEffect, OSError, HTTPException, ValueError)
-"""The errors of a request. `NoEffect` means that the server rejected it, or that it was never sent."""
 
 
 class KeySpace(ABC):

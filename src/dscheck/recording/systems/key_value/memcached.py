@@ -1,9 +1,4 @@
-"""memcached: a single-node, in-memory key-value store that loses all data on restart.
-
-`Memcached` starts the server for `dscheck record`. Each client gets a `MemcachedSession`, whose methods are
-the operations on integer registers. `server_settings` has the options that the user gave for the server.
-Each must be *confirmed* after the start, which declares that the server really runs with it.
-"""
+"""memcached: a single-node, in-memory key-value store that loses all data on restart."""
 
 from __future__ import annotations
 
@@ -107,7 +102,6 @@ class MemcachedSession(SocketSession):
     """
 
     errors = (OSError, ValueError)
-    """The exceptions after which it is unknown whether the operation took effect."""
 
     def __init__(self, host: Host, port: int) -> None:
         self._host, self._port = host, port
@@ -123,7 +117,6 @@ class MemcachedSession(SocketSession):
             self._read_line()  # END
         elif "ERROR" in words[0]:
             error = ValueError(f"memcached returned {' '.join(words)}")
-            # ERROR and CLIENT_ERROR mean that the request can never work. Marking them ends the recording.
             raise error if words[0] == "SERVER_ERROR" else mark_invalid(error, statement)
         return words
 

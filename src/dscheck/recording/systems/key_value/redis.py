@@ -7,17 +7,6 @@ The session implements each interface with these commands:
     queue      a stream with a consumer group; XAUTOCLAIM redelivers a job that was not acknowledged
     log        a stream whose entry ids 0-1, 0-2, ... are the offsets
     leases     SET with NX and an expiry
-
-dscheck starts the servers, unless the user gives a URL. In that case `key_space` is set, and all keys get a
-prefix that belongs to the run.
-
-Terms:
-
-* A `Redis` object is the whole system under test. A *session* is one client's connections to it.
-* A *node* is the number of a server, from 0. Each has a `Host`, its place in the test's network. Others reach
-  it at the port `host.reached_at(port)`, which may be that of a proxy that injects faults.
-* `level` is the read mode that the user has chosen: "primary" or "replica".
-* `NoEffect` means that a command certainly had no effect. After an `OSError`, its outcome is unknown.
 """
 
 from __future__ import annotations
@@ -88,13 +77,12 @@ class Redis(System):
     levels: ClassVar = dict.fromkeys(("primary", "replica"), "")
     offers = ("registers", "set", "queue", "log", "leases")
     sizes = range(1, 10)
-    advertises = True  # a node can announce another address than the one it listens on, such as a proxy's
+    advertises = True
     supports_clock_skew = True
     supports_failover = True
     _primary = 0
     """The node that dscheck last made the primary."""
     server_program = _PROGRAM
-    # The user may not give settings whose names match this pattern.
     _setting_rules = SettingRules(
         reserved="^(bind|unixsocket|cluster_|rdma)|announce|^(include|loadmodule|daemonize|supervised|sentinel"
         "|replicaof|slaveof|protected_mode|user|requirepass|(master|primary)(auth|user)|appenddirname)$"
@@ -103,7 +91,6 @@ class Redis(System):
     """The keys of this run, on a user's server."""
 
     def start(self) -> None:
-        """Start private servers or, given a URL, reserve a key prefix on the user's server."""
         if self.url:
             self._reserve_keys()
             return
@@ -210,7 +197,6 @@ class Redis(System):
             return describe_server(connection).version
 
     def answers(self, node: int = 0) -> bool:
-        """Return whether a node responds to commands."""
         if self.key_space:  # the user may lack the permission for PING
             return bool(_try_command(self.connect_locally, node, "SCAN", "0", "COUNT", "1"))
         return bool(_try_command(self.connect_locally, node, "PING") == "PONG")
@@ -234,8 +220,6 @@ class Redis(System):
 
 
 class Valkey(Redis):
-    """Valkey, the fork of Redis 7.2."""
-
     name = "valkey"
     server_program = Program(
         "valkey-server", "valkey-server", "Valkey", advice="install Debian's or conda-forge's valkey-server"
@@ -376,7 +360,6 @@ class RedisSession(Consumer):
             # The primary may have changed, so the next command reconnects.
             self.close()
             if _INVALID.search(str(error)):
-                # Such a command can never work. The mark ends the run, unless the workload catches the error.
                 mark_invalid(error, *words)
             raise
 
@@ -399,7 +382,6 @@ class RedisSession(Consumer):
         return int(self._write("INCR", self._key(key)))
 
     def lend(self, key: int, name: int, seconds: float) -> bool:
-        """Try to acquire the lease `key` for the holder `name`, and return whether that succeeded."""
         return self._write("SET", self._key(f"lock {key}"), name, "NX", "PX", int(1000 * seconds)) is not None
 
     def give_back(self, key: int, name: int) -> None:

@@ -1,18 +1,6 @@
 """The keys of a run on a user's Redis or Valkey server.
 
-A run must not touch the user's data. So its keys have a prefix such as `dscheck_1a2b3c4d:`, and
-`require_own_keys` refuses a command that names any other key. The base class `KeySpace` calls these methods:
-
-    before the run    _inspect        for each node: rejects a server that a run cannot use
-                      _is_empty       the prefix must be unused
-                      _probe_removal  deletes a missing key, to find a missing permission early
-                      _shares_data    for each of several nodes: they must all belong to one system
-    after the run     _remove         deletes the keys with the prefix
-    after an error    _advise         returns the fix for the server's message, or ""
-
-It also provides `endpoints`, the servers in the URL; a *node* is an index into them. `label` is the URL
-without its password, and `name` is the run's own part of `prefix`. `NoEffect` is the error of a request that
-was rejected or never sent.
+`require_own_keys` refuses a command that names a key without the run's prefix.
 """
 
 from __future__ import annotations
@@ -40,8 +28,6 @@ _ESCAPING_COMMANDS: Final = frozenset({"MOVE", "COPY", "MIGRATE"})
 
 
 class RedisKeys(KeySpace):
-    """Connects and logs in to a user's server, and keeps the run within its own keys."""
-
     def __init__(self, url: str, name: str) -> None:
         variables = ["REDISCLI_AUTH", "VALKEYCLI_AUTH"]
         if url.lower().startswith("valkey"):
@@ -175,8 +161,6 @@ class RedisKeys(KeySpace):
 
 
 class ServerDescription(NamedTuple):
-    """What a server says about itself."""
-
     version: str
     """With the product, as in "Redis 7.0.15"."""
     mode: str

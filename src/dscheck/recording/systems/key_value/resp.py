@@ -1,8 +1,8 @@
 """RESP, the protocol of Redis and Valkey, and the meaning of its error replies.
 
 A history may record an operation as failed only if it certainly had no effect. So only known errors count as
-such *refusals*, and all others leave the outcome unknown. Redis does not roll back, so the same error may
-prove nothing if it comes from a script:
+such refusals, and all others leave the outcome unknown. Redis does not roll back, so the same error may prove
+nothing if it comes from a script:
 
 >>> _is_refusal("INCR", "WRONGTYPE Operation against a key holding the wrong kind of value")
 True

@@ -5,14 +5,6 @@ of the set are the children of `/elements`.
 
 The session implements the binary protocol itself, because the client library kazoo reconnects and holds
 requests back. Integers are big-endian, and each string and each message starts with its length in four bytes.
-
-`ZooKeeper` starts the servers for `dscheck record`. Each client of the workload calls the methods of one
-`ZooKeeperSession`, which is a TCP connection to one node. The way in which a call ends decides its record:
-
-    it returns                  it succeeded
-    NoEffect                    it failed, and certainly had no effect
-    one of `errors`             it may or may not have had an effect
-    an error marked invalid     the request can never work, so the run ends
 """
 
 from __future__ import annotations
@@ -61,12 +53,7 @@ _SET_PATH: Final = "/elements"
 
 
 class ZooKeeper(System):
-    """A `local` read may be stale. A `synced` read first waits for the node to catch up with the leader.
-
-    These read modes are its `levels`, and `self.level` is the chosen one. `sizes` has the supported numbers
-    of nodes. `self.server_settings` has the user's own settings, of which those that match `reserved` are
-    refused, because dscheck chooses the addresses and members itself.
-    """
+    """A `local` read may be stale. A `synced` read first waits for the node to catch up with the leader."""
 
     name = "zookeeper"
     levels: ClassVar = dict.fromkeys(("local", "synced"), "")
@@ -91,13 +78,11 @@ class ZooKeeper(System):
             settings = {**_SETTINGS, **node_settings, **members, **self.server_settings}
             (folder / "settings").write_text(format_properties(settings), "utf-8")
             (folder / "myid").write_text(str(number), "utf-8")
-            # `self.syncs` says whether the servers should flush their writes to disk.
             properties = {"forceSync": "yes" if self.syncs else "no", **self.server_settings}
             options = [f"-Dzookeeper.{name}={value}" for name, value in properties.items()]
             command = [*build_java_command(*jars), *options, _MAIN_CLASS, folder / "settings"]
             self.servers.append(Server(command, self.folder / f"node-{number}.log", host=host))
         self.launch()
-        # Declare that the servers are known to run with these settings, if the user gave them.
         self.server_settings.confirm("forceSync", *_NUMBERS)
 
     def _require_known_settings(self, jar: Path) -> None:
@@ -282,7 +267,6 @@ class ZooKeeperSession(SocketSession):
             yield
         except Rejected as error:
             if error.code == _NO_NODE:
-                # A node may only lag, so this polls for some seconds before it raises.
                 require_present(self._lacks_set, f"the znode {_SET_PATH}")
             raise
 
@@ -307,7 +291,6 @@ class ZooKeeperSession(SocketSession):
 
 
 def _pack(value: object) -> bytes:
-    """Serialise a value in ZooKeeper's wire format."""
     match value:
         case bool():
             return bytes([value])

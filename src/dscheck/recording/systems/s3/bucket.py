@@ -7,12 +7,6 @@ An object's version is its ETag. For example, a put with If-Match has these outc
     404 NoSuchKey       {"succeeded": False, "previous": None}, since there is no object
     403, 409            NoEffect: a definite failure, which says nothing about the object
     500, 503, no reply  OSError: the outcome is unknown
-
-All keys are below a prefix that belongs to the run, and whose objects are deleted at the end.
-
-`S3` stands for the server during a run of `dscheck record`, and gives each client an `S3Session`. The error
-for an HTTP status, `ReplyError`, is a kind of OSError. `ProtocolError` and `LostDataError` end the run, and
-are reported as violations.
 """
 
 from __future__ import annotations
@@ -34,12 +28,7 @@ _NO_EFFECT_STATUSES: Final = (403, 409)
 
 
 class S3(System):
-    """A bucket on a user's server. dscheck starts none.
-
-    `driver` is the client module, and `extra` is the optional dependency that installs it. `levels` has the
-    only guarantee that can be requested, which needs no statement to select it. `offers` names the interface
-    that workloads can use. `schema_name` is a random name for the run, from which its prefix is made.
-    """
+    """A bucket on a user's server. dscheck starts none."""
 
     name = "s3"
     driver = "boto3"
@@ -167,7 +156,6 @@ class S3Session(Session):
             yield
         except ReplyError as error:
             if error.code == "NoSuchBucket":
-                # A lagging server may deny the bucket briefly, so this polls for some seconds first.
                 require_present(self._lacks_bucket, "the bucket")
             raise
 

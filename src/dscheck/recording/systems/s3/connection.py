@@ -4,7 +4,6 @@ By default boto3 retries requests and follows redirects. A hidden retry could ap
 look like an anomaly of the server. boto3 may also contact other hosts than the user has named, depending on
 its configuration. `Connection` switches all of that off.
 
-The error of a failed request is either `NoEffect`, if the request was certainly not sent, or an `OSError`.
 The caller decides from a `ReplyError`'s status and code whether the request may have taken effect.
 """
 

@@ -6,9 +6,6 @@ After the run, `Prefix.release` deletes them. In a versioned bucket a plain dele
 there each version is deleted by its id.
 
 The server is under test, so its listings may be wrong. `list_pages` ends even if their pages form a loop.
-
-A request can fail in three ways: NoEffect if it certainly did nothing, ProtocolError if the reply breaks S3's
-rules, and OSError otherwise. `ReplyError` is the OSError for a reply with an error status.
 """
 
 from __future__ import annotations
@@ -118,11 +115,8 @@ class Prefix:
         self._delete(_Object(key, reply.get("VersionId", "null") if self._is_versioned else None))
 
     def release(self) -> None:
-        """Remove the run's objects, with their versions and delete markers.
-
-        Raises SchemaLeftError, the error for data left on a user's server, if the removal stops making
-        progress.
-        """
+        """Remove the run's objects, versions and delete markers. Raises SchemaLeftError if that stops making
+        progress."""
         deadline = monotonic() + _REMOVAL_TIMEOUT_SECONDS
         with closing(self._connection):
             while self._is_owned:

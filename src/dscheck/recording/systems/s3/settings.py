@@ -46,8 +46,6 @@ class Credentials:
 
 @dataclass(frozen=True)
 class Settings:
-    """Where a run's objects go, and how to reach them."""
-
     bucket: str
     folder: str
     """The start of the run's prefix: empty, or a path that ends with a slash."""
