@@ -52,7 +52,7 @@ class _NoSchemaError(DscheckError):
 
 
 class Database(System):
-    """An SQL database. `levels` maps each level to its BEGIN statement, and `driver` names a PEP 249 module."""
+    """An SQL database. `levels` has the BEGIN statement of each level, and `driver` is a PEP 249 module."""
 
     offers = ("SQL", "registers", "set", "queue", "log")
     default_workload = "append"
