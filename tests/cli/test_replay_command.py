@@ -33,9 +33,9 @@ def test_unchanged_model_still_fails(saved: Path) -> None:
     assert result.exit_code == 1
     lines = result.output.splitlines()
     assert lines[0] == "The trace still applies, and never_above still fails at its end"
-    assert lines[2].startswith("  property  ladder.py:")
-    assert lines[4] == "  1  climb(c1)"
-    assert lines[-1] == "       c.height = 4"
+    assert lines[5] == "       c.height = 4"
+    assert "  1  climb(c1)" in lines
+    assert lines[-1].startswith("  property  ladder.py:")
 
 
 @pytest.mark.slow

@@ -21,7 +21,7 @@ from dscheck import (
     require,
     var,
 )
-from dscheck.checker.traces import trace
+from dscheck.checker.traces import changes
 from dscheck.common.errors import DscheckError
 from dscheck.trace_validation.semantics import scans
 from dscheck.trace_validation.semantics.large_values import Entries
@@ -171,7 +171,7 @@ def test_reports_of_a_large_dict_are_short_and_files_are_complete(monkeypatch):
     result = check(Bounded, opened(range(150)), keep_run=True)
     assert len(json.loads(result.to_itf())["states"][-1]["phase"]["#map"]) == 150
     assert result.to_json()["trace"]["steps"][-1]["changes"][0][2].count("'open'") == 150
-    monkeypatch.setattr(trace, "_split_entries", None)  # parsing the text of a whole dict is slow
+    monkeypatch.setattr(changes, "_parse", None)  # parsing the text of a whole dict is slow
     result = check(Bounded, opened(range(150)))
     assert "phase[149] = 'open'" in str(result)
     assert max(map(len, str(result).splitlines())) < 250

@@ -62,6 +62,10 @@ def test_a_deadlock_names_the_guards_of_actions_and_waiting_messages() -> None:
     assert len(result.to_json()["finding"]["disabled"]) == 6
 
 
+def test_verbose_adds_the_statistics_to_a_result_without_a_violation() -> None:
+    assert "bytes per state" in str(explore(Waiting(), verbose=True))
+
+
 def test_a_guard_shows_the_values_at_its_line_and_none_after_a_side_effect() -> None:
     class Stuck(Model):
         n: int = var(0)

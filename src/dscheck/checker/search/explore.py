@@ -204,8 +204,8 @@ def explore(
 
         # The command or call that repeats the search, which is printed with the counterexample.
         invocation = build_invocation(model, result.request, result.engine)
-        result = replace(result, invocation=invocation, shows_states=verbose, folds_rounds=not all_steps)
-    return replace(result.with_warnings_accounted(strict=strict), shows_profile=profile)
+        result = replace(result, invocation=invocation, folds_rounds=not all_steps)
+    return replace(result.with_warnings_accounted(strict=strict), shows_profile=profile, shows_states=verbose)
 
 
 def _fit_engine(model: Model, request: Request, *, has_checkpoint: bool) -> Request:

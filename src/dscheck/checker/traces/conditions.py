@@ -44,7 +44,7 @@ def list_condition_values(function: Callable[[], Any], *, value: bool) -> Bindin
             # Only the values are shown, so they must not come from a helper's own variables.
             reasons = list(Explainer(scope, depth=0).explain(body, value))
         elif not value:
-            reasons = explain(function)
+            reasons = explain(function, depth=0)
     # An operand that is itself a node would be listed as `j1 = j1`, so the last line drops such pairs.
     values = {_name_nodes(function, text): shown for reason in reasons for text, shown in reason.values}
     return tuple((text, shown) for text, shown in values.items() if text != shown)[:MAX_LISTED_VALUES]

@@ -44,12 +44,12 @@ MAX_DEPTH: Final = 3
 """The number of nested helpers and local variables that an explanation looks into."""
 
 
-def explain(function: Callable[..., Any], *args: Any) -> tuple[Reason, ...]:
+def explain(function: Callable[..., Any], *args: Any, depth: int = MAX_DEPTH) -> tuple[Reason, ...]:
     """Return the reasons why ``function(*args)`` is false in the state that the model currently reads."""
     with suppress(*UNEXPLAINED):
         code = inspect.unwrap(function).__code__
         if scope := capture_return(code, lambda: function(*args), is_read_only=True):
-            return tuple(Explainer(scope).explain_return(False))
+            return tuple(Explainer(scope, depth=depth).explain_return(False))
     return ()
 
 

@@ -90,7 +90,7 @@ class Scope:
         before = list(map(format_value, mutable))
         with _profiling(note_call):
             value = self._run(node)
-        if _any_has_effects(list(called)) or before != list(map(format_value, mutable)):
+        if _any_has_effects(list(filter(self._is_own, called))) or before != list(map(format_value, mutable)):
             raise NotRepeatable
         return value
 
@@ -104,7 +104,7 @@ class Scope:
             case _:
                 return None
         code = getattr(inspect.unwrap(function), "__code__", None) if inspect.isroutine(function) else None
-        if code is None or not _is_user_code(code.co_filename):
+        if code is None or not self._is_own(code):
             return None
         self.evaluate(node)  # raises if it has effects
         return capture_return(code, lambda: self._run(node), is_read_only=self.is_read_only)
@@ -122,6 +122,10 @@ class Scope:
             return None
         is_current = format_value(self.evaluate(definitions[0])) == format_value(self.names[name])
         return definitions[0] if is_current else None
+
+    def _is_own(self, code: CodeType) -> bool:
+        is_beside = self.code is not None and code.co_filename == self.code.co_filename
+        return is_beside or (code.co_filename != _FILE and _is_user_code(code.co_filename))
 
     def _run(self, node: ast.expr) -> Any:
         # Compiling the text, and not the node, leaves synthetic nodes without positions, as `format` expects.
@@ -169,9 +173,8 @@ def _may_be_changed(value: object) -> bool:
     return False
 
 
-def _any_has_effects(called: list[CodeType]) -> bool:
+def _any_has_effects(own: list[CodeType]) -> bool:
     """An inner function counts as part of its outer one, if that was called too."""
-    own = [code for code in called if code.co_filename != _FILE and _is_user_code(code.co_filename)]
     inner = {nested for code in own for nested in nested_codes(code) if nested is not code}
     functions = (
         _find_function(code, _read_source(code))

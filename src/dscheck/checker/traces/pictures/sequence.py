@@ -58,6 +58,7 @@ _MIN_SCALE: Final = 0.85
 _CONTINUATION_INDENT: Final = "  "
 _VERBS: Final = {
     "fault": "raises",
+    "deadlock": "is reached",
     "recoverable": "is unreachable",
     "eventually_always": "fails infinitely often",
     **dict.fromkeys(("eventually", "leads_to", "always_eventually"), "never holds"),
