@@ -2,8 +2,8 @@
 
     ann: write(1); write(2); write(1); read() -> 1
 
-This satisfies read-your-writes only if the read saw the last write, so the certain world cannot prove the
-level.
+This satisfies read-your-writes only if the read saw the last write. The certain world omits that read, so it
+can only refute a level. The proof comes from the likely world.
 
 An upper bound on staleness comes with the proof that the level holds, so it is cleared whenever that proof is
 in doubt.
@@ -39,8 +39,6 @@ from dscheck.consistency.sessions.registers.uncertain_reads import PossibleWorld
 
 @dataclass(frozen=True, slots=True)
 class Checker:
-    """The algorithm of one level: its description for the report, and the function that runs it."""
-
     algorithm: str
     run: Callable[[_engine.Accesses, AccessExplainer, BoundedLevel, Limits], Finding]
     forbids_thin_air: bool = True
@@ -56,14 +54,13 @@ class _Conclusion(NamedTuple):
 def check_in_worlds(
     worlds: PossibleWorlds, level: BoundedLevel, checker: Checker, limits: Limits
 ) -> LevelResult:
-    """Check a level in the order of events that `worlds` has."""
     start = time.perf_counter()
     explainer = AccessExplainer(worlds.accesses, worlds.seen_by)
     of_worlds, measures = _run_in_worlds(worlds, explainer, level, checker, limits)
     verdict, reason, anomalies = _apply_impossible_reads(worlds, explainer, level, checker, of_worlds)
     if verdict is not of_worlds.verdict:
         measures = bounded_staleness.clear_upper_bounds(measures)
-    is_violated = verdict is Verdict.VIOLATED
+    untested_reason = "" if verdict is Verdict.VIOLATED else worlds.explain_untested(level)
     counts = worlds.counts
     covered = f"{plural(counts['reads'], 'read')} and {plural(counts['writes'], 'write')}"
     scope = f"of {plural(counts['keys'], 'key')} in {plural(counts['sessions'], 'session')}"
@@ -73,21 +70,20 @@ def check_in_worlds(
         covered=f"{covered} {scope}" + (f"; {reason}" if reason else ""),
         algorithm=checker.algorithm,
         anomalies=anomalies,
-        warnings=worlds.list_warnings(level, is_violated=is_violated),
+        warnings=worlds.list_warnings(level, untested_reason),
         measures=measures,
         seconds=time.perf_counter() - start,
     )
-    return mark_untested(result, worlds.explain_untested(level))
+    return mark_untested(result, untested_reason)
 
 
 def _run_in_worlds(
     worlds: PossibleWorlds, explainer: AccessExplainer, level: BoundedLevel, checker: Checker, limits: Limits
 ) -> tuple[_Conclusion, dict[str, Any]]:
-    """Return the conclusion and the measures."""
     certain = checker.run(worlds.certain, explainer, level, limits)
     verdict, reason, anomalies = certain.verdict, certain.reason, certain.anomalies
     measures = dict(certain.measures)
-    # This is the exception to the rule that a violation in the certain world is real.
+    # Only for this level, a violation in the certain world may not be real.
     if verdict is Verdict.VIOLATED and level.name == "eventual" and worlds.may_miss_pending_write:
         verdict, anomalies = Verdict.UNDECIDED, ()
         reason = "an indeterminate write of a repeated value may have been the last write"
