@@ -153,6 +153,7 @@ nav:
   - Reference:
       - reference/command-line.md
       - reference/python.md
+      - reference/json.md
       - Models:
           - reference/notation.md
           - reference/properties.md

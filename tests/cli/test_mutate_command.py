@@ -119,8 +119,6 @@ def test_json_and_html_can_be_written_twice(door: Path, tmp_path: Path) -> None:
     data = json.loads(files[1].read_text())
     assert (data["schema"], data["exit_code"], data["catches"]) == ("dscheck.mutation/1", 1, {"opens": 1})
     assert [(one["line"], one["status"]) for one in data["mutants"]] == [(10, "caught"), (11, "survived")]
-    reference = (Path(__file__).parents[2] / "docs/reference/mutation-json.md").read_text()
-    assert [name for name in (*data, *data["mutants"][0]) if f"`{name}`" not in reference] == []
     page = files[3].read_text()
     assert '<details id="f0-11" class="survived" open>' in page
     assert "&quot;&lt;b&gt;" in page

@@ -1,0 +1,120 @@
+"""The tables of fields in docs/reference/json.md, from the schemas in docs/schemas/.
+
+`python docs/generator/json_fields.py` rewrites what stands between `<!-- fields: TITLE -->` and
+`<!-- end -->`. A schema with a `title` gets its own table, to which other tables link, so the page needs a
+heading of that name. The fields of any other object stand in its parent's table, as `parent.field`. Adjacent
+fields with the same type and description share a row.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator
+from functools import cache
+from itertools import groupby
+from pathlib import Path
+from typing import Any, Final
+
+Schema = dict[str, Any]
+
+PAGE: Final = Path(__file__).parents[1] / "reference" / "json.md"
+FOLDER: Final = Path(__file__).parents[1] / "schemas"
+_TABLE: Final = re.compile(r"(<!-- fields: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
+
+
+def update(page: str) -> str:
+    titled = find_titled()
+    return _TABLE.sub(lambda found: f"{found[1]}\n{_render(titled[found[2]])}\n\n{found[3]}", page)
+
+
+@cache
+def load_schemas() -> dict[str, Schema]:
+    """Return the schemas by file name. Each reference in them names its file."""
+    texts = {file.name: file.read_text("utf-8") for file in sorted(FOLDER.glob("*.schema.json"))}
+    return {name: json.loads(text.replace('"$ref": "#', f'"$ref": "{name}#')) for name, text in texts.items()}
+
+
+def resolve(schema: Schema) -> Schema:
+    """Return what a schema refers to, or the first of its alternatives, or else itself."""
+    if "anyOf" in schema:
+        return resolve(schema["anyOf"][0])
+    if "$ref" not in schema:
+        return schema
+    file, _, pointer = schema["$ref"].partition("#/$defs/")
+    return load_schemas()[file]["$defs"][pointer] if pointer else load_schemas()[file]
+
+
+def walk(schema: Schema, path: str) -> Iterator[tuple[str, Schema]]:
+    """Yield a schema and those nested in it, each with its path. References are not followed."""
+    yield path, schema
+    for name, part in (schema.get("properties", {}) | schema.get("$defs", {})).items():
+        yield from walk(part, f"{path}.{name}")
+    if (element := get_element(schema)) is not None:
+        yield from walk(element, path)
+
+
+def get_element(schema: Schema) -> Schema | None:
+    """Return the schema of a list's items or a map's values."""
+    return schema.get("items", schema.get("additionalProperties"))
+
+
+def get_description(field: Schema) -> str:
+    return field.get("description") or resolve(field).get("description", "")
+
+
+def find_titled() -> dict[str, Schema]:
+    parts = (part for name, schema in load_schemas().items() for _, part in walk(schema, name))
+    return {part["title"]: part for part in parts if "title" in part}
+
+
+def _render(schema: Schema) -> str:
+    fields = list(_list_fields(get_element(schema) or schema, ""))
+    if not fields:
+        return get_description(schema)
+    rows = ((name, _spell_type(field), get_description(field)) for name, field in fields)
+    tables = [_format_table(("field", "type", "meaning"), rows)]
+    for name, field in fields:
+        if "oneOf" in field:
+            values = ((value["const"], value["description"]) for value in field["oneOf"])
+            tables.append(_format_table((f"`{name}`", "meaning"), values))
+    return "\n\n".join(tables)
+
+
+def _list_fields(schema: Schema, prefix: str) -> Iterator[tuple[str, Schema]]:
+    for name, field in schema.get("properties", {}).items():
+        if "const" in field:  # `schema`, whose values are in the page's first table
+            continue
+        yield prefix + name, field
+        inner = get_element(field) or field
+        if "title" not in inner:
+            step = ".*." if "additionalProperties" in field else "."
+            yield from _list_fields(inner, prefix + name + step)
+
+
+def _spell_type(field: Schema) -> str:
+    """Return a type such as `integer?`, `[string]` or `{number}`, with links to other tables."""
+    schema = resolve(field)
+    types = schema.get("type", "string" if "oneOf" in schema else "any")
+    types = [types] if isinstance(types, str) else types
+    mark = "?" if "null" in types or {"type": "null"} in field.get("anyOf", ()) else ""
+    if "title" in schema:
+        return f"[{schema['title']}](#{schema['title'].lower()}){mark}"
+    if "enum" in schema:
+        return ", ".join(f"`{value}`" for value in schema["enum"])
+    if (element := get_element(schema)) is None:
+        return types[0] + mark
+    return (rf"\[{_spell_type(element)}\]" if "items" in schema else f"{{{_spell_type(element)}}}") + mark
+
+
+def _format_table(header: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> str:
+    lines = [f"| {' | '.join(header)} |", "|---" * len(header) + "|"]
+    for (parent, *cells), group in groupby(rows, lambda row: (row[0].rpartition(".")[0], *row[1:])):
+        first, *others = (row[0] for row in group)
+        names = ", ".join(f"`{name}`" for name in (first, *(other.removeprefix(parent) for other in others)))
+        lines.append(f"| {' | '.join([names, *cells])} |")
+    return "\n".join(lines)
+
+
+if __name__ == "__main__":
+    PAGE.write_text(update(PAGE.read_text("utf-8")), "utf-8")
