@@ -94,7 +94,7 @@ def test_model_permits_the_same_anomalies_as_databases() -> None:
             system,
             level,
         )
-    documentation = (ROOT / "docs" / "how-to" / "matrix.md").read_text("utf-8")
+    documentation = (ROOT / "docs" / "faults" / "isolation-matrix.md").read_text("utf-8")
     assert (
         "\n".join(line.text for line in format_system("isolation, a model", rows.values())) in documentation
     )
