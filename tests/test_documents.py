@@ -154,7 +154,7 @@ def list_anchors(page: Path) -> set[str]:
 def is_link_broken(page: Path, link: str) -> bool:
     file, _, anchor = link.partition("#")
     target = (page.parent / file).resolve() if file else page
-    if target.parent.parent == ROOT / "docs" / "models" and target.stem in names():
+    if target.parent.parent == ROOT / "docs" / "catalogue" and target.stem in names():
         return False  # the site generates a page for each model
     return not target.exists() or bool(anchor and anchor not in list_anchors(target))
 
@@ -238,7 +238,7 @@ def test_mutants_that_are_named_exist() -> None:
 
 @pytest.mark.slow
 def test_each_fallacy_causes_a_violation_unless_its_assumption_holds() -> None:
-    text = (ROOT / "docs" / "from-articles.md").read_text("utf-8")
+    text = (ROOT / "docs" / "catalogue" / "by-topic.md").read_text("utf-8")
     rows = re.findall(r"`dscheck (explore .*)` \| `(--.*)` \|", text)
     assert len(rows) == 8
     for command, assumption_flags in rows:

@@ -1,4 +1,4 @@
-"""The commands in the tables of docs/from-articles.md show what their rows claim."""
+"""The commands in the tables of docs/catalogue/by-topic.md show what their rows claim."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from dscheck.cli import main
 from markdown_examples import Session, parse_blocks
 from source_tree import ROOT
 
-PAGE = ROOT / "docs" / "from-articles.md"
+PAGE = ROOT / "docs" / "catalogue" / "by-topic.md"
 ROWS = [
     (line.split("|")[1].strip(), command[1].split(), line.split("|")[-2].strip(" `"))
-    for line in PAGE.read_text("utf-8").splitlines()
+    for line in PAGE.read_text("utf-8").partition("## Real incidents")[0].splitlines()
     if line.startswith("|") and (command := re.search(r"`dscheck ([^`]+)`", line))
 ]
-"""(topic, arguments, last column)."""
+"""(topic, arguments, last column). The incidents name no property; test_documents.py checks their mutants."""
 SEARCHES = [row for row in ROWS if row[1][0] == "explore" and not row[2].startswith("--")]
 """Without the fallacies, which test_documents.py runs."""
 

@@ -64,7 +64,7 @@ _SPELLED: Final = {
 def navigation() -> list[dict[str, list[dict[str, str]]]]:
     """Return the MkDocs navigation of the model pages, by topic."""
     return [
-        {_words(topic): [{_title(name): f"models/{topic}/{name}.md"} for name in names]}
+        {_words(topic): [{_title(name): f"catalogue/{topic}/{name}.md"} for name in names]}
         for topic, names in _topics()
     ]
 
@@ -81,7 +81,7 @@ def pages() -> Mapping[str, str]:
         path: content
         for topic, names in _topics()
         for name in names
-        for path, content in _files(f"models/{topic}", name)
+        for path, content in _files(f"catalogue/{topic}", name)
     }
 
 
@@ -91,7 +91,7 @@ def _topics() -> list[tuple[str, list[str]]]:
 
 def _topic(topic: str, names: list[str]) -> Iterator[str]:
     about = inspect.cleandoc(import_module(f"dscheck.models.{topic}").__doc__ or "")
-    yield f"## {_words(topic)}"
+    yield f"### {_words(topic)}"
     yield _plain(about)
     found = {name: load(name) for name in names}
     rows = (
@@ -138,9 +138,11 @@ def _page(
 
 
 def _incidents(name: str) -> Iterator[str]:
-    """Yield the incidents that name the model."""
-    lines = (Path(__file__).parents[1] / "models" / "incidents.md").read_text("utf-8").splitlines()
-    if rows := [line.strip("| ").split(" | ") for line in lines if f"[`{name}`]" in line]:
+    """Yield the incidents whose commands name the model."""
+    text = (Path(__file__).parents[1] / "catalogue" / "by-topic.md").read_text("utf-8")
+    _, incidents = text.split("\n## Real incidents\n")
+    lines = [line for line in incidents.splitlines() if f"`dscheck explore {name} " in line]
+    if rows := [line.strip("| ").split(" | ") for line in lines]:
         yield "## Incidents"
         yield from (f"{where}: {what}" for where, what, _ in rows)
 

@@ -53,12 +53,12 @@ def on_post_page(output: str, page: Any, **_: Any) -> None:
 
 
 def _expanded(nav: list[Any], docs: Path) -> list[Any]:
-    """Replace each folder in the navigation, such as `models/`, with its pages."""
+    """Replace each folder in the navigation, such as `design/`, with its pages."""
     found: list[Any] = []
     for entry in nav:
         if isinstance(entry, dict):
             found += [{key: _expanded(of, docs) if isinstance(of, list) else of} for key, of in entry.items()]
-        elif entry == "models/":
+        elif entry == "catalogue/":
             found += catalogue.navigation()
         elif entry.endswith("/"):
             found += [f"{entry}{path.name}" for path in sorted((docs / entry).glob("*.md"))]
