@@ -1,16 +1,36 @@
 """Counterexample traces: construction, explanation, rendering, storage and replay.
 
-A *path* is a run as the engine gives it: a list of (tree, picks, the state after the step), whose first entry
-holds only the first state. `tree` is the number of an *instance*: a step or property with its arguments, such
-as `read(c1)`. `picks` has the index of the option that each `choose` call took.
+    trace.py, finding.py   the plain data of a counterexample: its steps, and what they violate
+    changes.py             prints only the changed part of a value
+    from_engine.py         decodes a path into a `Trace`
+    slicing.py             marks the steps that do not matter
+    ordering.py            groups the steps by node
+    evidence.py            builds the `Finding`
+    explain.py             finds the expression that decides a property or a guard
+    operands.py            selects the values to show with it
+    scope.py, effects.py   evaluate those again, unless that has side effects
+    stopped_steps.py       the guards that fail in a deadlock, and the values at an exception
+    operations.py          explains a violation of @linearizable or @sequentially_consistent
+    liveness.py            checks and explains a counterexample to liveness
+    fairness.py            decides whether a cycle is fair
+    formulas.py            evaluates a temporal formula on a path
+    conditions.py          describes the lambdas in such a formula
+    view_replay.py         repeats a cycle that only a @view closes
+    terminal.py            prints a trace and a finding
+    rounds.py              folds the repetitions of a long trace
+    pictures/              draws it
+    itf.py, itf_values.py  export it in the Informal Trace Format
+    saved_results.py       reads it from a saved result
+    replay.py              takes its steps again, on the current model
+    reproduce.py           checks whether the violation recurs
+    regression.py          writes a test that does so
 
-    from_engine            decodes a path into a `Trace` (trace), which is in the model's terms
-    slicing, ordering      mark the steps that do not matter, and group the steps by node
-    evidence               builds the `Finding` (finding), which says what is violated, and why; with
-                           explain for a condition, operations for linearizability, and liveness
-    liveness               checks and explains a lasso, with fairness, formulas and view_replay
-    terminal, rounds       print a trace, and fold its repetitions
-    pictures/, itf         draw and export it
-    replay, reproduce      take a saved trace again, on the current model
-    regression             writes a test that does so
+Terms:
+
+    path      a behaviour as the engine gives it: a list of (tree, picks, the state vector after the step).
+              The first entry is (-1, [], the first state). A footprint's `path` is unrelated.
+    loop      the number of steps before the cycle of a lasso; None for a finite path. An empty cycle stays
+              in the last state. A cycle is passed as a path that ends in its first state.
+    goal      the condition that a liveness or @sometimes property requires to become true
+    trigger   the first condition of a @leads_to, after which its goal must follow
 """

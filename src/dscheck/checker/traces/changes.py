@@ -78,10 +78,8 @@ def _format_members(variable: str, old: list[str], new: list[str]) -> str | None
 
 
 def format_addition(before: str, after: str) -> str | None:
-    """Return the change as an augmented assignment, such as `+= (3,)` or `|= {c2}`.
-
-    Both values are Python source text. Return None if the change is not a pure addition, if the old value is
-    empty, or if it is a set that cannot be parsed.
+    """Return a pure addition as an augmented assignment. Otherwise, or if a set cannot be parsed, return
+    None.
 
         before    after        result
         'ab'      'abc'        += 'c'
@@ -111,7 +109,6 @@ def format_addition(before: str, after: str) -> str | None:
 
 
 def format_entry_changes(variable: str, old: Mapping[str, str], new: Mapping[str, str]) -> str:
-    """Format the differences between two dicts, whose keys and values are source text."""
     parts = [f"del {variable}[{key}]" for key in old if key not in new]
     for key, value in new.items():
         if key not in old:

@@ -51,7 +51,6 @@ def list_condition_values(function: Callable[[], Any], *, value: bool) -> Bindin
 
 
 def _list_captured_and_defaults(function: Callable[[], Any]) -> dict[str, Any]:
-    """Return the enclosing variables and the default arguments of a function."""
     parameters = inspect.signature(function).parameters if inspect.isfunction(function) else {}
     return list_captured(function) | {name: parameter.default for name, parameter in parameters.items()}
 

@@ -1,18 +1,4 @@
-"""Construction of a `Finding` from the engine's report: the violated property, its arguments, the reasons.
-
-The engine reports a violation as (kind, tree, picks), such as `("always", 4, [])`: instance number 4, an
-invariant with its arguments, is false in the last state of the path. `build_finding` evaluates that invariant
-again in Python, and returns its name, its arguments, and the part of its condition that is false.
-
-The other kinds are deadlock; every_step; fault, for an exception of the model; and initial and refines, for
-an initial state or a step that the abstract model of a @refines does not allow. `picks` are the indices that
-the `choose` calls of a failing step took.
-
-An *instance* is a method of the model with particular arguments, and a *tree* is its index in
-`system.instances`. The `System` runs instances on states, which are lists of integers. Within
-`system.reading(state)`, the model's variables show that state, so that `explain` can evaluate the parts of
-a condition. A *path* has (tree, picks, state after it) for each step. `system.spec` is the abstract model.
-"""
+"""Builds a `Finding` from a violation that the engine reports, by evaluating the property again in Python."""
 
 from __future__ import annotations
 
@@ -42,7 +28,6 @@ if TYPE_CHECKING:
 
 
 def build_finding(system: System, path: Sequence[EngineStep], engine_finding: EngineFinding) -> Finding:
-    """Describe the violation in the last state, or the last step, of a path."""
     kind, tree, picks = engine_finding
     _, _, state = path[-1]
     if kind == "deadlock":
@@ -63,10 +48,6 @@ def build_finding(system: System, path: Sequence[EngineStep], engine_finding: En
 
 
 def _explain_deadlock(system: System, state: State) -> Finding:
-    """Describe a deadlock, with the reasons why each @ends is false in its state.
-
-    An @ends method says in which states the model may stop without that being a deadlock.
-    """
     reasons: list[Reason] = []
     location = None
     for tree in system.trees("ends"):
@@ -86,13 +67,11 @@ def _explain_exception(instance: Instance, raised: BaseException, reasons: tuple
 
 
 def describe_violation(instance: Instance, reasons: tuple[Reason, ...] = ()) -> Finding:
-    """Return the finding that an instance of a property is false."""
     arguments = format_arguments(instance)
     return Finding(instance.kind, instance.name, arguments, reasons, location=locate(instance.source))
 
 
 def explain_state(system: System, instance: Instance, state: State) -> Finding:
-    """Describe a property that is false in a state."""
     # A property such as @linearizable is about the clients' operations, and has no condition in its source.
     if instance.kind in MONITORED:
         return describe_violation(instance)
@@ -102,7 +81,6 @@ def explain_state(system: System, instance: Instance, state: State) -> Finding:
 
 
 def explain_step(system: System, tree: int, before: State, after: State) -> Finding:
-    """Describe an @every_step property that is false for a step, or that raises."""
     instance = system.instances[tree]
     _, raised = system.check_step(tree, before, after)
     with system.reading_step(before, after):
@@ -115,28 +93,23 @@ def explain_step(system: System, tree: int, before: State, after: State) -> Find
 
 
 def format_arguments(instance: Instance) -> Bindings:
-    """Return the names and formatted values of an instance's arguments."""
     _, *parameters = inspect.signature(instance.source).parameters
     return tuple(zip(parameters, map(format_value, instance.args), strict=True))
 
 
 def find_refinement(system: System) -> Instance:
-    """Return an instance of the @refines mapping."""
     return next(instance for instance in system.instances if instance.kind == "refines")
 
 
 def explain_abstract_step(system: System, before: State, after: State) -> Reason:
-    """Describe the abstract step that a concrete step maps to, and that the abstract model does not allow."""
     assert system.spec is not None
     old, new = (format_variables(system.spec, system.abstract_state(state)) for state in (before, after))
     changed = {name: f"{old[name]} => {value}" for name, value in new.items() if old[name] != value}
-    # A small abstract state is listed in full, and of a large one only the variables that changed.
     values = new | changed if len(new) <= MAX_LISTED_VALUES else changed
     return Reason(f"no step of {system.spec.model} makes this change:", tuple(values.items()))
 
 
 def describe_failure(raised: BaseException) -> Failure:
-    """Describe an exception of the model, with its location in user code."""
     kind, error = type(raised).__name__, "".join(traceback.format_exception_only(raised)).strip()
     frame = last_user_frame(raised)
     if frame is None:

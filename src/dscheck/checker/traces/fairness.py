@@ -1,21 +1,8 @@
 """The fairness of a lasso: whether its cycle is fair, and which further fairness would exclude it.
 
-A lasso is a run whose last steps, the cycle, repeat forever. Suppose that the cycle never takes `grant(c1)`.
-If that step is enabled in all states of the cycle, weak fairness of `grant` excludes the run. If it is
-enabled only in some, only strong fairness does. `is_fair` checks a counterexample against the declared
-fairness, and `find_neglected_steps` gives the advice in its report.
-
-A *path* is a run as the engine gives it: a list of (tree, picks, the state after the step), whose first entry
-holds only the first state. `tree` is the number of an *instance*: a step or property with its arguments, such
-as `read(c1)`. `picks` has the index of the option that each `choose` call took. A step that changes nothing
-(stutters) does not count as enabled. A cycle is given as a path that ends in its first state.
-
-The `System` is the model as the engine sees it, with a state as a list of numbers. The strengths of fairness
-are the integers UNFAIR < WEAK < STRONG.
-
-A *batch handler* receives several messages at once. Its own instance, one for each node, is never fair, since
-a run could take it forever and still ignore one message. Instead, `system.add_batch_fairness` adds a fair
-instance for each message, which receives any batch that contains the message. These have `repeats_steps`.
+Suppose that the cycle never takes `grant(c1)`. If that step is enabled in all states of the cycle, weak
+fairness of `grant` excludes the lasso. If it is enabled only in some, only strong fairness does. A stuttering
+step does not count as enabled.
 """
 
 from __future__ import annotations
@@ -49,9 +36,6 @@ class _Candidate(NamedTuple):
 
 
 def iter_successors(system: System, tree: int, state: State) -> Iterator[tuple[list[int], list[int]]]:
-    """Yield the picks and the successor state of each non-stuttering outcome of a tree."""
-    # `apply` returns a state after some effects. `system.runs` has a run for each combination of picks, whose
-    # `leaf` is DISABLED if a guard failed.
     current = system.encoding.slots.apply(state, [], [])
     for run in system.runs(tree, state):
         if run.leaf != DISABLED and run.error is None:
@@ -61,7 +45,7 @@ def iter_successors(system: System, tree: int, state: State) -> Iterator[tuple[l
 
 
 def is_fair(system: System, cycle: Sequence[EngineStep], *, by_label: bool = False) -> bool:
-    """Return whether a cycle is fair. `by_label` is as for `_find_excluding_fairness`."""
+    """`by_label` is as for `_find_excluding_fairness`."""
     system.add_batch_fairness()
     for tree in system.trees(*STEPS):
         declared = system.instances[tree].fairness
@@ -75,10 +59,9 @@ def is_fair(system: System, cycle: Sequence[EngineStep], *, by_label: bool = Fal
 def _find_excluding_fairness(system: System, tree: int, cycle: Sequence[EngineStep], by_label: bool) -> int:
     """Return the weakest fairness of a step under which a cycle is unfair; UNFAIR if there is none.
 
-    A cycle must take each weakly fair step that is always enabled, and each strongly fair step that is ever
-    enabled. As in TLA+, the cycle takes the step if one of its transitions has an effect that the step could
-    have there, even if another step made that transition. With `by_label`, the transition must also have the
-    step's *label*, such as `grant(c1)`. That is for temporal formulas, which can test which step is taken.
+    As in TLA+, the cycle takes the step if one of its transitions has an effect that the step could have
+    there, even if another step made that transition. With `by_label`, the transition must also have the
+    step's label. That is for temporal formulas, which can test which step is taken.
     """
     label, is_enabled = system.instances[tree].label(), []
     # A cycle without a step stays in its one state forever, which counts as one transition to that state.
@@ -95,9 +78,7 @@ def _find_excluding_fairness(system: System, tree: int, cycle: Sequence[EngineSt
 
 
 def list_fairness(model: Model) -> dict[str, int]:
-    """Return the fairness of each action and handler, and of the fair faults that can happen."""
-    # Of the faults, only `restart` and `heal` are fair. Each can happen only if the model allows these
-    # faults.
+    """Return the fairness of each action and handler, and of `restart` and `heal` if they can happen."""
     needs = {"restart": ("crash", "restart"), "heal": ("partition",)}
     faults = [name for name in needs if all(can_happen(model.layout, fault) for fault in needs[name])]
     methods = (*model.declared("action"), *model.declared("receive"))
@@ -116,11 +97,8 @@ def find_neglected_steps(
 ) -> tuple[NeglectedStep, ...]:
     """Return the steps that would exclude a cycle, if they had more fairness than the model declares.
 
-    The cycle is fair as declared. The result has at most one step of each action or handler, with the
-    decorator that it would need.
-
-    Steps on `subjects`, the arguments of the violated property, come first, and then those that need only
-    weak fairness.
+    The result has at most one step of each action or handler. Steps on `subjects`, the arguments of the
+    violated property, come first, and then those that need only weak fairness.
     """
     system.add_batch_fairness()
     fairness = list_fairness(system.model)

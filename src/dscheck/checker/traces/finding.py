@@ -1,10 +1,4 @@
-"""Findings: a violated property or an exception of the model, with its explanation.
-
-A `Finding` is plain data, which results keep and JSON stores. Other modules build and print it.
-
-A *lasso* is the counterexample to a liveness property: a run whose last steps, the cycle, repeat forever.
-A *handler* is a method that receives a message.
-"""
+"""Findings: a violated property or an exception of the model, with its explanation, as plain data."""
 
 from __future__ import annotations
 
@@ -36,7 +30,6 @@ class DisabledStep:
     label: str
     """The step with its arguments and choices."""
     name: str
-    """The action or handler."""
     reasons: tuple[Reason, ...]
     """What it requires: the false part of its guard, and then the conditions that make that part false."""
 
@@ -56,8 +49,6 @@ class Failure:
 
 
 class Location(NamedTuple):
-    """A line of a source file."""
-
     file: str
     line: int
 
@@ -75,7 +66,6 @@ class NeglectedStep:
     label: str
     """The step with its arguments: ``commit(s1)``."""
     name: str
-    """The action or handler."""
     strength: str
     """weak or strong: the least fairness of this step that would rule out the lasso."""
     decorator: str
@@ -103,7 +93,6 @@ class Fairness:
         return " and ".join(listed) or "no fairness"
 
 
-# `whom` is the name of `arguments_text` in earlier releases.
 @aliases.attributes({"whom": "arguments_text"})
 @dataclass(frozen=True, slots=True)
 class Finding:
@@ -126,10 +115,7 @@ class Finding:
     failure: Failure | None = None
     """Only for an exception."""
     location: Location | None = field(default=None, compare=False)
-    """The place of the property, or the line that raised.
-
-    For a deadlock, it is the place of the @ends method, which says in which states a run may end.
-    """
+    """The source location of the property, of the line that raised, or for a deadlock of the false @ends."""
     fairness: Fairness | None = field(default=None, compare=False)
     """Only for a lasso."""
     disabled: tuple[DisabledStep, ...] = field(default=(), compare=False)

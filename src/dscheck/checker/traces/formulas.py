@@ -12,13 +12,6 @@ a grant:
 
 So `always(implies(...))` is false, and `explain` follows it down: to position 1, to the premise that is true
 there, and to the conclusion that is false.
-
-A *path* is a run as the engine gives it: a list of (tree, picks, the state after the step), whose first entry
-holds only the first state. `tree` is the number of an *instance*: a step or property with its arguments, such
-as `read(c1)`. `picks` has the index of the option that each `choose` call took.
-
-A *lasso* is a path that ends in a cycle, which repeats forever. A *stuttering* step changes nothing. The
-*atoms* of a formula are `Condition`s, which test a state, and `StepTest`s: `enabled(...)` and `taken(...)`.
 """
 
 from __future__ import annotations
@@ -55,7 +48,6 @@ def find_condition_trees(system: System, tree: int) -> dict[Atom, int]:
 
 
 def find_matching_trees(system: System, atom: StepTest) -> list[int]:
-    """Return the trees of the steps that `enabled(...)` or `taken(...)` refers to."""
     steps = enumerate(system.instances)
     return [tree for tree, step in steps if atom.pattern.matches(step.kind, step.name, step.args)]
 
@@ -249,7 +241,6 @@ class FormulaValues:
 
     def _describe(self, formula: Formula, index: int) -> Reason:
         """Return the sentence that a formula is true or false at an index, with the values in a condition."""
-        # At the position beyond a finite path only constants have a value, so the last state can stand in.
         position = min(self._positions[index], len(self._path) - 1)  # only constants are known beyond it
         value = self._evaluate(formula)[index] is _Truth.TRUE
         where = f"after step {position}" if position else "at the start"
@@ -269,7 +260,6 @@ class FormulaValues:
             return ""
         _, _, state = self._path[position]
         for tree in find_matching_trees(self._system, atom):
-            # A run's `leaf` is its outcome, which is DISABLED if a guard (`require`) was false.
             passes = any(run.leaf != DISABLED for run in self._system.runs(tree, state))
             if passes and not self._is_enabled(tree, state):
                 return self._system.instances[tree].label()

@@ -1,25 +1,6 @@
 """Decoding of the engine's numeric paths into traces in the model's terms.
 
-A *path* is a run as the engine gives it: a list of (tree, picks, the state after the step), whose first entry
-holds only the first state. `tree` is the number of an *instance*: a step or property with its arguments, such
-as `read(c1)`. `picks` has the index of the option that each `choose` call took.
-
-A state in it is a list of numbers, one for each *slot*. A slot holds one *place*: a variable, an entry of a
-table or dict, a possible member of a set, or a message. `build_trace` runs each step again, which gives an
-`Occurrence` with its choices and messages, and compares the states before and after it. The result reads:
-
-    3  write(c1)
-         likes: 0 => 1
-         c1.done: False => True
-
-Each value is kept twice: as text, and `encoded` for the Informal Trace Format. So a trace is plain data that
-needs no model, and can be sent to another process.
-
-The `System` is the compiled model, and `system.view(state)` decodes a state. A *table* is a dict with fixed
-keys, whose entries count as separate variables. Any other dict, or a set, is a `Collection`. The places of
-its members have it as `place.within`, and hold a false value while the member is absent. A collection's
-`empty` is None for a set, and the empty dict for a dict. An instance has a `delivery` if it receives,
-duplicates or loses a message.
+The engine keeps only states, so each step is run again to get its choices and messages.
 """
 
 from __future__ import annotations
@@ -60,11 +41,7 @@ if TYPE_CHECKING:
 def build_trace(
     system: System, path: Sequence[EngineStep], engine_finding: EngineFinding | None = None
 ) -> Trace:
-    """Decode a path that starts in an initial state. With a finding, mark what is irrelevant to it.
-
-    A *finding* is the violation at the end of the path. Its *slice* has, for each step, the slots whose
-    values after that step the violation depends on.
-    """
+    """Decode a path that starts in an initial state. With a finding, mark what is irrelevant to it."""
     needed = compute_slice(system, path, engine_finding) if engine_finding is not None else None
     steps = []
     for number, ((_, _, before), (tree, picks, after)) in enumerate(pairwise(path)):
@@ -77,10 +54,6 @@ def build_trace(
 
 
 def assemble_trace(system: System, start: State, steps: tuple[Step, ...]) -> Trace:
-    """Return the trace of decoded steps from the initial state `start`.
-
-    The trace's `budgets` are the names of the variables that count how many more faults may occur.
-    """
     layout = system.model.layout
     return Trace(
         start=format_variables(system, start),
@@ -99,7 +72,6 @@ def assemble_trace(system: System, start: State, steps: tuple[Step, ...]) -> Tra
 def build_step(
     system: System, occurrence: Occurrence, before: State, after: State, picks: Sequence[int]
 ) -> Step:
-    """Decode one step between two states."""
     old, new = (list(map(describe_message, system.view(state).messages())) for state in (before, after))
     instance, changes = occurrence.instance, tuple(diff_variables(system, before, after))
     return Step(
@@ -134,7 +106,6 @@ def _list_additions(old: Sequence[TraceMessage], new: Sequence[TraceMessage]) ->
 
 
 def _encode_step(system: System, occurrence: Occurrence, after: State, changed: set[str]) -> EncodedValues:
-    """Encode the `changed` variables, the sent messages, the arguments and the choices of a step."""
     instance = occurrence.instance
     # The last argument of a delivery may be a channel; the trace has the message that was at its head.
     args = instance.args if instance.delivery is None else (*instance.args[:-1], occurrence.delivered)
@@ -153,15 +124,7 @@ def encode_messages(messages: Iterable[Message]) -> dict[str, Any]:
 
 
 def mark_irrelevant(system: System, occurrence: Occurrence, step: Step, needed: set[int]) -> Step:
-    """Mark the effects of a step that the violation does not depend on, so that reports can fade them.
-
-    `needed` has the numbers of the slots that it does depend on. If the step changes `x` and `y`, then
-    `step.irrelevant` becomes:
-
-        ()        if both are needed
-        ("y",)    if only x is needed
-        None      if neither is needed, so that the whole step is irrelevant
-    """
+    """Set `step.irrelevant`. `needed` has the state slots on which the violation depends after this step."""
     slots, network = system.encoding.slots, system.encoding.network
     moved = [(message, network.place(message)) for message in (*occurrence.sent, *occurrence.removed)]
     needed_messages = {
@@ -171,28 +134,24 @@ def mark_irrelevant(system: System, occurrence: Occurrence, step: Step, needed: 
     needed_variables = {display_name(place) for place in changed}
     effects = [*(change.variable for change in step.changes), *map(str, step.sent), *map(str, step.removed)]
     if not (needed_variables or needed_messages):
-        return replace(step, irrelevant=None)  # the whole step is irrelevant
+        return replace(step, irrelevant=None)
     relevant = needed_variables | needed_messages
     return replace(step, irrelevant=tuple(effect for effect in effects if effect not in relevant))
 
 
 def find_actor(instance: Instance) -> str:
-    """Return the node of a step: the destination of its message, or else its first node argument.
-
-    The result is "" if there is none. No node takes part in the loss of a message.
-    """
+    """Return the destination of a step's message, or else its first node argument; "" for none, or for a
+    loss."""
     if instance.delivery is not None:
         return str(instance.delivery.dst) if instance.name != "lose" else ""
     return next(_list_nodes(instance), "")
 
 
 def _list_nodes(instance: Instance) -> Iterator[str]:
-    """Return the distinct nodes among the arguments."""
     return iter(dict.fromkeys(arg.name for arg in instance.args if isinstance(arg, Node)))
 
 
 def describe_message(message: Message) -> TraceMessage:
-    """Return a message as three texts: its content without the route, its sender and its destination."""
     src = "" if message.src is None else str(message.src)
     return TraceMessage(
         format_value(message).removesuffix(f" {format_route(src, message.dst)}"), src, str(message.dst)
@@ -200,7 +159,6 @@ def describe_message(message: Message) -> TraceMessage:
 
 
 def describe_event(event: Event) -> OperationEvent:
-    """Describe the start or end of a client's operation. `on` is the object that it works on, if any."""
     on = "" if event.on is None else format_value(event.on)
     match event:
         case Invoked():
@@ -215,7 +173,6 @@ def describe_event(event: Event) -> OperationEvent:
 
 
 def diff_variables(system: System, before: State, after: State) -> Iterator[Change]:
-    """Return the variables that differ between two states."""
     old, new = format_variables(system, before), format_variables(system, after)
     return (Change(name, old[name], value) for name, value in new.items() if old[name] != value)
 
@@ -236,11 +193,8 @@ def read_variables(system: System, state: State) -> dict[Place | Collection, Any
 
 
 def format_variables(system: System, state: State) -> dict[str, str]:
-    """Return each variable with its formatted value. A set or dict is one entry; a table has one per key.
-
-    This does not format the result of `read_variables`, whose frozensets have lost the order of their
-    members.
-    """
+    """This does not format the result of `read_variables`, whose frozensets have lost the order of their
+    members."""
     dicts = (collection for collection in system.model.layout.collections if collection.empty is not None)
     members: dict[Collection, list[Any]] = {collection: [] for collection in dicts}
     values: dict[str, str] = {}
@@ -264,16 +218,13 @@ def _join(collection: Collection, entries: list[tuple[Any, Any]]) -> dict[Any, A
 
 
 def display_name(place: Place) -> str:
-    """Return the name of a place in traces. A member is shown under the name of its set or dict."""
     return str(place.within or place)
 
 
 def count_messages(system: System, state: State) -> Counter[TraceMessage]:
-    """Return the multiset of messages in flight."""
     return Counter(map(describe_message, system.view(state).messages()))
 
 
 def find_free_variables(system: System) -> tuple[str, ...]:
-    """Return the variables in which the initial states differ."""
     first, *others = [format_variables(system, state) for state in system.initial]
     return tuple(name for name, value in first.items() if any(other[name] != value for other in others))

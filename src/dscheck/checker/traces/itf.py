@@ -9,12 +9,6 @@ the two variables that Quint writes for model-based tests. After `read(c1)`, a s
      "network::in_flight": [],
      "mbt::actionTaken": "read",
      "mbt::nondetPicks": {"c": "c1"}}
-
-A trace and each of its steps already have their values in this form, in the field `encoded`. The trace has
-those of the initial state, and a step has those that it changes. This module assembles the full states.
-
-An `Entry` is the value of one variable, or of one key of a *table*: a dict variable with fixed keys. Its
-`node` is None for a variable of the model itself, and its `key` is None unless it belongs to a table.
 """
 
 from __future__ import annotations
@@ -71,7 +65,7 @@ def render_itf(
         "vars": [name for name in states[0] if name != "#meta"],
         "states": states,
     }
-    if trace.loop is not None:  # an infinite run, whose cycle begins at this state
+    if trace.loop is not None:
         document["loop"] = trace.loop
     return json.dumps(document) + "\n"
 
@@ -97,7 +91,6 @@ def _encode_picks(step: Step) -> dict[str, Any]:
 
 
 def _group_variables(entries: Iterable[Entry]) -> dict[str, Any]:
-    """Group the values by variable, then by node, then by table key."""
     grouped: dict[tuple[bool, str], dict[str | None, list[Entry]]] = {}
     for entry in entries:
         grouped.setdefault((entry.node is not None, entry.name), {}).setdefault(entry.node, []).append(entry)
@@ -112,7 +105,6 @@ def _group_variables(entries: Iterable[Entry]) -> dict[str, Any]:
 
 
 def _join_entries(entries: Sequence[Entry]) -> Any:
-    """Return the value of a plain variable, or the map of the entries of a table."""
     return entries[0].value if entries[0].key is None else _map((entry.key, entry.value) for entry in entries)
 
 

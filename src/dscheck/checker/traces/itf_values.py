@@ -32,11 +32,10 @@ if TYPE_CHECKING:
 _MAX_BITS: Final = 14_000
 """Python refuses to write a longer integer in decimal."""
 _FAULT_PARAMETERS: Final = {"crash": "node", "restart": "node", "lose": "message", "duplicate": "message"}
-"""The name for the argument of each built-in fault."""
 
 
 class Entry(NamedTuple):
-    """A variable, or one entry of a table (a dict variable with fixed keys). Key and value are in ITF."""
+    """A variable, or one entry of a table. Key and value are in ITF."""
 
     node: str | None
     """None for a variable of the model itself."""
@@ -61,7 +60,6 @@ class EncodedValues:
 
 
 def encode_variables(variables: Iterable[tuple[Place | Collection, Any]]) -> dict[str, Entry]:
-    """Encode (cell, value) pairs. A cell is a variable or table entry: a `Collection` if a set or dict."""
     return {str(cell): make_entry(cell, encode_value(value)) for cell, value in variables}
 
 
@@ -95,7 +93,7 @@ def _encode(value: Any, depth: int) -> Any:
         return {"tag": type(value).__name__, "value": record}
     if isinstance(value, dict):
         return {"#map": [[_encode(part, depth + 1) for part in pair] for pair in value.items()]}
-    if isinstance(value, Items | list | deque):  # `Items` is the content of a list variable
+    if isinstance(value, Items | list | deque):
         return [_encode(item, depth + 1) for item in value]
     if isinstance(value, tuple | frozenset | set):
         items = [_encode(item, depth + 1) for item in in_order(value)]
@@ -108,13 +106,11 @@ def encode_fields(values: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def get_name(value: Any) -> str | None:
-    """Return the name of a node or of a member of an enum; None for other values."""
     is_named = isinstance(value, Node | Enum) and not isinstance(value, Flag)
     return str(value.name) if is_named else None
 
 
 def list_fields(value: Any) -> dict[str, Any] | None:
-    """Return the fields of a message, NamedTuple or dataclass; None for other values."""
     if isinstance(value, tuple) and hasattr(value, "_fields"):
         return dict(zip(value._fields, value, strict=True))
     if is_dataclass(value) and not isinstance(value, type | Items):
@@ -123,15 +119,11 @@ def list_fields(value: Any) -> dict[str, Any] | None:
 
 
 def name_arguments(kind: str, name: str, method: Callable[..., Any], args: Sequence[Any]) -> dict[str, Any]:
-    """Return a step's arguments by the names of its parameters.
-
-    `kind` is "fault" for a built-in step such as `crash`. A handler that receives several messages at once
-    has more parameters than `args`: its messages are picked by `choose`, and so appear in `chosen`.
-    """
+    """A batch handler has more parameters than `args`, since its messages are among the step's choices."""
     names = [_FAULT_PARAMETERS.get(name, "")] if kind == "fault" else _list_parameters(method)
     return dict(zip(names, args, strict=False))
 
 
 @lru_cache(maxsize=256)
 def _list_parameters(method: Callable[..., Any]) -> Sequence[str]:
-    return list(signature(method).parameters)[1:]  # without `self`
+    return list(signature(method).parameters)[1:]

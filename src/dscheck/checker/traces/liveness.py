@@ -1,26 +1,8 @@
 """Checks and explains the counterexample to a liveness property, in Python.
 
-It has one of three forms:
-
-* A *lasso*: the steps after the first `loop` are a fair cycle that repeats forever. An empty cycle stays in
-  the last state.
-* A *bad prefix* of a @temporal formula: a finite path that violates it however the run goes on.
-* For @recoverable, a path to a state from which the property's goal is unreachable.
-
-In the last two, `loop` is None. `is_violation` decides whether a path is a counterexample, as for a replay,
-and `explain_liveness` builds its `Finding`.
-
-A *path* is a run as the engine gives it: a list of (tree, picks, the state after the step), whose first entry
-holds only the first state. `tree` is the number of an *instance*: a step or property with its arguments, such
-as `read(c1)`. `picks` has the index of the option that each `choose` call took.
-
-A property's *goal* is the condition that it requires to become true. A @leads_to also has a *trigger*, after
-which the goal must follow. A cycle is *fair* if it takes each weakly fair step that is always enabled on it,
-and each strongly fair step that is ever enabled. Another step with the same effect counts as that step,
-unless `by_label` is set. It is set for formulas, which can distinguish steps by their names.
-
-A model's @view is the part of a state by which a search identifies it. The search merges states with equal
-views, by means of a `Quotient`. So a cycle may end in a state that equals its first one only in the view.
+It is a lasso with a fair cycle; a bad prefix of a @temporal formula; or, for @recoverable, a path to a state
+from which the goal is unreachable. Under a @view, a cycle may end in a state that equals its first one only
+in the view.
 """
 
 from __future__ import annotations
@@ -65,10 +47,7 @@ _MAX_REPLAY_STATES: Final = 20_000_000
 def explain_liveness(
     system: System, tree: int, path: Sequence[EngineStep], loop: int | None, *, uses_view: bool = True
 ) -> Finding:
-    """Explain why a path violates the liveness property `tree`.
-
-    `uses_view` is False for a search that has ignored the model's @view.
-    """
+    """`uses_view` is False for a search that has ignored the model's @view."""
     cycle = path[len(path) - 1 if loop is None else loop :]
     instance = system.instances[tree]
     if instance.kind == TEMPORAL:
@@ -76,7 +55,6 @@ def explain_liveness(
         if loop is None:
             return finding
     else:
-        # Explain why the goal is false in the first state of the cycle in which it is.
         without_goal = (state for _, _, state in cycle if not evaluate_liveness(system, tree, state) & GOAL)
         finding = explain_state(system, instance, next(without_goal, state_at(cycle, 0)))
     if len(cycle) == 1:
@@ -85,8 +63,6 @@ def explain_liveness(
     if uses_view and system.model.declared(VIEW):
         finding = replace(finding, reasons=(*finding.reasons, *_describe_view(system, cycle, loop)))
     if loop is not None:
-        # The report lists the declared fairness, and the *neglected* steps: those that would rule out this
-        # cycle if they were declared fair, or strongly fair.
         neglected = find_neglected_steps(system, cycle, instance.args, by_label=instance.kind == TEMPORAL)
         assumed = group_by_strength(list_fairness(system.model))
         finding = replace(finding, fairness=replace(assumed, neglected=neglected))
@@ -94,7 +70,6 @@ def explain_liveness(
 
 
 def _describe_view(system: System, cycle: Sequence[EngineStep], loop: int | None) -> Iterator[Reason]:
-    """Yield the part of a counterexample that rests on the view."""
     name = name_views(system.model)
     if loop is None:
         yield Reason(f"the states that follow were searched under {name}")
@@ -105,7 +80,6 @@ def _describe_view(system: System, cycle: Sequence[EngineStep], loop: int | None
 def _evaluate_formula(
     system: System, tree: int, path: Sequence[EngineStep], loop: int | None
 ) -> FormulaValues:
-    """Evaluate a @temporal formula on a path. The callback says whether a step is enabled in a state."""
     return FormulaValues(
         system, tree, path, loop, lambda step, state: any(iter_successors(system, step, state))
     )
@@ -128,24 +102,17 @@ def complete_prefix(system: System, tree: int, path: list[EngineStep]) -> tuple[
 
 
 def evaluate_liveness(system: System, tree: int, state: State) -> int:
-    """Return the result of a liveness property in a state, as a bit mask.
-
-    It has GOAL if the goal holds there, and TRIGGER if the first condition of a @leads_to does.
-    """
+    """Return the bits GOAL and TRIGGER of a liveness property in a state."""
     return int(system.run(tree, observe_state(state), ()).result)
 
 
 def _describe_last_state(system: System, path: Sequence[EngineStep]) -> Iterator[Reason]:
-    """Yield the steps that are enabled in the last state, and the fault budgets that are used up."""
     (_, _, start), (_, _, end) = path[0], path[-1]
     steps = (
         system.instances[tree] for tree in system.trees(*STEPS) if any(iter_successors(system, tree, end))
     )
-    # An instance that `repeats_steps` duplicates the steps of another one, only to give them fairness.
     names = [step.label() for step in steps if not step.repeats_steps]
     yield Reason("enabled in the last state: " + (join_first(names, _MAX_LISTED_STEPS) or "nothing"))
-    # `system.view` decodes a state, and is unrelated to @view. A *budget* is the variable that counts the
-    # remaining faults of one kind, such as crashes.
     before, after = system.view(start), system.view(end)
     for kind, place in system.model.layout.budgets.items():
         if before.value(place) and not after.value(place):
@@ -153,7 +120,6 @@ def _describe_last_state(system: System, path: Sequence[EngineStep]) -> Iterator
 
 
 def is_violation(system: System, tree: int, path: Sequence[EngineStep], loop: int | None) -> bool:
-    """Return whether a path is a counterexample to a property."""
     if loop is not None:
         return _is_violating_lasso(system, tree, path, loop)
     if system.instances[tree].kind == TEMPORAL:
@@ -162,10 +128,6 @@ def is_violation(system: System, tree: int, path: Sequence[EngineStep], loop: in
 
 
 def _is_violating_lasso(system: System, tree: int, path: Sequence[EngineStep], loop: int) -> bool:
-    """Return whether repeating the steps after the first `loop` violates a property.
-
-    The cycle must be closed and fair, and must miss the goal.
-    """
     states = [state for _, _, state in path[loop:]]
     if not states or not _is_closed(system, path[loop:]):
         return False
@@ -191,28 +153,20 @@ def _is_violating_lasso(system: System, tree: int, path: Sequence[EngineStep], l
 
 
 def _is_closed(system: System, cycle: Sequence[EngineStep]) -> bool:
-    """Return whether a path ends in its first state, or can be repeated up to the model's view.
-
-    In the second case, `ViewReplay.repeats` tries many rounds of the cycle on the real model.
-    """
+    """Return whether a path ends in its first state, or can be repeated up to the model's view."""
     if is_same_state(state_at(cycle, 0), state_at(cycle, -1)):
         return True
     return bool(system.model.declared(VIEW)) and ViewReplay(system).repeats(cycle)
 
 
 def _finds_goal_nearby(system: System, tree: int, state: State) -> bool:
-    """Return whether a small search without the view reaches the goal of a property."""
     search = Search(system.rules, system, [list(state)], direct=system.direct)
     count = sum(search.breadth_first(states=_MAX_UNMERGED_STATES).stored)
     return any(evaluate_liveness(system, tree, search.state(index)) & GOAL for index in range(count))
 
 
 def _is_goal_unreachable(system: System, tree: int, state: State) -> bool:
-    """Return whether no path leads from a state to the goal of a property, by exhaustive search.
-
-    Raises:
-        DscheckError: too many states are reachable.
-    """
+    """Search exhaustively for the goal. Raises DscheckError if too many states are reachable."""
     quotient = Quotient(system) if system.model.declared(VIEW) else None
     if quotient is not None and _finds_goal_nearby(system, tree, state):
         return False

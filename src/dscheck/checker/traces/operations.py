@@ -1,9 +1,6 @@
 """Explanation of a linearizability or sequential-consistency violation by the operations of its trace.
 
-A model records its clients' operations with `invoke` and `respond`. A *monitor*, which is part of the state,
-keeps the states that the object may have after them. If it has none left, the property is violated, and the
-source of its method would explain nothing. So the *finding*, the report of the violation, lists the
-operations instead. It puts them between these two lines:
+The source of such a property would explain nothing, so the finding lists the operations, between these lines:
 
     no order of the operations that respects real time explains c1 read() = None:
     possible states before step 5: 'A'
@@ -24,8 +21,6 @@ if TYPE_CHECKING:
 
 @dataclass
 class _Operation:
-    """One operation of a trace, with the steps of its invocation and completion."""
-
     process: str
     call: str
     invoked: int
@@ -47,11 +42,7 @@ class _Operation:
 
 
 def explain_operations(finding: Finding, trace: Trace) -> Finding:
-    """Add the trace's operations to a finding about them. Other findings are returned unchanged.
-
-    `MONITORED` has the kinds of the two properties that use a monitor. If the model has several objects, such
-    a property has one argument, the name of the object; otherwise the name is "".
-    """
+    """Add the trace's operations to a finding about them. Other findings are returned unchanged."""
     if finding.kind not in MONITORED:
         return finding
     on = next((value for _, value in finding.arguments), "")  # the object, if the model has several
@@ -67,7 +58,6 @@ def explain_operations(finding: Finding, trace: Trace) -> Finding:
 
 
 def _format_headline(kind: str, operations: Iterable[_Operation], last: int) -> str:
-    """Name the operations that returned in step number `last`, at which the violation appeared."""
     constraint = "real time" if kind == "linearizable" else "each client's order"
     results = [
         f"{operation.name} = {operation.result}" for operation in operations if operation.returned == last
@@ -77,11 +67,6 @@ def _format_headline(kind: str, operations: Iterable[_Operation], last: int) -> 
 
 
 def _collect_operations(steps: Iterable[Step], on: str) -> list[_Operation]:
-    """Return the operations on the object named `on`, in order of invocation.
-
-    An event's `text` is the call for "invoke", and the result for "respond". After "fail", the operation had
-    no effect. Any other event abandons it, so that it never returns.
-    """
     operations: list[_Operation] = []
     pending: dict[str, _Operation] = {}
     for number, step in enumerate(steps, 1):
@@ -101,6 +86,6 @@ def _collect_operations(steps: Iterable[Step], on: str) -> list[_Operation]:
 
 
 def _find_monitor_state(place: str, trace: Trace) -> str | None:
-    """Return the state of the property's monitor before the last step. `place` is its name in the trace."""
+    """`place` is the name of the monitor in the trace. Return its state before the last step."""
     changes = trace.steps[-1].changes if trace.steps else ()
     return next((change.before for change in changes if change.variable == place), None)

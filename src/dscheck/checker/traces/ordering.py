@@ -1,18 +1,12 @@
 """Reordering of commuting steps for readability, so that the steps of one node are adjacent.
 
 Breadth-first search may interleave the nodes for no reason. Two steps commute if neither reads or writes a
-*slot*, a part of the state, that the other writes. Here a reads slot 0, b does something unrelated, and a
-writes slot 0:
+state slot that the other writes. Here a reads slot 0, b does something unrelated, and a writes slot 0:
 
     >>> moves = [Move((0, [], []), "a", {0}, set()), Move((1, [], []), "b", {1}, {1}),
     ...          Move((2, [], []), "a", set(), {0})]
     >>> [move.actor for move in sort_moves(moves, ["a", "b", ""])]
     ['a', 'a', 'b']
-
-`group_by_node` is the entry point. A *path* is a run as the engine gives it: a list of (tree, picks, the
-state after the step), whose first entry holds only the first state. `tree` is the number of an *instance*: a
-step or property with its arguments, such as `read(c1)`. `picks` has the index of the option that each
-`choose` call took. A `System` is the compiled model, which can execute an instance in a state.
 """
 
 from __future__ import annotations
@@ -61,8 +55,7 @@ def group_by_node(system: System, path: Sequence[EngineStep]) -> list[EngineStep
 def sort_moves(moves: Sequence[Move], actors: Sequence[str]) -> Iterator[Move]:
     """Sort the moves so that any two that do not commute keep their order.
 
-    A move is *ready* once all earlier moves that it depends on are yielded. Among the ready moves, those of
-    the previous move's actor are preferred, and then those of the first one in `actors`.
+    Of the moves whose predecessors are done, prefer those of the previous actor, and then follow `actors`.
     """
     order = TopologicalSorter(dict(enumerate(_find_dependencies(moves))))
     order.prepare()
@@ -80,9 +73,9 @@ def sort_moves(moves: Sequence[Move], actors: Sequence[str]) -> Iterator[Move]:
 def _find_dependencies(moves: Sequence[Move]) -> Iterator[set[int]]:
     """Yield, for each move, the indices of earlier moves with which it does not commute.
 
-    Two moves commute if neither reads or writes a slot that the other writes. Most transitive dependencies
-    are omitted, which avoids a quadratic number of them. For the moves write, read, read, write of one slot,
-    the results are {}, {0}, {0} and {0, 1, 2}. A further write gets only {3}, since move 3 follows the rest.
+    Most transitive dependencies are omitted, which avoids a quadratic number of them. For the moves write,
+    read, read, write of one slot, the results are {}, {0}, {0} and {0, 1, 2}. A further write gets only {3},
+    since move 3 follows the rest.
     """
     last_writer: dict[int, int] = {}
     readers: defaultdict[int, list[int]] = defaultdict(list)  # by slot, since its last write
@@ -97,10 +90,7 @@ def _find_dependencies(moves: Sequence[Move]) -> Iterator[set[int]]:
 
 
 def _build_move(system: System, before: Sequence[int], step: EngineStep) -> Move:
-    """Execute a step in the state before it, to find the slots that it reads and writes."""
     tree, picks, _ = step
-    # A footprint records one execution. Its `path` lists the reads, and is not a path of steps. Its `effects`
-    # are (slot, value) assignments, and *operators*: updates such as `x += 1`, which do not count as reads.
     slots = system.encoding.slots
     footprint = system.run(tree, observe_state(before), picks)
     writes, operators = footprint.effects
@@ -115,9 +105,8 @@ def _build_move(system: System, before: Sequence[int], step: EngineStep) -> Move
 def _reexecute(system: System, path: Sequence[EngineStep], moves: Sequence[Move]) -> list[EngineStep]:
     """Execute the moves in order, and return the new path, or the original one if the new one is invalid.
 
-    The new order passes through other states. The search does not continue from a state in which a @bound is
-    false, so a path must not either. Each step must also be enabled and raise nothing, and the last state
-    must be the same.
+    The new order passes through other states, and the search does not continue from one in which a @bound is
+    false.
     """
     new_path = [path[0]]
     for move in moves:

@@ -33,12 +33,8 @@ def generate_test(
 ) -> str:
     """Return the source of a pytest module.
 
-    Args:
-        origin: the model's class `name`, its `module` and `file`, and its `params`.
-        sentence: the verdict in words, which becomes a comment in the first line.
-        finding: the violation, whose `name` is that of the property.
-        trace: the counterexample.
-        revision: the number of an earlier version of a catalogue model, if the trace needs that version.
+    `origin` has the model's `name`, `module`, `file` and `params`. `revision` is set if the trace needs an
+    earlier model revision.
     """
     return "\n".join(_generate_lines(origin, sentence, finding, trace, revision)) + "\n"
 
@@ -65,14 +61,11 @@ def _generate_lines(
     model = name if revision is None else f"at_revision({name}, {revision})"
     yield f"        {model}({params}),"
     for step in trace.steps:
-        # A step's picks are the indices of the options that its `choose` calls took.
         picks = "".join(f", {pick}" for pick in step.picks)
         yield f"        ({_quote(step.label)}{picks})," if picks else f"        {_quote(step.label)},"
     yield f"        breaks={_quote(finding.name)},"
-    # A violation of liveness may end in a cycle, which begins after `loop` steps.
     if trace.loop is not None:
         yield f"        loop={trace.loop},"
-    # `free` has the variables that differ between initial states. Their values select the right one.
     if trace.free:
         yield f"        start={ {variable: trace.start[variable] for variable in trace.free}!r},"
     yield "    )"
@@ -87,10 +80,8 @@ def _check_names(*names: str) -> None:
 
 
 def _to_identifier(name: str) -> str:
-    """Convert `ForgetsItsVote` to `forgets_its_vote`. Invalid characters become underscores."""
     return re.sub(r"\W+", "_", to_snake_case(name)).strip("_")
 
 
 def _quote(text: str) -> str:
-    """Return a Python string literal, in double quotes if it needs no escapes."""
     return repr(text) if '"' in text or "\\" in text or not text.isprintable() else f'"{text}"'

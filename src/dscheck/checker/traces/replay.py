@@ -1,18 +1,8 @@
 """Replay of a saved counterexample against the current model, in Python.
 
-After a change of the model, it answers whether the bug is still there. Each saved step is found by its label,
-such as `write(c1)`, and is taken with the saved choices (`picks`). There are three outcomes:
-
-* A step is missing or disabled: the trace no longer applies.
-* All steps apply, and the same property fails at the end.
-* All steps apply, and it does not. That shows only that this one run is fixed.
-
-`replay` takes a saved result, and `retrace` the labels alone. Names from earlier releases of a catalogue
-model are translated. Saved effects that differ from the current ones are reported, but do not stop a replay.
-
-A `Finding` is a violation. Its `kind` is the decorator of the property, such as "always", or "deadlock". The
-kind "fault" means that the model raised an exception. A `tree` is the number of an *instance*: a method of
-the model with fixed arguments.
+Each saved step is found by its label, and is taken with the saved picks. Names from earlier releases of a
+catalogue model are translated. Saved effects that differ from the current ones are reported, but do not stop
+a replay.
 """
 
 from __future__ import annotations
@@ -131,7 +121,6 @@ def replay(saved: Mapping[str, Any], model: Model) -> Replay:
 
 def replay_saved(saved: Mapping[str, Any], model: Model, source: object) -> Replay:
     """As `replay`; errors name `source` as the origin of the data."""
-    # `translate` replaces the former names of methods and classes by the current ones.
     translate = model._behaviour.make_translator().translate_json
     trace, finding = read_saved_trace(saved, source, translate)
     selected = translate(saved.get("request", {}).get("properties"), "properties")
@@ -186,10 +175,7 @@ def replay_trace(
 
 
 class _Replayer:
-    """Executes the steps of a saved trace one by one, and then tests whether `finding` recurs.
-
-    `selected` has the properties that the original search checked; None for all.
-    """
+    """`selected` has the properties that the original search checked; None for all."""
 
     def __init__(
         self, model: Model, trace: Trace, finding: Finding, selected: Collection[str] | None = None
@@ -197,7 +183,6 @@ class _Replayer:
         self._system = System(model, properties=_select_properties(model, finding, selected))
         self._trace, self._finding = trace, finding
         self._path: list[EngineStep] = []
-        """Each step as (tree, picks, the state after it). The first entry is (-1, [], the initial state)."""
         self._differences: list[str] = []
 
     def run(self) -> Replay:
@@ -227,11 +212,7 @@ class _Replayer:
         return Replay(trace, self._trace, finding, tuple(self._differences), obstacle, note)
 
     def _find_start(self) -> State:
-        """Return the initial state that is most similar to the saved one.
-
-        The model may have changed, so none need be equal. The one with the most equal variables wins, and
-        equal messages in flight break a tie.
-        """
+        """Return the initial state that is most similar to the saved one: the model may have changed."""
         saved, sent = (
             {(name, sort_entries(text)) for name, text in self._trace.start.items()},
             Counter(self._trace.in_flight),
@@ -248,9 +229,8 @@ class _Replayer:
     def _take_step(self, saved: Step) -> str | None:
         """Take a step and return None, or return the reason why it cannot be taken.
 
-        The label of a step that receives a message includes that message, which is known only once the step
-        has run. So every instance whose name begins the saved label is run, and the label of the result
-        (`occurrence`) is compared. `apply_step` does not change `state`, so a wrong candidate does no harm.
+        The label of a step that receives a message is known only once the step has run. So every instance
+        whose name begins the saved label is run.
         """
         _, _, state = self._path[-1]
         obstacle = f"the model has no step {saved.label}"
@@ -296,11 +276,8 @@ class _Replayer:
 def _select_properties(model: Model, finding: Finding, selected: Collection[str] | None) -> list[str]:
     """Return the properties to compile into the model.
 
-    * The violated property is included. A deadlock has none.
-    * An exception may have come from any property, so all selected ones are then included, and also the
-      lemmas (helper invariants for proofs).
-    * The MONITORED properties, such as @linearizable, are included whenever they were selected. They keep
-      their record of the operations in the state, so the states would differ without them.
+    An exception may have come from any selected property or lemma. The selected monitors are always needed,
+    since they are a part of the state.
     """
 
     def names(*kinds: str) -> list[str]:
@@ -317,7 +294,6 @@ def _select_properties(model: Model, finding: Finding, selected: Collection[str]
 
 
 def _diff_steps(saved: Step, current: Step) -> Iterator[str]:
-    """Yield the differences between the saved and the current effects of a step."""
     old_changes = {change.variable: change for change in saved.changes}
     new_changes = {change.variable: change for change in current.changes}
     for variable in old_changes | new_changes:

@@ -1,17 +1,7 @@
 """Checks whether a saved violation occurs again at the end of a replayed path.
 
 A search would report the first violation that it meets, which may be of another property. A replay must look
-for the saved one only, so each kind of finding has its own check here. The result has the `Finding`, and the
-same violation as the engine would report it: (kind, tree, picks).
-
-A *path* is a run as the engine gives it: a list of (tree, picks, the state after the step), whose first entry
-holds only the first state. `tree` is the number of an *instance*: a step or property with its arguments, such
-as `read(c1)`. `picks` has the index of the option that each `choose` call took.
-
-The `System` is the model as it is encoded for the engine. `system.trees(kind)` lists the instances of a kind,
-which is the name of a decorator, such as "always". `system.runs(tree, state)` executes one with every
-combination of picks. For a @refines, `system.spec` is the abstract model, and `abstract_state` maps a state
-to one of it. A violation that belongs to no instance, such as a deadlock, has the tree -1.
+for the saved one only, so each kind of finding has its own check here.
 """
 
 from __future__ import annotations
@@ -43,10 +33,6 @@ if TYPE_CHECKING:
 def reproduce_finding(
     system: System, path: Sequence[EngineStep], finding: Finding, loop: int | None = None
 ) -> Violation:
-    """Return the violation if `finding` recurs in the last state or step of a path; otherwise None.
-
-    For a liveness property, the steps after the first `loop` repeat forever.
-    """
     match finding.kind:
         case "refines":
             return _reproduce_refinement(system, path, finding)
@@ -54,7 +40,7 @@ def reproduce_finding(
             return _reproduce_initial(system, path)
         case "deadlock":
             return _reproduce_deadlock(system, path)
-        case "fault":  # the model raised an exception
+        case "fault":
             return _reproduce_exception(system, path, finding)
         case kind if kind in LIVENESS:
             return _reproduce_liveness(system, path, finding, loop)
@@ -63,7 +49,7 @@ def reproduce_finding(
 
 
 def _reproduce_refinement(system: System, path: Sequence[EngineStep], finding: Finding) -> Violation:
-    """Check whether the last step maps to neither stuttering nor a step of the abstract model, `spec`."""
+    """Check whether the last step maps to neither stuttering nor a step of the abstract model."""
     (_, _, before), (_, _, after) = path[max(0, len(path) - 2)], path[-1]
     spec = system.spec
     if spec is None:  # the model no longer has a @refines
@@ -79,7 +65,6 @@ def _reproduce_refinement(system: System, path: Sequence[EngineStep], finding: F
 
 
 def _reproduce_initial(system: System, path: Sequence[EngineStep]) -> Violation:
-    """Check whether the state maps to no initial state of the abstract model."""
     spec = system.spec
     if spec is None:
         return None
@@ -91,9 +76,7 @@ def _reproduce_initial(system: System, path: Sequence[EngineStep]) -> Violation:
 
 
 def _reproduce_deadlock(system: System, path: Sequence[EngineStep]) -> Violation:
-    """Check whether no step is enabled in the last state, and the model's @ends do not allow it to stop."""
     _, _, state = path[-1]
-    # The `leaf` is the result of a run. It is DISABLED if a guard has failed.
     if any(run.leaf != DISABLED for tree in system.trees(*STEPS) for run in system.runs(tree, state)):
         return None
     ends = system.trees("ends")
@@ -139,7 +122,7 @@ def _is_violated(system: System, tree: int, path: Sequence[EngineStep]) -> bool:
     if system.instances[tree].step_observations is None:  # it is no @every_step, so it reads one state
         run = system.run(tree, observe_state(state), ())
         return run.error is None and not run.result
-    if len(path) == 1:  # there is no step
+    if len(path) == 1:
         return False
     holds, raised = system.check_step(tree, state_at(path, -2), state)
     return not holds and raised is None
@@ -155,12 +138,10 @@ def _reproduce_safety(system: System, path: Sequence[EngineStep], finding: Findi
 
 
 def _list_instances(system: System, finding: Finding) -> list[int]:
-    """Return the trees of the saved property, for all its arguments."""
     return [tree for tree in system.trees(finding.kind) if system.instances[tree].name == finding.name]
 
 
 def _prefer_same_arguments(violations: Iterable[tuple[Finding, EngineFinding]], saved: Finding) -> Violation:
-    """Return the violation with the saved arguments, or else the first one."""
     first: Violation = None
     for current, engine_finding in violations:
         if current.arguments == saved.arguments:

@@ -29,7 +29,7 @@ from typing import Final, NamedTuple
 from dscheck.common.formatting import join_first, plural
 
 LONG_TRACE_LINES: Final = 100
-"""A trace with more lines is folded, and its reason comes first."""
+"""A trace with more lines is folded, and repeats its reason at the end."""
 _MIN_ROUNDS: Final = 4
 _MIN_FOLDED_LINES: Final = 12
 _MAX_PERIOD: Final = 1_000
@@ -44,8 +44,6 @@ _MAX_LISTED: Final = 6
 
 
 class _Number(NamedTuple):
-    """A number in the text of a step."""
-
     value: int
     subject: str
     """The variable, message or step in whose line it is."""
@@ -150,7 +148,6 @@ def _fold_interleaved(finder: _Finder, steps: Sequence[_Part], actors: Sequence[
 
 
 def _describe_differences(part: _Part) -> str:
-    """Return how each round of a part differs from the one before it."""
     subjects: dict[str, dict[str, None]] = {}
     node_change = ""
     for column in zip(*map(_list_numbers, part.rounds), strict=True):  # one number, in every round
@@ -173,12 +170,10 @@ def _describe_differences(part: _Part) -> str:
 
 
 def _is_regular(a: _Number, b: _Number, c: _Number) -> bool:
-    """Return whether a number changes by the same amount twice."""
     return b.value - a.value == c.value - b.value
 
 
 def _is_permuted(a: _Number, b: _Number, c: _Number) -> bool:
-    """Return whether a number is regular, or is part of a node's name in all three rounds."""
     return bool(a.node and b.node and c.node) or _is_regular(a, b, c)
 
 
@@ -201,8 +196,6 @@ def _list_roles(parts: Sequence[_Part]) -> list[int]:
 
 
 class _Finder:
-    """Builds the parts of one trace."""
-
     def __init__(self, nodes: Collection[str]) -> None:
         self._nodes = nodes
         self._shapes: dict[Hashable, int] = {}
@@ -234,7 +227,6 @@ class _Finder:
         return parts
 
     def _join_runs(self, parts: list[_Part], period: int, fits: _Fits) -> list[_Part]:
-        """Replace each run of enough rounds of `period` parts by one part."""
         folded: list[_Part] = []
         done = 0
         for start, end in _find_runs(parts, period, fits):

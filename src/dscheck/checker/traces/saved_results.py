@@ -32,11 +32,7 @@ SAVED_SHAPE: Final = {
     "model?": {"revision?": (int, None)},
     "request?": {"properties?": ([str], None)},
 }
-"""The types of the part of a saved result that a replay uses.
-
-A key with "?" is optional, and "*" stands for any key. `[str]` is a list of strings, and a tuple lists
-alternatives.
-"""
+"""The part of a saved result that a replay uses."""
 _RELEASED_REVISIONS: Final = {"0.1.0": 1, "0.2.0": 2}
 """Results saved by these releases name no revision. This is the latest revision that each release had."""
 SAVE_AGAIN_HINT: Final = "save it again with `dscheck explore MODEL --json FILE`"
@@ -59,7 +55,6 @@ def read_saved_trace(
 
 
 def read_saved_revision(saved: Mapping[str, Any]) -> int | None:
-    """Return the revision of the catalogue model that a result was saved with, if there was one."""
     revision: int | None = saved.get("model", {}).get("revision")
     return revision or _RELEASED_REVISIONS.get(str(saved.get("dscheck")))
 

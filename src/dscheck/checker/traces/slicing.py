@@ -1,23 +1,15 @@
 """Finds the steps of a counterexample on which the violation depends: a dynamic slice (Korel and Laski 1988).
 
-The slice starts with the *slots*, the parts of the state, that the violated property reads. Going backwards,
-a step that writes one of them is needed, and its reads replace the slots that it has overwritten. If `x <= 1`
-is false after these steps:
+The slice starts with the state slots that the violated property reads. Going backwards, a step that writes
+one of them is needed, and its reads replace the slots that it has overwritten. If `x <= 1` is false after
+these steps:
 
     step          needed after it
     y = 2         y
     z = 5         y                  z is not needed, so neither is this step
     x = y         x
 
-A step may also apply an `operator`: an update such as `x += 1` that was recorded without a read of x. Its
-result depends on the old x, so x stays needed. Reports fade what is outside the slice.
-
-A *path* is a run as the engine gives it: a list of (tree, picks, the state after the step), whose first entry
-holds only the first state. `tree` is the number of an *instance*: a step or property with its arguments, such
-as `read(c1)`. `picks` has the index of the option that each `choose` call took.
-
-`system.run` executes one instance on a state, and returns its *footprint*: what it read, and its `effects`.
-The reads are in `footprint.path`, of the type `Path`. Despite the name, that is not a list of steps.
+A blind update such as `x += 1` has no recorded read, but depends on the old x, so x stays needed.
 """
 
 from __future__ import annotations
@@ -35,8 +27,11 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
 
 EngineFinding = tuple[str, int, list[int]]
-"""A violation as the engine reports it: kind ("always" for an invariant, "fault" for an exception, ...), and
-the tree and picks of the method that has failed.
+"""A violation as the engine reports it: its kind, and the tree and picks of the method that has failed.
+
+The kind is "always" for any property of one state; "every_step"; "deadlock"; "fault" for an exception; or
+"initial" or "refines" for a state or step that the abstract model does not allow. The tree is -1 if no
+instance has failed.
 """
 
 
@@ -61,10 +56,6 @@ def compute_slice(
 
 
 def find_read_slots(system: System, path: Path) -> set[int]:
-    """Return the slots that one run of a method has read, given the `path` of its footprint.
-
-    An entry is (the number of an observation, its result). An *observation* is one way to read the state,
-    such as the value of a slot or the size of a set. An entry with a negative number records a `choose` call.
-    """
+    """Return the state slots that a method run has read, given the `path` of its footprint."""
     observations = [number for number, _ in path if number >= 0]  # the others are choices
     return {slot for number in observations for slot in system.encoding.slots.observed_slots(number)}

@@ -1,21 +1,14 @@
-"""Terminal output of traces and findings. Each line has a role, which determines its colour.
+"""Terminal output of traces and findings.
 
-`format_counterexample` is the entry point. It gives the steps, and then the reason:
+         this condition is false:
+         self.likes == 2
+           self.likes = 1
 
       4  write(c2)
            c2.done: False => True
 
-         this condition is false:
-         self.likes == sum(c.done for c in self.all(Client))
-           self.likes = 1
-
-A message that a step sends has "+", and one that leaves the network "-". In a long trace, repeated rounds of
-steps are replaced by a two-line summary, a `Fold`.
-
-A `Trace` has an initial state and steps, with all values already as text. For a liveness property it is a
-*lasso*: `trace.loop` is then the number of steps before the cycle that repeats forever, and otherwise None. A
-`Finding` is the violated property with its false conditions (`reasons`), or an exception of the model
-(`failure`). Steps and effects on which the violation does not depend get the role "note", which fades them.
+A message that a step sends has "+", and one that leaves the network "-". Steps and effects on which the
+violation does not depend get the text style "note", which fades them.
 """
 
 from __future__ import annotations
@@ -46,7 +39,7 @@ _BLANK: Final = Line("plain", "")
 
 def format_trace(trace: Trace, folds: Sequence[Fold] = ()) -> Iterator[Line]:
     """Yield each step with its changes. The initial state is shown only if set-up chose or sent something."""
-    if trace.free or trace.in_flight:  # `free` has the variables that differ between initial states
+    if trace.free or trace.in_flight:
         yield Line("step", "  0  set-up")
         yield from format_start(trace)
     folds_by_step, folded_until = {fold.first: fold for fold in folds}, 0
@@ -63,7 +56,6 @@ def format_trace(trace: Trace, folds: Sequence[Fold] = ()) -> Iterator[Line]:
 
 
 def _is_long(trace: Trace) -> bool:
-    """Return whether the unfolded trace has more than `LONG_TRACE_LINES` lines."""
     return any(islice(format_trace(trace), LONG_TRACE_LINES, None))
 
 
@@ -73,7 +65,6 @@ def list_folds(trace: Trace) -> list[Fold]:
         return []
     texts = [[step.label, *(line.text for line in format_step(step))] for step in trace.steps]
     actors, loop = [step.actor for step in trace.steps], trace.loop or 0
-    # An actor is the node that takes a step. The third argument is the number of the first step of the part.
     return [
         *find_folds(texts[:loop], actors[:loop], 1, trace.nodes),
         *find_folds(texts[loop:], actors[loop:], loop + 1, trace.nodes),
@@ -81,16 +72,12 @@ def list_folds(trace: Trace) -> list[Fold]:
 
 
 def format_start(trace: Trace) -> Iterator[Line]:
-    """Yield the choices and messages of set-up."""
     yield from (Line("change", f"       {name} = {trace.start[name]}") for name in trace.free)
     yield from (Line("sent", f"     + {message}") for message in trace.in_flight)
 
 
 def format_step(step: Step) -> Iterator[Line]:
-    """Yield a step's choices, operations, changes and messages, except the message in its label.
-
-    Effects that are irrelevant to the violation get the role `note`.
-    """
+    """The message in the step's label is left out."""
 
     def role(effect: object, default: str) -> str:
         return "note" if step.is_irrelevant(str(effect)) else default
@@ -133,8 +120,6 @@ def format_counterexample(
 
 
 def _format_states(trace: Trace) -> tuple[list[Line], list[Line]]:
-    """Return all variables and messages of the first and of the last state."""
-
     def format_state(title: str, variables: Mapping[str, str], messages: Sequence[object]) -> list[Line]:
         return [
             Line("heading", f"     {title}:"),
@@ -149,12 +134,7 @@ def _format_states(trace: Trace) -> tuple[list[Line], list[Line]]:
 
 
 def list_facts(finding: Finding) -> list[Fact]:
-    """Return the rows of a report for the fairness of a lasso, and for the place of the property.
-
-    `fairness.weak`, `strong` and `unfair` name the actions with each kind of fairness. A *neglected* step is
-    enabled in the cycle but never taken. If it stays enabled, weak fairness would exclude the lasso, and if
-    it is only enabled again and again, strong fairness would.
-    """
+    """Return the rows of a report for the fairness of a lasso, and the property's source location."""
     facts = []
     if fairness := finding.fairness:
         unfair = f"; none of {', '.join(fairness.unfair)}" if fairness.unfair else ""
@@ -184,7 +164,6 @@ def format_caption(finding: Finding) -> str:
 
 
 def format_finding(finding: Finding, *, verbose: bool = False) -> Iterator[Line]:
-    """Yield the model's exception, the deciding expressions with their values, and the guards that fail."""
     if failure := finding.failure:
         yield Line("bad", f"     {failure.error}")
         if failure.where:

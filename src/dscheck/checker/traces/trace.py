@@ -9,10 +9,6 @@ can be stored as JSON and read again. A change of a large value prints only the 
     log += ('b',)
     >>> print(Change("next", "{s1: 1, s2: 1}", "{s1: 1, s2: 2}"))
     next[s2]: 1 => 2
-
-`aliases` keeps the names that fields had in earlier releases. In the JSON, `Step.removed` is "gone", and
-`Step.irrelevant` is "beside". The Informal Trace Format is the JSON format of Apalache and Quint. It needs
-structured values instead of text, which the fields `encoded` hold.
 """
 
 from __future__ import annotations

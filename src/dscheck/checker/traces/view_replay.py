@@ -1,19 +1,8 @@
 """Replay of a path through merged states on the real model, and of a loop that only a @view closes.
 
-A @view is the part of a state by which a search identifies it. If it hides a counter, the search sees `tick`
-lead from a state back to itself, although the counter goes from 0 to 1. That loop is a counterexample only if
-the real model can go on like this forever. This cannot be proved, but `ViewReplay.repeats` tries it for many
-rounds, and compares the views, the properties and the enabled steps.
-
-A *path* is a run as the engine gives it: a list of (tree, picks, the state after the step), whose first entry
-holds only the first state. `tree` is the number of an *instance*: a step or property with its arguments, such
-as `read(c1)`. `picks` has the index of the option that each `choose` call took.
-
-A state is *merged* if the search did not expand it, because an earlier state has the same view. A path that
-the search found may therefore join states that are equal only in their views. The *real model* is the model
-with whole states. Its `System` runs the instances: the `leaf` of a run is its result, such as a predicate's
-truth value, or DISABLED if a guard was false. An instance that receives a message has a `delivery`. The
-`Quotient` computes views.
+If a view hides a counter, the search sees `tick` lead from a state back to itself, although the counter goes
+from 0 to 1. That loop is a counterexample only if the real model, with whole states, can go on like this
+forever. This cannot be proved, but `ViewReplay.repeats` tries it for many rounds.
 """
 
 from __future__ import annotations
@@ -40,11 +29,7 @@ _REPLAYED_STEPS: Final = 1_000
 _MAX_GROWTH: Final = 100
 """Large values slow down each step, so the repetition ends once containers have gained this many items."""
 _IGNORED_KINDS: Final = ("bound", "sometimes", COUNTED, "every_step")
-"""The predicates that are not compared between states with the same view.
-
-They are the bounds of the search, the goals that some state must reach, the predicates that are only counted,
-and the step properties, which are about two states.
-"""
+"""The predicates that are not compared between states with the same view."""
 
 
 def evaluate_properties(system: System, state: State) -> dict[int, int]:
@@ -111,8 +96,6 @@ class ViewReplay:
         return True
 
     def _count_items(self, state: State) -> int:
-        """Count the items in the state's lists, tuples and sets."""
-        # `System.view` decodes the whole state, and is unrelated to @view.
         values = (value for _, value in self._system.view(state).variables())
         return sum(len(value) for value in values if isinstance(value, Items | tuple | frozenset))
 
@@ -123,7 +106,6 @@ class ViewReplay:
     def _count_enabled(self, state: State) -> Counter[str]:
         """Count the steps that would change a state, by their `name_step`."""
         system = self._system
-        # An instance with `repeats_steps` only duplicates the steps of another, to declare their fairness.
         trees = [tree for tree in system.trees(*STEPS) if not system.instances[tree].repeats_steps]
         enabled = {
             tree for tree, _, after in iter_steps(system, state, trees) if not is_same_state(state, after)

@@ -1,9 +1,9 @@
-"""Rendering of counterexamples: sequence diagrams as HTML, SVG, Mermaid and Graphviz."""
+"""Sequence diagrams of counterexamples, with one lane for each node. Steps are numbered from 1, and 0 is the
+set-up.
 
-# Modules import only from those above them:
-#
-#   arrows     matches each message's send with its delivery or loss
-#   sequence   SVG, with one lane per node and time running down
-#   mermaid    Mermaid text
-#   dot        Graphviz text
-#   page       a self-contained HTML page
+    arrows.py      matches each message's send with its delivery or loss
+    sequence.py    SVG
+    mermaid.py     Mermaid text
+    dot.py         Graphviz text
+    page.py        a self-contained HTML page, with the script page.js
+"""

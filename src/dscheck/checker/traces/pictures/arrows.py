@@ -1,11 +1,7 @@
 """Message arrows of a trace: each send matched with its delivery or loss.
 
-A trace says only which messages each step has added to the network, or taken from it. If step 1 sends
-`Ping() a->b` and step 3 receives it, `find_arrows` gives one `Arrow` from 1 to 3. All diagrams draw these.
-
-`trace.in_flight` has the messages in flight at the start. A step's `message` is the one that it receives,
-duplicates or loses, if it has one. Its `removed` has the messages that were in flight before it and are not
-after. A received message need not be removed: a duplicate, for example, leaves it in flight.
+A trace says only which messages each step has added to the network, or taken from it. If step 1 sends `Ping()
+a->b` and step 3 receives it, `find_arrows` gives one `Arrow` from 1 to 3.
 """
 
 from __future__ import annotations
@@ -20,8 +16,6 @@ if TYPE_CHECKING:
 
 
 class Delivery(Enum):
-    """The outcome of sending a message."""
-
     RECEIVED = "received"
     LOST = "lost"
     IN_FLIGHT = "waiting"
@@ -30,7 +24,7 @@ class Delivery(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Arrow:
-    """One transmission of a message, between two steps. Steps are numbered from 1."""
+    """One transmission of a message, between two steps."""
 
     message: TraceMessage
     sent: int | None
@@ -77,7 +71,6 @@ def find_arrows(trace: Trace) -> list[Arrow]:
 def _match_arrival(
     step: Step, message: TraceMessage, number: int, send_steps: dict[TraceMessage, list[int]]
 ) -> Arrow:
-    """Return the arrow that ends in this step."""
     all_sent = send_steps.get(message, [])
     sent = all_sent[0] if all_sent else None
     if message in step.removed and all_sent:  # otherwise it stays in flight, and may arrive again
@@ -87,5 +80,4 @@ def _match_arrival(
 
 
 def iter_in_flight(trace: Trace) -> Iterator[list[str]]:
-    """Return the formatted messages in flight at the start and after each step."""
     return (list(map(str, messages)) for messages in trace.messages())

@@ -2,10 +2,6 @@
 
 Each step is a box, in a cluster for its node. Grey lines join the steps of one node, and arrows lead from the
 step that sends a message to the one that receives it.
-
-The id of a box is the number of its step, counted from 1. Box 0 is the set-up, and is drawn only if the model
-has several initial states. A fault has a red box, and a step on which the violation does not depend has grey
-text. The violated property (`finding`) is the title.
 """
 
 from __future__ import annotations
@@ -35,7 +31,6 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
     if finding is not None:
         suffix = f" for {finding.arguments_text}" if finding.arguments_text else ""
         yield f"label={quote(f'{finding.name}{suffix}')}; labelloc=t;"
-    # `free` has the variables that differ between initial states.
     if trace.free:
         label = "\n".join(["set-up", *(line.text.strip() for line in format_start(trace))])
         yield f"0 [label={quote(label)}];"
@@ -49,12 +44,10 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
         yield f"  {chain} [color=gray, arrowhead=none, weight=9];" if len(numbers) > 1 else ""
         yield "}"
     for arrow in find_arrows(trace):
-        # Both are numbers of steps. A message gets no arrow if no step of the trace sent it (0 or None), or
-        # if it is still in flight (None).
+        # A message that no step has sent, or that is still in flight, gets no arrow.
         if arrow.sent and arrow.arrived:
             lost = ", color=red, arrowhead=tee" if arrow.delivery is Delivery.LOST else ""
             yield f"{arrow.sent} -> {arrow.arrived} [label={quote(arrow.message.body)}{lost}];"
-    # In an infinite run, the steps after the first `loop` repeat. If there are none, the run just stops.
     if trace.loop is not None and trace.steps[trace.loop :]:
         attributes = 'label="forever", style=dashed, constraint=false'
         yield f"{len(trace.steps)} -> {trace.loop + 1} [{attributes}];"

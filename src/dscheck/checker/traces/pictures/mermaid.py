@@ -1,7 +1,5 @@
 """Rendering of a trace as a Mermaid sequence diagram, for Markdown documents.
 
-Each node has a *lane*, each step is a note on the lane of the node that takes it, and each message an arrow:
-
     sequenceDiagram
         participant n0 as c1
         participant n1 as s1
@@ -9,7 +7,7 @@ Each node has a *lane*, each step is a note on the lane of the node that takes i
         n0->>n1: Put(value='A')
         Note over n1: 2. on_put(s1)<br/>s1.value: None => 'A'
 
-A step without a node is a note across all lanes, and so is the `finding`: the violated property.
+A step without a node is a note across all lanes, and so is the finding.
 """
 
 from __future__ import annotations
@@ -33,7 +31,7 @@ _ANONYMOUS_LANE: Final = "anonymous"
 
 
 def render_mermaid(trace: Trace, finding: Finding | None = None) -> str:
-    """Return the diagram's source. A message is drawn at the step in which it arrives."""
+    """A message is drawn at the step in which it arrives."""
     return "\n".join(["sequenceDiagram", *(f"    {line}" for line in _render_lines(trace, finding))]) + "\n"
 
 
@@ -43,11 +41,10 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
         nodes = (_ANONYMOUS_LANE, *nodes)
     lanes = {name: f"n{index}" for index, name in enumerate(nodes)}  # a node name may be a Mermaid keyword
     yield from (f"participant {lane} as {_escape(name)}" for name, lane in lanes.items())
-    if trace.free:  # the variables whose initial values were chosen in set-up
+    if trace.free:
         chosen = (_escape(line.text.strip()) for line in format_start(trace))
         yield f"Note over {_span_all(lanes)}: {'<br/>'.join(['set-up', *chosen])}"
     for number, step in enumerate(trace.steps, 1):
-        # If the trace ends in a cycle that repeats forever, `loop` is the number of steps before the cycle.
         if trace.loop == number - 1:
             yield "loop forever"
         yield from (_format_arrow(arrow, lanes) for arrow in transmissions if arrow.arrived == number)
@@ -63,7 +60,6 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
 
 
 def _format_step(step: Step) -> str:
-    """Format a step with its client operations and changes. Its message has an arrow of its own."""
     call = format_call(step)
     return "<br/>".join(map(_escape, [call, *map(str, step.operations), *map(str, step.changes)]))
 

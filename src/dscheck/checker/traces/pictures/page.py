@@ -1,12 +1,7 @@
 """Rendering of a counterexample as a self-contained HTML page, with a diagram and a state inspector.
 
-A counterexample has two parts. The `Trace` has the first state and the steps, with all values as text. The
-`Finding` says which property failed, and has the conditions that were false.
-
-The page is made in two calls. `render_evidence` returns the HTML of the two parts, and the caller adds that
-to its `Report`, the tree of a result's sections and paragraphs. `render_trace_page` then turns the report
-into the page. The inspector is page.js, beside this file. It shows the state after the step that the user
-selects.
+The caller adds the result of `render_evidence` to its `Report`, which `render_trace_page` turns into the
+page. The inspector, page.js, shows the state after the step that the user selects.
 """
 
 from __future__ import annotations
@@ -49,13 +44,8 @@ def render_trace_page(report: Report, trace: Trace | None) -> str:
 def render_evidence(
     trace: Trace | None, finding: Finding | None, *, shows_states: bool = False, folds_rounds: bool = False
 ) -> str:
-    """Return the HTML of the finding and of the trace's diagram.
-
-    Args:
-        shows_states: also show the first and the last state in full.
-        folds_rounds: if the trace repeats a sequence of steps, also list the steps with the repetitions
-            abbreviated (*folded*).
-    """
+    """Return the HTML of the finding and of the trace's diagram. The options are those of
+    `format_counterexample`."""
     parts: list[str] = []
     if finding is not None:
         parts += _render_finding(finding, verbose=shows_states)
@@ -70,7 +60,6 @@ def render_evidence(
 
 
 def _render_finding(finding: Finding, *, verbose: bool) -> Iterator[str]:
-    """Render the failed part of the property with its values, or the model's exception."""
     suffix = f" <small>for {escape(finding.arguments_text)}</small>" if finding.arguments_text else ""
     yield f"<section><h2>{escape(finding.name)}{suffix}</h2>"
     if finding.failure is not None:
@@ -90,7 +79,6 @@ def _render_finding(finding: Finding, *, verbose: bool) -> Iterator[str]:
 
 
 def _render_states(trace: Trace) -> str:
-    """Render the first and the last state side by side."""
     rows = [Row([name, trace.start.get(name, ""), value]) for name, value in trace.end.items()]
     messages = ["; ".join(map(str, in_flight)) for in_flight in (trace.in_flight, trace.in_flight_at_end)]
     if any(messages):
@@ -103,8 +91,6 @@ def _render_diagram(trace: Trace, finding: Finding | None) -> Iterator[str]:
     left_out = f", the last {sequence.MAX_STEPS} of them drawn" if count > sequence.MAX_STEPS else ""
     yield f'<section class="story"><div class="wide"><h2>{plural(count, "step")}{left_out}</h2>'
     spent = ", ".join(_format_spent_budgets(trace))
-    # `irrelevant` lists the effects of a step on which the violation does not depend. It is None if the whole
-    # step does not matter. The diagram fades both.
     has_irrelevant = any(step.irrelevant is None or step.irrelevant for step in trace.steps)
     legend = [
         spent and f"Faults: {spent}.",
@@ -119,10 +105,7 @@ def _render_diagram(trace: Trace, finding: Finding | None) -> Iterator[str]:
 
 
 def _format_spent_budgets(trace: Trace) -> Iterator[str]:
-    """Yield how much of each fault budget the trace uses, as in "crashes 1 of 2".
-
-    A budget is a variable that counts how many more faults of one kind may occur.
-    """
+    """Yield how much of each fault budget the trace uses, as in "crashes 1 of 2"."""
     last = trace.end
     for name in trace.budgets:
         before, after = int(trace.start[name]), int(last[name])
@@ -131,7 +114,6 @@ def _format_spent_budgets(trace: Trace) -> Iterator[str]:
 
 
 def _build_script_data(trace: Trace) -> dict[str, Any]:
-    """Return the data from which page.js shows the state after any step."""
     return {
         "start": list(_build_tables(trace.start.items())),
         "steps": [
@@ -167,7 +149,6 @@ def _build_tables(variables: Iterable[tuple[str, str]]) -> Iterator[dict[str, An
 
 
 def _batched(items: Iterable[T], size: int) -> Iterator[list[T]]:
-    """Yield the items in lists of at most `size`."""
     rest = iter(items)
     while batch := list(islice(rest, size)):
         yield batch

@@ -7,13 +7,7 @@ Time runs down, with one row for each step:
       1      [put] -----.      |          + Put(value='A') c1->s1
       2        |         '-> [on_put]     s1.value: None => 'A'
 
-`draw` first computes a `_Layout` with the position of each row and lane, and then renders the parts from back
-to front. Lengths are in pixels. A *role* is the CSS class that gives a line of text its colour.
-
-Steps are numbered from 1. Row 0 shows the set-up, if that chose the initial values of some variables
-(`trace.free`). A step's `actor` is the node that takes it, and its `others` are the further nodes among its
-arguments. The `finding` is the violated property, with its arguments as (name, value) pairs. Steps and
-messages on which the violation does not depend get the class `irrelevant`, which fades them.
+Lengths are in pixels. A `role` is the CSS class that gives a line of text its colour.
 """
 
 from __future__ import annotations
@@ -37,10 +31,7 @@ if TYPE_CHECKING:
 MAX_STEPS: Final = 400
 """Of a longer trace, only the last steps are drawn."""
 REJECTED: Final = "rejected"
-"""The kind of a last step that a log has, but that the model cannot take.
-
-It occurs in traces of `dscheck follow`, where a step's `place` says where the log has that step.
-"""
+"""The kind of a last step that a log of `dscheck follow` has, but that the model cannot take."""
 MODEL_LANE: Final = "model"
 """The lane of steps that belong to no node."""
 
@@ -63,18 +54,13 @@ _VERBS: Final = {
     "eventually_always": "fails infinitely often",
     **dict.fromkeys(("eventually", "leads_to", "always_eventually"), "never holds"),
 }
-"""The wording of the verdict by kind of finding: an exception ("fault"), or a kind of liveness property.
-
-The default is "fails". As the kind of a step, "fault" means something else: a crash or a network fault.
-"""
+"""The wording of the verdict by kind of finding. The default is "fails"."""
 _NETWORK_FAULTS: Final = ("lose", "partition", "heal")
 """These belong to no lane."""
 
 
 @dataclass
 class _Row:
-    """One step with its position."""
-
     number: int
     step: Step
     lane: str | None
@@ -105,8 +91,6 @@ class _Row:
 
 @dataclass
 class _Layout:
-    """The positions of all rows and lanes."""
-
     rows: list[_Row]
     lanes: dict[str, float] = field(default_factory=dict)
     """The x coordinate of the middle of each lane."""
@@ -129,17 +113,12 @@ class _Layout:
 def draw(trace: Trace, finding: Finding | None = None, *, alone: bool = False) -> str:
     """Return the diagram as SVG; empty if the trace has no steps. Long texts are wrapped, never truncated.
 
-    Args:
-        trace: the steps to draw.
-        finding: the violation to mark below the last step.
-        alone: include the colour definitions, for use outside a dscheck page.
+    With `alone`, it includes the colour definitions, for use outside a dscheck page.
     """
     if not trace.steps:
         return ""
     style = read_style()
     layout = _compute_layout(trace, finding)
-    # An arrow has the numbers of the steps that `sent` it and at which it `arrived`, that is, was received or
-    # lost. `arrived` is None if the message is still in flight.
     visible = [arrow for arrow in find_arrows(trace) if layout.find_row(arrow.arrived or arrow.sent)]
     parts = [
         element("style", f"{colours()}\n{style}" if alone else style),
@@ -193,7 +172,6 @@ def _compute_layout(trace: Trace, finding: Finding | None) -> _Layout:
 
 
 def _build_setup_row(trace: Trace) -> _Row:
-    """Return the row of the initial choices."""
     lines = [("note", "set-up"), *((line.role, line.text.strip()) for line in format_start(trace))]
     return _Row(0, Step("set-up"), None, [], _wrap_notes(lines))
 
@@ -230,7 +208,6 @@ def _format_box(step: Step) -> Iterator[tuple[str, str]]:
 
 
 def _select_lanes(trace: Trace, rows: Iterable[_Row], finding: Finding | None) -> list[str]:
-    """Return the nodes that take part in a step or message, or are arguments of the finding."""
     involved = {value for _, value in finding.arguments} if finding is not None else set()
     for row in rows:
         involved |= {row.lane or "", *row.step.others}
@@ -255,7 +232,6 @@ def _render_lane(layout: _Layout, name: str) -> str:
     x, segment_top, parts = layout.lanes[name], _HEADER_HEIGHT - 6, []
     is_up = True
     for row in [row for row in layout.rows if row.lane == name]:
-        # A crash or restart changes the node's variable `up`. A change has its values as text.
         after = {change.variable: change.after for change in row.step.changes}.get(f"{name}.up")
         if after is not None and after != str(is_up):
             parts.append(_render_lifeline(x, segment_top, row.middle, is_up))
@@ -283,10 +259,7 @@ def _render_partitions(layout: _Layout) -> Iterator[str]:
 
 
 def _render_loop(layout: _Layout, trace: Trace) -> Iterator[str]:
-    """If the trace ends in a cycle, render an arrow in the margin from its last step back to its first.
-
-    `trace.loop` is the number of steps before the cycle, or None if there is no cycle.
-    """
+    """If the trace ends in a cycle, render an arrow in the margin from its last step back to its first."""
     first = None if trace.loop is None else layout.find_row(trace.loop + 1)
     if first is not None and first.number <= len(trace.steps):
         tooltip = title(f"steps {first.number} to {len(trace.steps)} repeat forever")
@@ -309,11 +282,10 @@ def _render_band(layout: _Layout, start: _Row, bottom: float) -> str:
 
 
 def _render_arrow(layout: _Layout, arrow: Arrow, index: int) -> str:
-    """Render the arrow of a message, from the sender's lane in the row that sent it.
+    """The arrow of a received message ends at the receiver's box, and that of a lost one just short of its
+    lane.
 
-    The arrow of a received message ends at the receiver's box, and that of a lost one just short of the
-    receiver's lane. A message that is still in flight gets a stub below the sender's box. If the sending step
-    is not drawn, the arrow starts at the top of the diagram.
+    If the sending step is not drawn, the arrow starts at the top of the diagram.
     """
     source, target = layout.find_row(arrow.sent), layout.find_row(arrow.arrived)
     start_x, end_x = layout.lanes.get(arrow.message.src), layout.lanes.get(arrow.message.dst)
@@ -346,7 +318,6 @@ def _render_path(start_x: float, start_y: float, end_x: float, end_y: float, dir
 
 
 def _describe_arrow(arrow: Arrow) -> str:
-    # `sent` is None if the trace does not show the sending step.
     sent = {None: "", 0: ", initially in flight"}.get(arrow.sent, f", sent in step {arrow.sent}")
     endings = {
         Delivery.RECEIVED: f"received in step {arrow.arrived}",
@@ -382,7 +353,6 @@ def _render_link(layout: _Layout, row: _Row, name: str) -> Iterator[str]:
 
 
 def _format_verdict(layout: _Layout, finding: Finding) -> list[str]:
-    """Return the violated property and its arguments, wrapped to the diagram's width."""
     sentence = f"{finding.name} {_VERBS.get(finding.kind, 'fails')}"
     if finding.arguments:
         sentence += f" for {finding.arguments_text}"
