@@ -2,19 +2,41 @@
 
 In the order of a call of `explore`:
 
-    explore, request      take and validate the options
-    race                  with engine="auto", runs both engines at once
-    checkpoint            saves a search, and resumes it
-    exploration           runs one search: the engine's breadth-first search, or that of symbolic/
-    walks, walk_*         take random walks instead
+    explore.py            the entry point; repeats a search where that is needed
+    request.py            the options, and their validation
+    omissions.py          leaves out the properties that a user's subclass need not satisfy
+    interrupts.py         raises Ctrl-C again, on request
+    race.py               with engine="auto", runs both engines at once
+    checkpoint.py         saves a search, and resumes it
+    worker_pool.py        the workers of a cluster
+    exploration.py        runs one search with one engine
+    symbolic/             the search on decision diagrams
+    walks.py              takes a range of random walks instead
+    walk_parts.py         divides the walks into such ranges
+    walk_processes.py     takes them in forked processes
+    walk_totals.py        adds their results
     reduction/            merges states, by symmetry or by a @view
     temporal/             checks liveness once all states are known
-    auditing              tests whether the model depends on more than its state
-    result_building       builds the result and decides the verdict
-    counterexample        chooses a readable counterexample
-    lint/, diagnostics/   find probable mistakes, coverage, and the assumptions of the verdict
-    result                `Result`, whose fields are in outcome and search_outcome
-    reports/, pictures/   put it into words, and draw its state graph
+    auditing.py           tests whether the model depends on more than its state
+    result_building.py    builds the result, and decides the verdict
+    counterexample.py     chooses a readable counterexample
+    invocation.py         the command that finds it again
+    lint/                 warns of probable mistakes in the model
+    diagnostics/          coverage, costs, and the account of the verdict
+    outcome.py            what results and proofs have in common
+    search_outcome.py     the fields of a search's result
+    result.py             `Result`, with its report and JSON
+    reports/              puts it into words
+    graph.py, pictures/   export and draw its state graph
+    proof/                `prove`
 
-proof/ has `prove`.
+Terms, besides those of traces/:
+
+    report     in the code of a search: the engine's raw outcome, a `Report` or a `SymbolicReport`
+    stop       why a search ended; search_outcome.py lists the values
+    level      the states at one depth of a breadth-first search. States are numbered level by level.
+    pruned     of a state: not expanded, because a @bound is false in it
+    merged     of a state: not expanded, because an earlier state has the same @view
+    advisory   of a property: added to a catalogue model by a later revision, and not required of a
+               user's subclass (omissions.py)
 """

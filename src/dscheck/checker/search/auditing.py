@@ -1,13 +1,10 @@
 """The audit after a search, which tests whether the model depends on more than its state.
 
-The search reuses each *footprint*, the reads and writes of one run of a method, in other states. `Auditor`
-repeats some of these runs in three ways:
+The search reuses each footprint in other states. `Auditor` repeats some method runs in three ways:
 
     as they were                           another outcome raises HiddenState
     with other objects for equal values    finds methods that apply `is`
     with dicts in other orders             raises NeedsPrecision if a method depends on the order of keys
-
-A method whose footprints are rarely reused runs *directly*, without recording any; the others are *tracked*.
 """
 
 from __future__ import annotations

@@ -21,17 +21,8 @@ the levels do not depend on the encoding, so they take over the detection of a c
 
 After a further change of the encoding, `restarted` can have such a subfolder too.
 
-`explore` enters `open_checkpoint`, and each run of the engine enters `storage_options`. Much of `Checkpoint`
-serves folders of earlier releases: they may name a model or property by a former name, or be for an earlier
-revision of a catalogue model.
-
-Terms:
-
-* A *revision* is a numbered version of a catalogue model. Earlier ones can still be built.
-* A *symmetry class* is a set of nodes that the search treats as interchangeable. The classes are guessed, and
-  if a guess proves wrong, the search restarts with smaller ones.
-* A `Request` has the options of the search, and a `System` is the model as it is encoded for the engine.
-* A `Format`, such as CHECKPOINT or JOURNAL, describes a kind of file, and its `schema` names its version.
+Much of `Checkpoint` serves folders of earlier releases: they may name a model or property by a former name,
+or be for an earlier model revision.
 """
 
 from __future__ import annotations
@@ -67,7 +58,6 @@ SCHEMA: Final = CHECKPOINT.schema
 _ENCODING: Final = 3
 """The version of the way in which values are numbered. A manifest without one has version 1."""
 _RESTARTED: Final = "restarted"
-"""The subfolder of the search that replaces one that cannot be resumed."""
 _MANIFEST_SHAPE: Final = {
     "search": dict,
     "revision?": (int, None),
@@ -84,11 +74,8 @@ _MANIFEST_SHAPE: Final = {
     },
     "exchanges?": {"classes": [[str]], "refused": [str]},
 }
-"""The manifest's fields; "?" marks an optional one.
-
-"exchanges" has the symmetry classes. Only a repeated search has "expected_levels": the number of stored
-states in each complete level of the former journal.
-"""
+""""exchanges" has the symmetry classes. Only a repeated search has "expected_levels": the number of stored
+states in each complete level of the former journal."""
 
 
 class CheckpointError(DscheckError):
@@ -121,7 +108,6 @@ def read_checkpoint_file(file: Path, stored: Format, shape: Shape) -> dict[str, 
 
 @contextmanager
 def wrap_write_errors(folder: Path) -> Iterator[None]:
-    """Turn an OSError into a CheckpointError that names the folder."""
     try:
         yield
     except OSError as error:
@@ -129,8 +115,6 @@ def wrap_write_errors(folder: Path) -> Iterator[None]:
 
 
 class Checkpoint:
-    """A checkpoint folder: the engine's journal of states and queries, and a manifest of the search."""
-
     def __init__(self, folder: Path, interval: float, model: Model, request: Request) -> None:
         """Create the checkpoint, or read it. An existing one is not changed before the engine accepts it.
 
@@ -181,7 +165,6 @@ class Checkpoint:
                 names[:] = translate_names(model, names) or ()
 
     def _restore_revision(self, model: Model) -> Model:
-        """Return the model in the revision that the manifest names, if it comes from the catalogue."""
         # A manifest of release 0.2.0 has no revision, but counts the corrections of each model: n of them
         # mean revision n + 1. One of 0.1.0 has neither, which means revision 1.
         counts = self._manifest.get("corrections", {}).values()
@@ -202,10 +185,7 @@ class Checkpoint:
         )
 
     def _save(self) -> None:
-        """Write the manifest.
-
-        It includes the journal's version, since the engine must not open a newer one.
-        """
+        """The manifest includes the journal's version, since the engine must not open a newer one."""
         self._manifest |= {"schema": SCHEMA, "journal": JOURNAL.schema}
         with wrap_write_errors(self.folder), atomic_write(self._file) as temp:
             temp.write_text(json.dumps(self._manifest, indent=2), "utf-8")
@@ -222,29 +202,22 @@ class Checkpoint:
         return self._manifest.get("exchanges")
 
     def restart(self, symmetry_classes: dict[str, Any]) -> None:
-        """Discard all states, because the search restarts with other symmetry classes."""
         self._discard_states()
         self._manifest["exchanges"] = symmetry_classes
         self._save()
 
     @property
     def failed_properties(self) -> list[str]:
-        """The properties that the search leaves out.
-
-        A catalogue model has gained them in a later revision, and they have failed on a user's subclass of
-        it, which may still be correct.
-        """
+        """The advisory properties that have failed, and that the search leaves out."""
         return list(self._manifest.get("failed_properties", ()))
 
     def restart_without(self, failed_properties: list[str]) -> None:
-        """Discard all states, because the search restarts with fewer properties."""
         self._discard_states()
         self._manifest["failed_properties"] = failed_properties
         self._save()
 
     @property
     def precision(self) -> Precision:
-        """What the stored states record about order and sharing."""
         stored = self._manifest.get("precision", {"ordered": ()})
         flags = {name: stored[name] for name in Precision._fields if name in stored}
         return Precision(**flags)._replace(
@@ -252,10 +225,8 @@ class Checkpoint:
         )
 
     def restart_with(self, precision: Precision) -> None:
-        """Start again, because the states lack something that the model depends on.
-
-        The files of an earlier release are kept.
-        """
+        """Start again, because the states lack something that the model depends on. The files of an earlier
+        release are kept."""
         stored = precision._asdict() | {
             "ordered": sorted(precision.ordered),
             "globals": sorted(precision.globals),
@@ -329,7 +300,6 @@ class Checkpoint:
         self._open(folder, **fields)
 
     def _close_subfolder(self) -> None:
-        """Remove a repeated search, and return to the former files."""
         folder = self._file.parent
         with wrap_write_errors(folder):
             self._journal.unlink(missing_ok=True)  # first, since a journal without a manifest is refused
@@ -402,7 +372,6 @@ class Checkpoint:
 
     @property
     def engine_options(self) -> dict[str, Any]:
-        """The keyword arguments that make the engine write the journal, and check a repeated search."""
         return {
             "journal": self._journal,
             "sync_seconds": self._interval,
@@ -441,7 +410,6 @@ def storage_options(
 
 
 def require_resumable(request: Request) -> None:
-    """Raise CheckpointError unless this kind of search can be saved."""
     if request.engine != "explicit" or request.walks is not None:
         raise CheckpointError(
             f"{format_option('checkpoint')} needs an exhaustive explicit search; "
@@ -451,11 +419,7 @@ def require_resumable(request: Request) -> None:
 
 @contextmanager
 def open_checkpoint(folder: Path, interval: float, model: Model, request: Request) -> Iterator[Checkpoint]:
-    """Create or open the checkpoint of a search, and lock it.
-
-    Raises:
-        CheckpointError: the folder belongs to another search, or another process is using it.
-    """
+    """Open and lock a checkpoint. Raises CheckpointError if it is in use, or belongs to another search."""
     require_resumable(request)
     with wrap_write_errors(folder):
         folder.mkdir(parents=True, exist_ok=True)
@@ -473,13 +437,10 @@ def open_checkpoint(folder: Path, interval: float, model: Model, request: Reques
 
 
 def _has_copies(system: System) -> bool:
-    """Whether the model, or the abstract model of its @refines, has copied a node so far."""
     return system.has_copies or (system.spec is not None and system.spec.has_copies)
 
 
 def _describe_change(error: ModelChanged, system: System) -> str:
-    """Say which step or property differs from the journal, as far as the engine knows."""
-    # `tree` is the number of a step or property with its arguments, such as `read(c1)`.
     tree, detail = error.args
     if tree is None or tree >= len(system.instances):
         change = "its variables, actions or properties differ"
@@ -505,7 +466,6 @@ def _describe_search(model: Model, request: Request) -> dict[str, Any]:
 
 
 def _acquire_lock(file: Path) -> IO[str]:
-    """Open the file, and lock it exclusively until it is closed."""
     while True:
         lock = file.open("a")
         try:

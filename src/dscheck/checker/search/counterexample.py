@@ -11,14 +11,7 @@ than the original path:
 Finally, independent steps are reordered, so that those of one node are adjacent. If time runs out, the
 engine's path is used as it is.
 
-A *path* is a run as the engine gives it: a list of (tree, picks, the state after the step), whose first entry
-holds only the first state. `tree` is the number of an *instance*: a step or property with its arguments, such
-as `read(c1)`. `picks` has the index of the option that each `choose` call took.
-
-A `System` is a model as the engine sees it. It numbers the instances, and encodes a state as a list with one
-value number for each *slot*, or variable. Each restricted copy is a new system, with numbers of its own. A
-*trace* is a path that is decoded for the user. *Slicing* marks the steps of a trace that the violation does
-not depend on.
+Each restricted copy is a new `System`, with its own numbers for trees, state slots and values.
 """
 
 from __future__ import annotations
@@ -64,12 +57,9 @@ class Candidate(NamedTuple):
     system: System
     path: list[EngineStep]
     violation: EngineFinding
-    """The kind of violation, and the tree and picks of the method that has failed."""
 
 
 class Counterexample(NamedTuple):
-    """A trace with the violation at its end."""
-
     trace: Trace
     finding: Finding
     trace_unminimized: bool = False
@@ -114,12 +104,9 @@ def build_counterexample(
 
 
 def minimize_path(system: System, report: Report | SymbolicReport) -> Candidate:
-    """Return the counterexample of a breadth-first search, or a simpler one of the same length."""
     assert report.finding is not None
-    # The kind is "always" for an invariant, "every_step" for a property of steps, and "fault" for an
-    # exception. Only the first two are searched for again. `_minimize_messages` tests single states, so it
-    # needs an invariant. `group_by_node` changes the state before the last step, which a property of steps
-    # reads. The searches with fewer nodes get no more states than the original search had.
+    # `_minimize_messages` tests single states, so it needs an invariant. `group_by_node` changes the state
+    # before the last step, which a step property reads.
     kind, _, _ = report.finding
     candidate = Candidate(system, list(report.trace), report.finding)
     if kind in ("always", "every_step") and len(report.trace) > 1:
@@ -158,8 +145,7 @@ def _minimize_messages(candidate: Candidate) -> Candidate:
     taken = {system.instances[tree].label() for tree, _, _ in path[1:]}
 
     def is_allowed(instance: Instance) -> bool:
-        # `delivery` is set for a step that receives, loses or duplicates a message. Steps are compared by
-        # their labels, such as `read(c1)`, because the new system numbers them differently.
+        # Steps are compared by their labels, because the new system numbers them differently.
         return find_actors(instance) <= involved and (
             instance.delivery is not None or instance.label() in taken
         )
@@ -182,7 +168,6 @@ def _search_restricted(
 ) -> tuple[System, Report, Search]:
     """Search for the same violation with only the allowed steps, up to the same depth and `states` states."""
     system, path, (_, tree, _) = candidate
-    # `direct` is the user's setting for which methods run without a cache. The copy keeps it.
     name, direct = system.instances[tree].name, system.direct.policy.mode
     restricted = System(system.model, properties=[name], only=is_allowed, direct=direct)
     search = Search(restricted.rules, restricted, restricted.initial, direct=restricted.direct)
@@ -197,12 +182,9 @@ def _find_cheapest_path(
 ) -> tuple[list[EngineStep], EngineFinding] | None:
     """Of the shortest paths to a violation of property `name`, return one that sends the fewest messages.
 
-    `search` has stopped at a violation in its last level. Its states are numbered level by level, and
-    `report.stored` has the size of each level. For the sizes [1, 3, 5], `ends` is [1, 4, 9], and the last
-    level has the states 4 to 8.
-
-    A shortest path goes one level deeper with each step. So one pass over those edges gives each state its
-    least cost. The states of the last level are then tested for the violation, the cheapest first.
+    `search` has stopped at a violation in its last level. A shortest path goes one level deeper with each
+    step, so one pass over those edges gives each state its least cost. The states of the last level are then
+    tested for the violation, the cheapest first.
     """
     ends = list(accumulate(report.stored))  # BFS level n has the states from begins[n] up to ends[n]
     begins = [0, *ends]
@@ -226,7 +208,6 @@ def _find_cheapest_path(
 
 
 def _find_violation(system: System, state: list[int], name: str) -> EngineFinding | None:
-    """Return the instance of property `name` that is false in a state, if any."""
     for tree, instance in enumerate(list(system.instances)):
         # Lemmas and monitored properties, such as @linearizable, are checked in each state like invariants.
         is_match = instance.name == name and instance.kind in ("always", *LEMMAS, *MONITORED)
@@ -238,12 +219,11 @@ def _find_violation(system: System, state: list[int], name: str) -> EngineFindin
 def _walk_back(
     states: dict[int, list[int]], parents: dict[int, tuple[int, int, list[int]]], index: int
 ) -> Iterator[EngineStep]:
-    """Yield the path to a state in reverse order."""
     while index in parents:
         before, tree, picks = parents[index]
         yield tree, picks, states[index]
         index = before
-    yield -1, [], states[index]  # the first state, to which no step leads
+    yield -1, [], states[index]
 
 
 def _count_sent(system: System, path: list[EngineStep]) -> int:
@@ -252,11 +232,8 @@ def _count_sent(system: System, path: list[EngineStep]) -> int:
 
 
 def _count_new_messages(system: System, before: list[int], after: list[int]) -> int:
-    """Estimate the number of messages that a step sent, from the states before and after it.
-
-    Each message, or each FIFO channel, has a slot, which is 0 if the message is absent or the channel empty.
-    The estimate is the number of these slots that have changed, and are not 0 afterwards.
-    """
+    """Estimate the number of messages that a step sent: the network's state slots that it changed and left
+    non-empty."""
     slots = system.encoding.slots
     count = 0
     for place in system.encoding.network.places():

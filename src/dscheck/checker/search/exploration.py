@@ -1,19 +1,12 @@
-"""One search with one engine.
+"""One search with one engine, in these phases:
 
-`explore` creates an `Exploration` and calls `run`, which has these phases:
+1. Compile the model into a `System`.
+2. Search, and start again whenever the guess at the model's symmetry changes; see `Exploration._prepare`.
+3. If nothing is violated, check the liveness properties, and test the model's @view.
+4. Audit the method runs.
+5. Build the `Result`.
 
-1. Compile the model into a `System`. The engine calls it whenever it needs to know what a method does in a
-   state, and keeps the answer as a *footprint*: what that run of the method read and wrote.
-2. Search, explicitly or symbolically. The search starts again whenever the guess at the model's symmetry
-   changes; see `Exploration._prepare`.
-3. If nothing is violated, check the liveness properties, and test the model's @view: a function of the state,
-   by which the search merges all states for which it is equal.
-4. Test whether the model depends on more than its state (auditing.py).
-5. Build the `Result` from the engine's `report` (result_building.py).
-
-A limit or Ctrl-C may end any of the first four phases. `stop` says why one ended: "exhausted" (nothing was
-left to do), "violation", "interrupted", or a limit: "depth", "states", "time" or "memory". A *tree* is the
-number of a step or property with its arguments. Random walks are a subclass, in walks.py.
+A limit or Ctrl-C may end any of the first four phases.
 """
 
 from __future__ import annotations
@@ -56,7 +49,7 @@ _MIN_SECONDS: Final = 0.001
 
 
 class Exploration:
-    """One search with one engine. It runs only once."""
+    """It runs only once."""
 
     _system_class: ClassVar[type[System]] = System
     _keeps_states: ClassVar[bool] = True
@@ -80,18 +73,14 @@ class Exploration:
         self._model, self._request, self._workers = model, request, workers
         self._checkpoint, self._pool = checkpoint, pool
         self._surroundings = Surroundings.find(model)
-        """Watches what the model can reach outside its state, such as globals and random generators.
-
-        For searches in several threads, it is `prepared` before any of them begins.
-        """
+        """For searches in several threads, it is `prepared` before any of them begins."""
         self._discarded_calls = 0
         """The Python calls of the systems that `_prepare` has replaced."""
         self._quotient: Quotient | None = None
-        """Merges the states that have the same @view, if the model has one."""
         self._view_doubt: Doubt | None = None
         """The evidence that the @view merges states that behave differently."""
         self._refutable_formulas: list[int] = []
-        """The trees of the @temporal formulas that a finite path, called a bad prefix, can violate."""
+        """The trees of the @temporal formulas that can have a bad prefix."""
         self._safety_formulas: tuple[str, ...] = ()
         """The @temporal properties whose every violation has a bad prefix."""
         self._prefix_result: LivenessResult | None = None
@@ -104,7 +93,6 @@ class Exploration:
         return self._auditor.needs_tracked_runs
 
     def run(self, progress: Progress | None) -> Result:
-        """Search, check liveness, audit, and return the result."""
         on_progress = partial(self._report_progress, progress) if progress else None
         report, liveness, stop = None, None, ""
         try:
@@ -138,7 +126,6 @@ class Exploration:
         return add_verdict(self._system, result, self._view_doubt)
 
     def _report_progress(self, progress: Progress, counters: dict[str, int]) -> None:
-        """Pass the engine's counters on, with the time and the work of Python."""
         python = self._python_work
         seconds, in_python = self._budget.elapsed(), python.seconds
         slowest = format_slowest(python.costs, in_python) if is_mostly_python(in_python, seconds) else ""
@@ -149,7 +136,6 @@ class Exploration:
         return PythonWork(self._system, self._discarded_calls)
 
     def _compile_model(self) -> None:
-        """Create the system, classify its formulas, and make the first guess at its symmetry."""
         self._reset_system()
         if self._model.declared(TEMPORAL):
             from dscheck.checker.search.temporal.formulas import classify_formulas
@@ -161,14 +147,13 @@ class Exploration:
             self._reduction.restore(self._system, self._checkpoint.symmetry_classes)
 
     def _reset_system(self) -> None:
-        """Create a system without any footprints."""
         self._system = self._system_class(
             self._model,
             properties=self._request.properties,
             seed=self._request.seed,
             surroundings=self._surroundings,
             direct=self._request.direct,
-            legacy=self._checkpoint is not None and self._checkpoint.has_legacy_encoding,  # an old numbering
+            legacy=self._checkpoint is not None and self._checkpoint.has_legacy_encoding,
         )
 
     def _prepare(self) -> None:
@@ -208,7 +193,7 @@ class Exploration:
             self._search = self._create_explicit_search()
 
     def _create_explicit_search(self) -> Search:
-        system, abstract = self._system, self._system.spec  # the model that it refines, if any
+        system, abstract = self._system, self._system.spec
         if self._model.declared(VIEW) and self._keeps_states:
             from dscheck.checker.rules.reduction.quotient import Quotient
 
@@ -224,7 +209,6 @@ class Exploration:
         )
 
     def _run_engine(self, progress: Callable[[dict[str, int]], None] | None) -> Report | SymbolicReport:
-        """Run the search that `_prepare` has created, and return its report."""
         request, seconds = self._request, self._engine_budget.seconds_left
         if self._search is None:
             # imported lazily: most searches are explicit
@@ -298,7 +282,7 @@ class Exploration:
         if report.stop not in ("exhausted", "depth"):
             return LivenessResult(report.stop, names)
         limits: dict[str, Any] = {"memory": self._request.memory, "seconds": self._engine_budget.seconds_left}
-        bounded = report.stop == "exhausted" and report.pruned > 0  # a @bound has cut off some runs
+        bounded = report.stop == "exhausted" and report.pruned > 0
         if not isinstance(report, Report):
             from dscheck.checker.search.symbolic import liveness as symbolic  # imported lazily
 
@@ -319,7 +303,6 @@ class Exploration:
         return replace(liveness, stop=report.stop) if liveness.stop == "exhausted" else liveness
 
     def _audit_view(self, report: Report | SymbolicReport, liveness: LivenessResult | None) -> None:
-        """Look for merged states that behave differently, unless there is a violation."""
         if self._quotient is None or self._search is None or (liveness and liveness.finding):
             return
         if liveness is not None and liveness.unconfirmed:

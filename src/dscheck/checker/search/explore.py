@@ -1,19 +1,12 @@
 """`explore`: the public function that searches a model.
 
-It sets up the model, validates the options, and starts an `Exploration` for each engine, which does the
-search itself. In four cases the search is repeated:
+It starts an `Exploration` for each engine. In four cases the search is repeated:
 
-* A user's subclass of a catalogue model violates an *advisory* property, one that the catalogue added later
-  and that subclasses need not satisfy. The next search leaves it out; see `omissions`.
-* The model compares values with `is`, and methods have run directly, that is, without a record of what they
-  read. The next search records every run, so that it can be checked.
+* A user's subclass violates an advisory property. The next search leaves it out.
+* The model compares values with `is`, and had direct runs. The next search tracks every run, for the audit.
 * The model depends on the order of a dict's keys, or changes a shared container. The next search records that
   in its states; see notation/precision.py.
 * A checkpoint of an earlier release numbers values differently, or needs another kind of copies of nodes.
-
-The options are split into a `Request`, which says what to search, and `RunOptions`, such as the number of
-workers. A model that is given by name or class arrives in `explore` as a `DeferredModel`: its class and
-parameters, whose `setup` has not run yet. `_Setup` runs that within the limits of the search.
 """
 
 from __future__ import annotations
@@ -186,7 +179,6 @@ def explore(
         # Engines that run at the same time each need their own instance.
         models = [setup.copy(model), setup.copy(model)] if request.engine == "auto" else [model]
     except _SetupLimitError as stopped:
-        # `with_warnings_accounted` applies `strict`, under which a warning turns "holds" into "undecided".
         return replace(stopped.result.with_warnings_accounted(strict=strict), shows_profile=profile)
     with connected(cluster) as machines, collect_garbage_rarely():
         pool = None
@@ -202,17 +194,13 @@ def explore(
     if result.finding is not None:
         from dscheck.checker.search.invocation import build_invocation
 
-        # The command or call that repeats the search, which is printed with the counterexample.
         invocation = build_invocation(model, result.request, result.engine)
         result = replace(result, invocation=invocation, folds_rounds=not all_steps)
     return replace(result.with_warnings_accounted(strict=strict), shows_profile=profile, shows_states=verbose)
 
 
 def _fit_engine(model: Model, request: Request, *, has_checkpoint: bool) -> Request:
-    """Return the request with an engine that supports the model's @view and temporal formulas.
-
-    A @view says which part of a state distinguishes it from other states.
-    """
+    """Return the request with an engine that supports the model's @view and temporal formulas."""
     if model.declared(VIEW):
         from dscheck.checker.search.reduction.view import resolve_engine
 
@@ -282,7 +270,6 @@ class _Search:
     def _run_engine(self, model: Model, request: Request, progress: Progress | None) -> Result:
         """Search with one engine, and again as long as one of the cases in the module's docstring applies."""
         with self._open_checkpoint(model, request) as checkpoint:
-            # A checkpoint supplies the model to resume, and the advisory properties that have already failed.
             model = checkpoint.model if checkpoint else model
             model = with_precision(model, checkpoint.precision) if checkpoint else model
             failed = checkpoint.failed_properties if checkpoint else []
@@ -307,8 +294,7 @@ class _Search:
                     assert checkpoint is not None
                     failed = checkpoint.failed_properties
                     continue
-                # The second case of the module's docstring, then the first. Either repeats the search from
-                # the start, so the checkpoint must begin again too.
+                # Each of these repeats the search from the start, so the checkpoint must begin again too.
                 if exploration.needs_tracked_runs:
                     request = replace(request, direct="off")
                 elif (name := find_failed(model, request, result.finding)) is not None:
@@ -329,12 +315,7 @@ class _Search:
 def _run_with_fitting_copies(
     exploration: Exploration | DividedWalks, checkpoint: Checkpoint | None, progress: Progress | None
 ) -> Result | None:
-    """Run a search with the kind of copies of nodes that its checkpoint needs. None means to try again.
-
-    `copy(node)` in a model returns a snapshot. In release 0.2.0 it returned the node itself, which *live*
-    copies imitate. If a checkpoint does not fit the snapshots, resuming it raises CopyMismatch. The next
-    attempt then uses live copies. If that fails too, the third attempt is a new search.
-    """
+    """Search with the kind of copies of nodes that the checkpoint needs. None means to try again."""
     if checkpoint is None:
         return exploration.run(progress)
     token = uses_live_copies.set(checkpoint.has_live_copies)

@@ -20,12 +20,8 @@ class StateGraph:
     """The states that a breadth-first search has stored, and the transitions between them."""
 
     def __init__(self, system: System, search: Search, states: int, merged: Collection[int] = ()) -> None:
-        """Wrap a search of the compiled model `system`, which has stored `states` states.
-
-        The states are numbered from 0, the initial ones first. A model's @view declares states with the same
-        view to be equivalent. `merged` are the numbers of the states that have the view of an earlier one,
-        and the graph leaves them out.
-        """
+        """`states` is the number of stored states. `merged` has the numbers of those that the graph leaves
+        out."""
         self.system, self.search = system, search
         self._states, self._merged = states - len(merged), merged
 
@@ -58,9 +54,7 @@ class StateGraph:
             )
         for index in indices:
             for tree, _, target in self.search.successors(index):
-                # `tree` is the number of an *instance*: a method together with its arguments. An instance
-                # that `repeats_steps` exists only to make steps of another one fair, so its edges would be
-                # duplicates.
+                # An instance that `repeats_steps` would only duplicate edges.
                 instance = self.system.instances[tree]
                 if not instance.repeats_steps:
                     graph.add_edge(index, target, action=instance.name, label=instance.label())

@@ -37,15 +37,9 @@ class Invocation:
     revision: int | None
     """The version of a catalogue model that `at_revision` has selected, if the class is its result."""
     reference: Reference | None
-    """How the command line names the model; None if it cannot run this search.
-
-    It has a file or a name in the catalogue, perhaps a class in that file, and perhaps a *mutant*: a subclass
-    with a deliberate bug.
-    """
+    """How the command line names the model; None if it cannot run this search."""
     params: Mapping[str, Any]
-    """The model's parameters, such as `nodes`."""
     options: Mapping[str, Any]
-    """The options of the search, such as `depth`."""
     param_flags: frozenset[str]
     """The flags of the model's parameters. An option with the same flag is spelt as in `--dscheck-symmetry`.
     """
@@ -89,7 +83,6 @@ def build_invocation(model: Model, request: Request, engine: str) -> Invocation:
     values = {field.name: getattr(request, field.name) for field in fields(request)}
     # `request.properties` may be dscheck's own selection, while `selected` is only the user's.
     values.update(engine=engine, properties=request.selected)
-    # `layers` is an option of the symbolic engine only.
     if engine == "explicit":
         values.update(layers=None)
     defaults = {field.name: field.default for field in fields(request)} | {"deadlock": checks_deadlock(cls)}

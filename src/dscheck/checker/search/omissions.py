@@ -12,13 +12,6 @@ A *new* property is any that a catalogue model has gained after its first revisi
 * if `--symmetry on` does not support it.
 
 A property that the user has selected with `--property` is never left out.
-
-The search runs in a loop. `omit_properties` derives a request from the user's, and the search runs with it.
-If `find_failed` says that its finding is about a property that may be left out, the loop adds that name to
-`failed`, and starts again.
-
-`request.properties` are the properties to check, or None for the default ones. In a derived request they were
-not chosen by the user, so `request.selected` has only the user's choice, or None.
 """
 
 from __future__ import annotations
@@ -53,7 +46,6 @@ def may_fail(model: Model, name: str, *, has_raised: bool) -> bool:
 
 
 def format_exceptions(names: Collection[str]) -> str:
-    """Return the end of a headline that names the advisory properties that have failed."""
     return f", apart from {', '.join(names)}" if names else ""
 
 
@@ -67,7 +59,6 @@ def find_failed(model: Model, request: Request, finding: Finding | None) -> str 
     if finding is None or request.selected is not None:
         return None
     name = finding.name.partition("(")[0]  # the finding of an exception includes the arguments
-    # The kind "fault" means that the model's code raised an exception.
     return name if may_fail(model, name, has_raised=finding.kind == "fault") else None
 
 

@@ -1,12 +1,4 @@
-"""The common base of `Result` and `Proof`: a verdict on one model instance, with its counterexample.
-
-`Result` comes from a search, and `Proof` from a proof by induction. `ModelOutcome` builds the parts of the
-report that both share. A subclass provides the headline (`sentence`), the statistics (`summary_rows`) and the
-`warnings`.
-
-The *account* lists what was checked, assumed and left out. Its *doubts* are reasons not to trust "holds", and
-turn that verdict into "undecided". In a *strict* account, each warning is a doubt too.
-"""
+"""The common base of `Result` and `Proof`, which builds the parts of the report that both share."""
 
 from __future__ import annotations
 
@@ -46,13 +38,12 @@ class Origin:
     module: str
     file: str | None
     revision: int | None = None
-    """The revision (numbered version) of the catalogue model that it is or inherits from, if any."""
+    """The revision of the catalogue model that it is or inherits from, if any."""
     former_names: Mapping[str, str] = field(default_factory=dict, compare=False)
     """For the class and its steps, properties and messages: the name in release 0.2.0, by current name."""
 
 
 def find_origin(model: type[Model]) -> Origin:
-    """Return the name, module and source file of a model class."""
     try:
         file = inspect.getsourcefile(model)
     except (TypeError, OSError):  # defined at a prompt or in a notebook
@@ -105,7 +96,6 @@ class ModelOutcome(Outcome):
     def __post_init__(self) -> None:
         """Downgrade "holds" to "undecided" if the account does not support it."""
         if self.verdict is Verdict.HOLDS:
-            # `complete` means that no limit stopped the check, which "holds" implies.
             object.__setattr__(self, "verdict", self.account.verdict(complete=True))
 
     @property
@@ -201,12 +191,10 @@ class ModelOutcome(Outcome):
         return render_trace_page(self.report(), trace)
 
     def _height(self) -> int:
-        """Return the height of the page in pixels, for the frame that shows it in a notebook."""
         _, trace = self.evidence
         return _HEADER_PIXELS + _STEP_PIXELS * (len(trace.steps) if trace is not None else 0)
 
     def _header_json(self, format: Format) -> dict[str, Any]:
-        """Return the JSON fields that all outcomes start with."""
         return {
             **format.header(self.verdict, self.warnings),
             "exit_code": self.exit_code,

@@ -1,7 +1,7 @@
 """Portfolio search: the explicit and symbolic engines run in parallel, and the first conclusive one wins.
 
-`explore(engine="auto")` calls `race`. Each engine runs in its own thread, on its own instance of the model.
-They share only the process, so one memory limit applies to both together.
+Each engine runs in its own thread, on its own instance of the model. They share only the process, so one
+memory limit applies to both together.
 
 The loser is stopped in two stages. First its progress callback raises KeyboardInterrupt. If it makes no
 progress report, as in an endless loop of the model, that exception is raised in its thread from outside.
@@ -39,8 +39,6 @@ _ABANDON_SECONDS: Final = 3.0
 
 
 class _Runner(Thread):
-    """A thread that runs one engine."""
-
     def __init__(self, engine: str, run: Callable[[Progress], Result], done: SimpleQueue[_Runner]) -> None:
         super().__init__(name=f"dscheck {engine}", daemon=True)
         self.engine = engine
@@ -54,7 +52,6 @@ class _Runner(Thread):
         self._stop_requested, self._finished = Event(), Event()
 
     def run(self) -> None:
-        """Run the search, then put this runner in the `done` queue."""
         try:
             self.result = self._caller_context.run(self._run, self._on_progress)
         except BaseException as error:
@@ -71,7 +68,7 @@ class _Runner(Thread):
         """Wait for the thread. Interrupt it if it does not stop, as when the model never returns."""
         until_abandon = Budget(Limits(seconds=_ABANDON_SECONDS))
         grace = Budget(Limits(seconds=_GRACE_SECONDS))
-        # A `Budget` serves as a timer here. `ident` is None if Ctrl-C has kept the thread from starting.
+        # `ident` is None if Ctrl-C has kept the thread from starting.
         while self.ident is not None and not self._finished.is_set():
             try:
                 # This is not `join`, which marks the thread as dead if Ctrl-C interrupts it.
@@ -90,10 +87,7 @@ class _Runner(Thread):
 
     @property
     def is_conclusive(self) -> bool:
-        """Whether the other engine cannot improve on this result.
-
-        That is so if it has a verdict, or if it is undecided although it has covered all requested states.
-        """
+        """Whether the other engine cannot improve on this result."""
         result = self.result
         return result is not None and (result.verdict is not Verdict.UNDECIDED or result.is_finished)
 
@@ -114,7 +108,6 @@ def race(
         Exception: an engine's error, such as HiddenState, if no conclusive result came before it.
     """
     done: SimpleQueue[_Runner] = SimpleQueue()
-    # `layers` is an option of the symbolic engine only.
     requests = [replace(request, engine="explicit", layers=None), replace(request, engine="symbolic")]
     runners = [
         _create_runner(model, engine_request, explore, done)
@@ -147,9 +140,7 @@ def race(
 
 
 def _create_runner(model: Model, request: Request, explore: Explore, done: SimpleQueue[_Runner]) -> _Runner:
-    # A search detects a model that changes its globals, by comparing them with a record: its `Surroundings`.
-    # The two instances share their globals, so both records are made before either engine starts. The search
-    # takes its record from the context variable `prepared`.
+    # The two instances share their globals, so both record their `Surroundings` before either engine starts.
     surroundings = Surroundings(model)
 
     def run(progress: Progress) -> Result:
@@ -167,8 +158,6 @@ def _poll(done: SimpleQueue[_Runner], runners: list[_Runner], progress: Progress
         explicit, symbolic = (runner.counters for runner in runners)
         if progress is not None and explicit:
             nodes = {"nodes": symbolic["nodes"]} if "nodes" in symbolic else {}
-            # `slowest` is a text that names the slowest method of the model, if Python takes most of the
-            # time.
             progress(Counters({**explicit, **nodes}, getattr(explicit, "slowest", "")))
         return []
 

@@ -1,10 +1,5 @@
 """Search options and their validation, and the separation of options from model parameters.
 
-Each option is declared once, as a field of `Request` or `RunOptions`. Its `Option` has the section of
-`--help`, the kind of value and the help text, from which the command line is built. `no_effect` lists the
-settings of other options under which the option is useless; giving it then causes a warning. Each setting is
-a dict, in which False means that the other option is not given, and a tuple lists its values.
-
 In `explore("raft", nodes=3, depth=12)`, `nodes` is a parameter of the model and `depth` an option of the
 search. `model_parameters_first` separates the two.
 """
@@ -64,7 +59,6 @@ UNLIMITED_WALKS: Final = 10**15
 
 _NO_WALKS: Final = {"walks": False}
 _SYMBOLIC: Final = {"engine": ("symbolic",)}
-"""Cases for `no_effect`: `walks` is not given; the engine is the symbolic one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -131,7 +125,6 @@ class Request:
     cluster: bool = False
     """Whether the search is distributed. The address is in `RunOptions`."""
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
-    """Whether the verdict may be "holds" although the search tested nothing."""
     strict: Annotated[bool, STRICT] = False
     omission: Omission | None = None
     """Set if dscheck itself has narrowed `properties`, as it may for symmetry reduction.
@@ -145,7 +138,6 @@ class Request:
         return self.properties if self.omission is None else None
 
     def __post_init__(self) -> None:
-        """Raise OptionError for an invalid option or combination."""
         if self.depth is not None and self.depth < 0:
             raise OptionError(f"depth={self.depth!r}: write a number of steps, or None for no limit")
         require_positive(self, "states", "time", "memory", "walks", "length")
@@ -211,20 +203,12 @@ class RunOptions:
 
 
 def checks_deadlock(model: type[Model]) -> bool:
-    """Return whether a search reports deadlocks by default.
-
-    It does if the model marks its intended final states with `@ends`, since other dead ends are then errors.
-    It also does for a mutant (a variant with a deliberate bug) that declares in `breaks` that it deadlocks.
-    """
+    """Return whether a search reports deadlocks by default. With @ends, all other dead ends are errors."""
     return model.breaks == "deadlock" or any(method.kind == "ends" for method in declared_in(model))
 
 
 def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
-    """Validate the arguments of `explore`, and fill in the defaults that depend on the model or the machine.
-
-    Raises:
-        OptionError: an option is out of range, or conflicts with another or with the model.
-    """
+    """Validate the arguments of `explore`, and fill in the defaults that depend on the model or machine."""
     method_kinds = {method.kind for method in declared_in(model)}
     request = from_arguments(
         Request,
@@ -257,11 +241,7 @@ class DeferredModel(NamedTuple):
 def resolve_model(
     model: Model | type[Model] | str | DeferredModel, params: Mapping[str, Any], caller: Callable[..., Any]
 ) -> Model:
-    """Return the model instance that was passed to `caller`, or create one from a class or name.
-
-    Raises:
-        TypeError: `model` is none of these, or is an instance and there are `params`.
-    """
+    """Return the model instance that was passed to `caller`, or create one from a class or name."""
     name = caller.__name__
     if isinstance(model, DeferredModel):
         return model.set_up()

@@ -1,12 +1,6 @@
 """`Result`: the outcome of a search, with its report, its JSON and its state graph.
 
-Its fields are declared in the base classes, `SearchOutcome` and `ModelOutcome`, and its wording is in
-`reports`. This class joins the two. `aliases` keeps the names that fields had in earlier releases; some keys
-of the JSON, such as "promises" for `properties`, are such names.
-
-A report is a sentence, rows of a summary, and *blocks* of details, such as tables and figures. A base class
-assembles it from the methods below. The *finding* is the violation, or None, and `invocation` is the command
-that repeats the search.
+Some keys of the JSON, such as "promises" for `properties`, are the names that fields had in earlier releases.
 """
 
 from __future__ import annotations
@@ -152,7 +146,6 @@ class Result(SearchOutcome):
         return to_plain_json(data, self.origin.former_names)
 
     def _trace_summary_json(self) -> dict[str, Any]:
-        """Return the trace's last state, and its *folds*: the repeated steps that a report may leave out."""
         if self.trace is None:
             return {"last_state": None, "folds": []}
         from dscheck.checker.traces.terminal import list_folds
@@ -172,10 +165,7 @@ def build_empty_result(
     seconds: float,
     checkpoint: str,
 ) -> Result:
-    """Return the result of a search that stopped before it checked any state.
-
-    `stop` is the reason. The depth -1 means that not even the initial states were checked.
-    """
+    """Return the result of a search that stopped before it checked any state, and so has the depth -1."""
     return Result(
         verdict=Verdict.UNDECIDED,
         origin=find_origin(model),

@@ -1,11 +1,5 @@
-"""Builds the `Result` of a search: its counterexample, statistics, warnings and verdict.
-
-The input is the engine's `report`, its raw outcome in numbers. A `Report` comes from the explicit engine, and
-a `SymbolicReport` from the symbolic one.
-
-A *finding* is a violation, or an exception in the model (kind "fault"). A *goal* is a @sometimes property.
-The *account* lists what was checked and left out, and a `Doubt` in it makes "holds" undecided.
-"""
+"""Builds the `Result` of a search from the engine's report: its counterexample, statistics, warnings and
+verdict."""
 
 from __future__ import annotations
 
@@ -101,8 +95,6 @@ class FinishedSearch:
     ) -> Result:
         """Return the result, still without its account and verdict."""
         system, request = self.system, self.request
-        # A copy of a node that is stored in the state becomes the node itself. This raises ModelError if a
-        # method reads such a copy as if it were a snapshot.
         reject_reads_of_stored_copies(self.system.model, system.stored_copies)
         store = self._get_store(report)
         goals = collect_goals(system, store, report, request.properties)
@@ -118,8 +110,7 @@ class FinishedSearch:
         is_incomplete = finding is None and report.stop not in ("exhausted", "depth")
         states = store if self.keeps_states else None
         unchecked = () if liveness is None else liveness.unchecked
-        # `goal.state` is the index of a state that reaches the goal. A reduced search stores only one of all
-        # symmetric states, and gives no index to the others.
+        # A reduced search stores only one state of each orbit, and has no index for the others.
         if self.reduction.classes:
             goals = tuple(replace(goal, state=None) for goal in goals)
         result = Result(
@@ -176,7 +167,6 @@ class FinishedSearch:
         return store
 
     def _build_graph(self, report: Report | SymbolicReport) -> StateGraph | None:
-        """Return the state graph, if the search has kept one."""
         has_all_states = self.keeps_states and self.pool is None and not self.reduction.classes
         if not has_all_states or self.search is None or not isinstance(report, Report):
             return None
@@ -193,11 +183,7 @@ class FinishedSearch:
         return note
 
     def _find_missed_goal(self, goals: Iterable[Goal]) -> Finding | None:
-        """Return the first goal that was not reached, as a violation.
-
-        *Advisory* goals are skipped, and only get a warning. A later revision of a catalogue model has added
-        them, and a user's subclass need not reach them.
-        """
+        """Return the first unreached goal as a violation. An advisory goal only gets a warning."""
         advisory = list_advisory(self.system.model, self.request)
         missed = (goal.name for goal in goals if not goal.reached and goal.name not in advisory)
         if (name := next(missed, None)) is None:
@@ -226,7 +212,6 @@ class FinishedSearch:
             return ("the search for mistakes in the model was interrupted",)
 
     def _find_growing(self, report: Report | SymbolicReport) -> tuple[str, ...]:
-        """Return the variables that seem unbounded."""
         if self.search is None or not self.keeps_states or not isinstance(report, Report):
             return ()
         try:
@@ -251,13 +236,11 @@ class FinishedSearch:
 
 
 def _count_states(system: System, report: Report | SymbolicReport) -> dict[str, int | None]:
-    """Return the number of states that satisfy each @counted method."""
     counts = [*report.counted, *[0] * len(system.counted)]  # the engine omits trailing zeros
     return dict(zip(system.counted, counts, strict=False))
 
 
 def add_verdict(system: System, result: Result, view_doubt: Doubt | None) -> Result:
-    """Add the account, and the verdict that follows from it or from the finding."""
     account = build_account(system, result)
     if view_doubt is not None:
         account = replace(account, untested=(view_doubt, *account.untested))

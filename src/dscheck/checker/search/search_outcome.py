@@ -1,6 +1,6 @@
-"""The data of a `Result`, and what follows from it. The modules of `reports` put it into words.
+"""The data of a `Result`, and what follows from it.
 
-A state is *expanded* once its successors have been computed. The field `stop` says why the search ended:
+The field `stop` says why the search ended:
 
     exhausted             every reachable state was expanded, except where a @bound is false
     depth                 the same, up to the requested depth
@@ -9,17 +9,6 @@ A state is *expanded* once its successors have been computed. The field `stop` s
     interrupted           Ctrl-C
     workers               a cluster has lost too many workers
     walks                 all requested random walks were taken
-
-`verdict`, `stop`, `finding` (the violation), `trace` (the run to it) and `account` (what the verdict covers
-and omits) are inherited. The comments mention these decorators of a model's methods:
-
-    @bound         a state in which it is false is not expanded
-    @view          a function of the state; of the states with one view, only the first is expanded
-    @sometimes     a *goal*: some reachable state must satisfy it
-    @recoverable   from every reachable state, a state that satisfies it must be reachable
-    @temporal      a formula of LTL
-    @ends          says that a state without steps is a valid end, and no deadlock
-    @counted       the states that satisfy it are counted
 """
 
 from __future__ import annotations
@@ -165,9 +154,7 @@ class SearchOutcome(ModelOutcome):
     def has_clean_walks(self) -> bool:
         """Whether random walks ran up to their number or time limit, tested something, and found nothing."""
         has_ended = self.stop in ("walks", "time") and bool(self.walks) and self.finding is None
-        # With `allow_vacuous`, the user accepts a search that has tested nothing.
         is_tested = self.request.allow_vacuous or (bool(self.transitions) and not self.is_vacuous)
-        # An obstacle is a reason why even a complete search could not report "holds".
         return has_ended and is_tested and not self.account.obstacle
 
     @property

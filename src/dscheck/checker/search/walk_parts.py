@@ -11,15 +11,11 @@ Each part starts with an empty cache, so its result depends only on the numbers 
 from counts, never from times, and the results are added in order, up to the first violation. So the total is
 the same for any number of processes.
 
-`DividedWalks.run` is the entry point. An *exploration* takes a range of walks with one cache, and returns a
-`Result`. Its `walks` is the number that it took, and its `finding` is the violation, if there is one. Its
-`stop` says why it ended:
+The `stop` of an exploration, which takes a range of walks with one cache, is one of these:
 
     "walks"      it has taken all its walks
     "states"     its cache is full or of little use; the remaining walks need a new one
     any other    a violation, Ctrl-C, or a limit such as "time" or "memory"
-
-`walk_processes` manages the child processes, and `walk_totals` adds the results of the parts.
 """
 
 from __future__ import annotations
@@ -49,10 +45,10 @@ _CACHES_PER_PROCESS: Final = 2
 
 
 class DividedWalks:
-    """All walks of a request. The caller calls `run`, and then reads `needs_tracked_runs`, as of a `Part`.
+    """All walks of a request.
 
-    `workers` is the number of cores to use. If a `pool` of worker processes is given, the explorations use
-    that, and the parts are taken one after the other.
+    `workers` is the number of cores to use. With the `pool` of a cluster, the parts are taken one after the
+    other.
     """
 
     def __init__(
@@ -73,7 +69,6 @@ class DividedWalks:
         self.needs_tracked_runs = False
 
     def run(self, progress: Progress | None) -> Result:
-        """Take the walks, and return their total."""
         self._progress = progress
         first = self._explore(self._numbers, is_first=True)
         total, self.needs_tracked_runs = first.result, first.needs_tracked_runs
@@ -224,9 +219,6 @@ def _position(part: Part) -> int:
 
 
 def _free_cache() -> None:
-    """Free the cache of a finished exploration.
-
-    The garbage collector cannot see the references that the engine's search holds, so it needs two passes.
-    """
+    """The collector cannot see the references that the engine's search holds, so it needs two passes."""
     gc.collect()
     gc.collect()

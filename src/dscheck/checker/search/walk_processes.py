@@ -28,8 +28,6 @@ _GRACE_SECONDS: Final = 3.0
 
 
 class WalkProcesses:
-    """The child processes of one search."""
-
     def __init__(
         self,
         processes: int,
@@ -86,11 +84,7 @@ class WalkProcesses:
         self._prepare_child(report_to_parent)
 
     def _take_part_in_child(self, numbers: range) -> Part:
-        """Return a part that can be pickled, whatever the model's error holds.
-
-        The error is replaced by one with only its text. `HiddenState`, the error of a model that depends on
-        something outside its variables, keeps its class.
-        """
+        """Return a part that can be pickled: the model's error is replaced by one with only its text."""
         try:
             return self._take_part(numbers)
         except DscheckError as error:

@@ -31,9 +31,7 @@ class Part:
     result: Result | None
     """None if its process has died, or the model has raised `error`."""
     needs_tracked_runs: bool = False
-    """Whether the caller must repeat all walks with `direct="off"`, which records every read of a method.
-
-    That is needed if a method depends on `is`, which cannot be audited in runs that recorded no reads.
+    """Whether the caller must repeat all walks with `direct="off"`, to audit a method that depends on `is`.
     """
     error: DscheckError | None = None
 
@@ -44,7 +42,6 @@ class Part:
 
     @property
     def ends_walks(self) -> bool:
-        """Whether it is final, or has reached a limit."""
         return self.is_final or (self.result is not None and self.result.stop != "walks")
 
 
@@ -66,7 +63,6 @@ def add_results(earlier: Result, result: Result) -> Result:
     stop = result.stop if earlier.stop == "walks" or result.finding is not None else earlier.stop
     if result.walks is None:  # a limit was reached before its first walk
         return replace(earlier, stop=stop)
-    # `actions` counts how often each action was taken.
     names = {**earlier.actions, **result.actions}
     actions = {name: (earlier.actions.get(name) or 0) + (result.actions.get(name) or 0) for name in names}
     return replace(
@@ -81,13 +77,11 @@ def add_results(earlier: Result, result: Result) -> Result:
         terminal_states=(earlier.terminal_states or 0) + (result.terminal_states or 0),
         actions=actions,
         coverage=result.coverage and cover_actions(actions),
-        # A goal, a state that some run should reach, is reached if either range reached it.
         goals=tuple(
             old if old.reached else new for old, new in zip(earlier.goals, result.goals, strict=True)
         ),
-        # A property was checked vacuously only if that is so in both ranges.
         vacuous=tuple(entry for entry in result.vacuous if entry in earlier.vacuous),
-        # These are warnings about the model. A violation is reported with only those of its own range.
+        # A violation is reported with only the warnings of its own range.
         mistakes=tuple(dict.fromkeys((() if result.finding else earlier.mistakes) + result.mistakes)),
         stored_copies=tuple(sorted({*earlier.stored_copies, *result.stored_copies})),
         python_calls=earlier.python_calls + result.python_calls,
@@ -99,7 +93,6 @@ def add_results(earlier: Result, result: Result) -> Result:
 
 
 def _add_costs(costs: Sequence[MethodCost]) -> tuple[MethodCost, ...]:
-    """Return one cost for each method, largest first."""
     totals: dict[str, MethodCost] = {}
     for cost in costs:
         if (earlier := totals.get(cost.name)) is not None:
@@ -114,5 +107,4 @@ def _add_costs(costs: Sequence[MethodCost]) -> tuple[MethodCost, ...]:
 
 
 def name_stop(interrupt: KeyboardInterrupt) -> str:
-    """Return the `stop` of walks that Ctrl-C or a limit has ended."""
     return interrupt.limit if isinstance(interrupt, LimitReached) else "interrupted"

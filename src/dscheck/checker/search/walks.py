@@ -2,15 +2,11 @@
 
 The engine does not choose steps uniformly. It draws a strategy for each walk, which weighs the steps by their
 method, by their nodes, and by whether they are faults. `WalkSystem` therefore gives it these facts about each
-instance (a step or property with its arguments), which the engine otherwise knows only by its number, `tree`.
+instance.
 
 Walks keep no states, only a cache of what the model's methods did. When that cache is full, or is rarely of
-use, a `WalkExploration` stops with "states", and `walk_parts` continues with an empty one. The walks that
-share one cache are a *part*. The length of the first part determines the lengths of the others.
-
-A `System` is a model that is compiled for the engine, and `trees(kind)` lists its instances of one kind. A
-*direct run* executes a method in Python without caching what it did. Walks are *bound by Python* if such runs
-take most of their time. A *batch* handler receives several messages in one step.
+use, a `WalkExploration` stops with "states". Walks are *bound by Python* if direct runs take most of their
+time.
 """
 
 from __future__ import annotations
@@ -51,8 +47,6 @@ _MAX_STEPS_PER_STATE: Final = 8
 
 
 class WalkSystem(System):
-    """A system that describes each of its instances to the engine, for the strategies of the walks."""
-
     def __init__(self, model: Model, **options: Any) -> None:
         # The base class calls the overridden methods that read these. Both stay false until the first walk.
         self._is_started = self._needs_fair_batches = False
@@ -121,25 +115,14 @@ class WalkSystem(System):
         return super()._add_tree(instance)
 
     def register_messages(self, sent: Iterable[Message]) -> None:
-        """Register new messages, and at once add the instances that make their delivery in batches fair.
-
-        A batch handler has one instance for each node, whose fairness would still let a run ignore one
-        message forever. So `add_batch_fairness` gives each message in `_deliverable` a fair step of its own,
-        and notes it in `_fair_batches`. A full search adds those steps only after its end, but walks check
-        liveness as they go.
-        """
+        """A full search adds the fair steps of batch handlers only after its end, but walks check liveness as
+        they go."""
         super().register_messages(sent)
         if self._needs_fair_batches and len(self._fair_batches) < len(self._deliverable):
             self.add_batch_fairness()
 
     def _describe(self, instance: Instance) -> None:
-        """Describe an instance to the engine, which assigns the descriptions to the trees in order.
-
-        The description has the number of its method (0 also for a property), the nodes that it involves,
-        whether it is a fault, its fairness, and the `enabled(...)` and `taken(...)` tests that match it. The
-        delivery of a message involves its receiver and its sender. Any other instance involves the nodes
-        among its arguments.
-        """
+        """The engine assigns the descriptions to the trees in order. A property gets the method number 0."""
         method = 0
         if instance.kind in STEPS:
             method = self._methods.setdefault((instance.kind, instance.name), len(self._methods))
@@ -154,10 +137,7 @@ class WalkSystem(System):
 
 
 def _number_step_tests(instance: Instance) -> dict[StepTest, int]:
-    """Return the bit of each `enabled(...)` and `taken(...)` in the formula of an instance.
-
-    The engine represents the conditions of a formula that are true at a step as a bit mask.
-    """
+    """Return the bit of each `enabled(...)` and `taken(...)` in the formula of an instance."""
     propositions = {} if instance.formula is None else number_propositions(instance.formula)
     return {atom: proposition for atom, proposition in propositions.items() if isinstance(atom, StepTest)}
 
@@ -172,10 +152,7 @@ def _match_step_tests(tests: dict[StepTest, int], step: Instance) -> tuple[int, 
 
 
 class WalkExploration(Exploration):
-    """A range of random walks that share one cache. The number of a walk determines its random choices.
-
-    The base class runs a search and builds its result. This class replaces the search by walks.
-    """
+    """A range of random walks that share one cache. The number of a walk determines its random choices."""
 
     _system_class = WalkSystem
     _keeps_states = False
@@ -220,11 +197,8 @@ class WalkExploration(Exploration):
 
 
 def _explain_liveness_violation(system: System, report: Report) -> LivenessResult:
-    """Return the liveness counterexample that walks have found."""
     assert report.liveness is not None
-    # `position` is an index into the liveness properties, and `loop` the number of steps before the cycle.
-    # Without a cycle, the finite path is a violation by itself. `complete_prefix` may then add a step that is
-    # needed to explain it.
+    # `position` is an index into the liveness properties.
     position, loop = report.liveness
     tree, path = system.trees(*LIVENESS)[position], report.trace
     if loop is None:

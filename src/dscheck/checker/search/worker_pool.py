@@ -3,10 +3,6 @@
 Each state has one worker as its *owner*, which decides whether the state is new. The engine in this process
 is the coordinator, and proceeds in rounds. In each, it sends every worker a command, such as to expand some
 states (`send`). The workers then pass the successors to their owners, and return the new ones (`exchange`).
-
-The engine evaluates a model by *rules*: cached results of its methods, which only the coordinator learns from
-Python. A `Cluster` runs the workers as remote objects (actors). Its `call` invokes a method and returns a
-future, and `scatter` does so for a method that returns a list, with one future for each item.
 """
 
 from __future__ import annotations
@@ -38,8 +34,6 @@ The coordinator needs a third of that for each such state of every worker.
 
 @dataclass(frozen=True, slots=True)
 class ClusterStats:
-    """Statistics of a distributed search."""
-
     workers: int
     """The final number of workers; 0 if the search ended before any were needed."""
     losses: int

@@ -1,26 +1,7 @@
 """The account of a search or a proof: what it covered, left out and assumed.
 
-"Holds" is only as strong as the search behind it. For example, a model with `losses=0` gets the assumption
-"no losses", and a search with `--property` lists the other properties as left out. These entries are printed
-with the verdict. A `Doubt` goes further, and turns "holds" into "undecided", as when no property could fail.
-
-`build_account` is the entry point for a search. `prove` builds its account from the other public functions.
-
-An `Account` has what was `exercised` (counts), `left_out` (each an `Omission`), its `assumptions`, and in
-`untested` the doubts. An omission is `ignored` if it is left out on purpose; a strict check accepts no other.
-
-Terms:
-
-* `result.stop` is why the search ended. The search is *finished* if that is "exhausted" or "depth". A
-  finished search is *partial* if `--depth` or a @bound, which is a state constraint, cut off some runs.
-* `result.finding` is the violation, or None. `result.undecided` maps each property that the search could not
-  decide to the reason.
-* A property is *vacuous* if it could not have failed in this search. `result.vacuous` pairs the name of each
-  such property with the reason.
-* A *goal* is a @sometimes property, which some state must satisfy.
-* A property is *advisory* if a later revision added it to a catalogue model, and a user's subclass of that
-  model need not satisfy it.
-* A fault's *budget* is the number of times that it may happen in a run.
+For example, a model with `losses=0` gets the assumption "no losses", and a search with `--property` lists the
+other properties as left out. If no property could fail, a doubt turns "holds" into "undecided".
 """
 
 from __future__ import annotations
@@ -46,7 +27,7 @@ if TYPE_CHECKING:
 
 
 def build_account(system: System, result: Result) -> Account:
-    """Return the account of a search; `result` need not have its verdict yet."""
+    """`result` need not have its verdict yet."""
     model = system.model
     counts = {"state": result.states, "transition": result.transitions}
     return Account(
@@ -63,9 +44,9 @@ def build_account(system: System, result: Result) -> Account:
 def _list_assumptions(model: Model, result: Result) -> Iterator[str]:
     kinds = {checked.kind for checked in result.properties}
     yield from _describe_liveness_assumptions(model, kinds, result.actions)
-    if result.pruned:  # some states exceeded a @bound, and were not expanded
+    if result.pruned:
         yield from describe_bounds(model)
-    if result.merged:  # some states were not expanded, because an earlier one had the same @view
+    if result.merged:
         yield f"states with the same {name_views(model)} behave alike"
     if result.stop == "depth":
         yield f"depth at most {result.depth}"
@@ -73,30 +54,25 @@ def _list_assumptions(model: Model, result: Result) -> Iterator[str]:
 
 
 def describe_bounds(model: Model) -> Iterator[str]:
-    """Yield the assumption that runs stay within the model's bounds, if it has any."""
     if names := [declared.name for declared in model.declared("bound")]:
         yield f"runs stay within @bound {', '.join(names)}"
 
 
 def describe_zero_budgets(model: Model) -> Iterator[str]:
-    """Yield the assumption that faults with a budget of 0 never happen, if there are any."""
     layout = model.layout
     if names := [place.name for fault, place in layout.budgets.items() if not can_happen(layout, fault)]:
         yield join_with_and(f"no {name}" for name in names)
 
 
 def find_revision_omissions(model: Model) -> Iterator[Omission]:
-    """Yield the properties that only a later revision of a catalogue model has, if there are any."""
     if names := list_missing_properties(type(model)):
         reason = f"newer than revision {find_revision(type(model))} of the model"
         yield Omission(", ".join(names), len(names), reason, "check the latest revision")
 
 
 def find_untested_durable(model: Model) -> tuple[str, ...]:
-    """Return the variables declared with `durable(...)`, if no node can crash.
-
-    Such a variable survives a crash, so without crashes the declaration is never tested.
-    """
+    """Return the variables declared with `durable(...)`, if no node can crash, so that the declaration is
+    untested."""
     if can_happen(model.layout, "crash"):
         return ()
     return tuple(
@@ -110,12 +86,8 @@ def find_untested_durable(model: Model) -> tuple[str, ...]:
 def _describe_liveness_assumptions(
     model: Model, kinds: Collection[str], taken: Mapping[str, int | None]
 ) -> Iterator[str]:
-    """Yield the assumptions of the checked liveness properties.
-
-    `kinds` are the decorators of the checked properties, and `taken` counts the transitions of each action.
-    All fair actions are listed, however many, since the user may have overlooked any of them: an action such
-    as a timeout or an attack should often not be assumed to happen.
-    """
+    """All fair actions are listed, however many, since the user may have overlooked any of them: an action
+    such as a timeout or an attack should often not be assumed to happen."""
     if not any(kind in kinds for kind in LIVENESS):
         return
     from dscheck.checker.traces.fairness import group_by_strength, list_fairness
@@ -124,8 +96,6 @@ def _describe_liveness_assumptions(
     # An action that was never taken needs no assumption. A count of None means at least once.
     fair = {name: fairness[name] for name, count in taken.items() if count != 0 and name in fairness}
     fair = {name: strength for name, strength in fair.items() if strength != UNFAIR}
-    # All liveness properties are about fair runs, except for @recoverable. That only requires that some run
-    # from each state leads to the desired one.
     needs_fairness = any(kind in kinds for kind in NEED_FAIRNESS)
     if needs_fairness and fair:
         assumption = group_by_strength(fair).format_assumption()
@@ -139,7 +109,6 @@ def _describe_liveness_assumptions(
 
 
 def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
-    """Yield the properties that the verdict does not cover, each group with the reason."""
     checked = {entry.name for entry in result.properties}
     declared = (entry.name for kind in PROPERTIES for entry in system.model.declared(kind))
     # The request has an omission if dscheck itself has dropped properties from the selection. Otherwise an
@@ -156,7 +125,7 @@ def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
     if names := list(result.undecided_by_depth):
         reason = "liveness, which --depth cannot decide"
         yield Omission(", ".join(names), len(names), reason, "leave out --depth")
-    if system.spec is not None:  # the abstract model that this one refines
+    if system.spec is not None:
         spec = system.spec.model
         if names := [entry.name for kind in LIVENESS for entry in spec.declared(kind)]:
             reason = "@refines does not check the liveness of the abstract model"
@@ -178,8 +147,7 @@ def _find_untested(result: Result) -> Iterator[Doubt]:
         yield from (Doubt(reason, remedy) for reason in result.undecided.values())
     vacuous = dict(result.vacuous)
     are_vacuous = all(checked.name in vacuous for checked in result.properties)
-    # NO_OPERATION is the reason for a property such as @linearizable if no run recorded a client's operation.
-    # The limit may have cut the runs off before their first one, so this case has its own remedy.
+    # The limit may have cut the behaviours off before their first client operation, which has its own remedy.
     if result.is_partial and are_vacuous and NO_OPERATION in vacuous.values():
         limit = "--depth" if result.stop == "depth" else "the @bound"
         yield Doubt.of_vacuity(f"{NO_OPERATION} within {limit}", f"raise {limit}")

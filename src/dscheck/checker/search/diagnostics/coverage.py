@@ -1,15 +1,6 @@
 """Coverage of a search: how often each action was taken, the values of variables, the goals reached.
 
-Every result has the counts of actions and the goals (@sometimes properties). `measure_coverage` adds the rest
-for `--coverage`, and `describe_coverage` formats it.
-
-The engine counts by *tree*, the number of a step or property with its arguments, such as `timeout(s1)`. It
-keeps each part of a state in a *slot*, which holds the number of its value. This module translates both into
-the names of the model.
-
-`system.instances[tree]` is that step or property. A step is an action, a *handler* of messages (`@receive`),
-or a fault. A *place* is what a slot stores in the model's terms: a variable, an entry of a table or dict, or
-whether one element is in a set.
+Every result has the counts of actions and the goals. `measure_coverage` adds the rest for `--coverage`.
 """
 
 from __future__ import annotations
@@ -44,8 +35,6 @@ class Goal:
 
 
 class StateStore(Protocol):
-    """Access to the states that a search has stored."""
-
     def path(self, index: int, /) -> list[EngineStep]:
         """Return a path from an initial state to a state."""
 
@@ -54,11 +43,7 @@ class StateStore(Protocol):
 
 
 def count_actions(system: System, tree_counts: Sequence[int | None]) -> dict[str, int | None]:
-    """Sum the engine's per-tree counts by action, handler and fault.
-
-    A count of None means at least once, with the exact number unknown. So a sum that includes one is None
-    too.
-    """
+    """Sum the engine's per-tree counts by action, handler and fault. None means an unknown count above 0."""
     declared = [*system.model.declared("action"), *system.model.declared("receive")]
     counts: dict[str, int | None] = {method.name: 0 for method in declared}
     for instance, count in zip(system.instances, tree_counts, strict=False):
@@ -74,8 +59,7 @@ def collect_goals(
     """Return the goals whose names are in `properties`, or all goals if that is None.
 
     A goal with parameters is reached if it holds for some arguments. So it is unreached if a parameter has no
-    possible value. `report.reached` has each tree that was reached, with the number of a state that satisfies
-    it.
+    possible value.
     """
     nearest: dict[str, tuple[int, int] | None] = {}  # the depth and number of a state; None if unknown
     for tree, index in report.reached:  # the index is -1 if the search knows no path to the state
@@ -140,22 +124,19 @@ def measure_coverage(
 
 
 def cover_actions(taken: Mapping[str, int | None]) -> Coverage:
-    """Return a coverage that has only the number of times that each action was taken."""
     return Coverage(tuple(ActionCoverage(name, None, count) for name, count in taken.items()), {}, {})
 
 
 def _format_values(system: System, slot_values: list[list[int]]) -> dict[str, tuple[str, ...]]:
-    """Return the formatted values of each place. `slot_values` has the numbers that occur in each slot."""
+    """`slot_values` has the value codes that occur in each state slot."""
     slots = system.encoding.slots
     formatted = {}
     for place, _ in system.view(system.initial[0]).variables():
-        # Slots are allocated on demand. A place without a slot in the stored states has always had its
-        # declared value, whose number is 0.
+        # A place without a slot in the stored states has always had its declared value, whose code is 0.
         is_stored = slots.has(place) and slots[place].number < len(slot_values)
         numbers = slot_values[slots[place].number] if is_stored else [0]
         values = [slots.decode(place, number) for number in numbers]
-        # `within` is the set or dict that the place belongs to, and only a dict has `empty`. The entry of a
-        # dict is stored as `(value,)`, or as a false value if the key is absent.
+        # The entry of a dict is stored as `(value,)`, or as a false value if the key is absent.
         if place.within is not None and place.within.empty is not None:
             texts = (format_value(entry[0]) if entry else "absent" for entry in sorted(values, key=order))
             formatted[str(place)] = tuple(dict.fromkeys(texts))
@@ -165,7 +146,6 @@ def _format_values(system: System, slot_values: list[list[int]]) -> dict[str, tu
 
 
 def describe_coverage(coverage: Coverage) -> Iterator[Block]:
-    """Yield the counts of each action, the values of each variable, and the trace to each goal."""
     actions = []
     for action in coverage.actions:
         counts = ["" if count is None else f"{count:,}" for count in (action.enabled, action.taken)]

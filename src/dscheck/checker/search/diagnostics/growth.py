@@ -6,11 +6,6 @@ growing in the last levels of a breadth-first search, whereas those of a large b
 For example, a search stops at depth 40, and a counter went from 0 to 15 in the first 30 levels: 0.5 a level.
 If it has reached 20 at the end, it has kept that rate, and is reported. If it has reached only 16, it is not.
 The *size* of a value is the largest number or length in it.
-
-Sizes are measured by *place*: a plain variable is one place, and a table has one for each key. A set has one
-for each possible member, and the network one for each possible message or channel. The `System` is the model
-as the search encodes it. It gives each place in use a *slot*: an index in the state, with the list of the
-values that the place has had so far. The thresholds in this module are heuristic.
 """
 
 from __future__ import annotations
@@ -55,8 +50,7 @@ def find_growing(system: System, search: Search, levels: Sequence[int]) -> tuple
     early_depth, early_states = _find_early_levels(levels)
     if early_depth == 0:
         return ()
-    # States are numbered in breadth-first order, so the early ones come first. For each slot, this is the
-    # highest index in its list of values that an early state has.
+    # For each state slot, the highest value code in an early state.
     early_maxima = [max(numbers) for numbers in zip(*map(search.state, range(early_states)), strict=True)]
     parameters = [value for value in system.model.params.values() if type(value) is int]
     limit = max([_MAX_IGNORED_SIZE, *parameters])
@@ -95,11 +89,7 @@ def _measure_largest(system: System, places: Sequence[Place]) -> int:
 
 
 def _find_early_levels(levels: Sequence[int]) -> tuple[int, int]:
-    """Return the last BFS level that counts as early, and the number of states up to it.
-
-    The early levels lie in the first three quarters of all levels, and have at most `_MAX_EARLY_STATES`
-    states together.
-    """
+    """Return the last level that counts as early, and the number of states up to it."""
     counts = list(accumulate(levels))
     candidates = [
         (level, count)
@@ -110,7 +100,6 @@ def _find_early_levels(levels: Sequence[int]) -> tuple[int, int]:
 
 
 def _group_variables(system: System) -> dict[str, list[Place]]:
-    """Return the places of each variable, by name."""
     groups: dict[str, list[Place]] = {}
     for place in system.encoding.places():
         if system.encoding.slots.has(place):
@@ -119,7 +108,6 @@ def _group_variables(system: System) -> dict[str, list[Place]]:
 
 
 def _group_messages(system: System) -> dict[str, list[Place]]:
-    """Return the places of each message class, and of the channels."""
     groups: dict[str, list[Place]] = {}
     for place in system.encoding.network.places():
         is_message = isinstance(place.key, Message)
@@ -129,12 +117,10 @@ def _group_messages(system: System) -> dict[str, list[Place]]:
 
 
 def _measure_place(system: System, place: Place, early_maxima: Sequence[int]) -> _Sizes:
-    """Measure the values of a place.
+    """Value codes are given in order of appearance, so the early values of a state slot are a prefix of its
+    values.
 
-    A slot lists its values in order of appearance, and a state holds indexes in those lists. Suppose that a
-    slot has the values [0, 3, 7, 12], and that the highest index in an early state is 2. Its early values are
-    then 0, 3 and 7, and its sizes are (0, 7, 12). `early_maxima` has that index for each slot, and counts as
-    0 beyond its end.
+    With the values [0, 3, 7, 12] and the early maximum 2, the sizes are (0, 7, 12).
     """
     slot = system.encoding.slots[place]
     last_early = early_maxima[slot.number] if slot.number < len(early_maxima) else 0
@@ -150,7 +136,6 @@ def _measure_place(system: System, place: Place, early_maxima: Sequence[int]) ->
 
 
 def _measure(value: Any) -> int:
-    """Return the largest number or length in a value."""
     value = unpack(value)
     if isinstance(value, bool | Flag):  # iterating over a flag yields the flag itself
         return 0

@@ -1,8 +1,4 @@
-"""Text for the costs of a model's methods: in the progress line, in the summary, and as a table.
-
-A search runs a method once for each combination of the values that it reads. So a `MethodCost` has, besides
-the method's time, the line whose reads vary most between runs. That line is the one to change.
-"""
+"""Text for the costs of a model's methods: in the progress line, in the summary, and as a table."""
 
 from __future__ import annotations
 
@@ -33,7 +29,6 @@ class Counters(dict[str, float]):
 
 
 def is_mostly_python(python_seconds: float, seconds: float) -> bool:
-    """Return whether the time in Python is worth reporting."""
     return python_seconds > max(_MIN_PYTHON_SECONDS, seconds / 2)
 
 
@@ -54,7 +49,6 @@ def format_slowest(costs: Sequence[MethodCost], python_seconds: float) -> str:
 
 
 def format_summary_rows(costs: Sequence[MethodCost], python_seconds: float) -> Iterator[tuple[str, str]]:
-    """Yield the slowest methods, and the source of the line to change."""
     if costs:
         yield "slowest", format_slowest(costs, python_seconds)
         if source := _read_source(costs[0]):
@@ -62,7 +56,6 @@ def format_summary_rows(costs: Sequence[MethodCost], python_seconds: float) -> I
 
 
 def tabulate_costs(costs: Sequence[MethodCost]) -> Table:
-    """Return the table of `--profile`. A tracked run records what it reads; a direct run does not."""
     total = sum(cost.seconds for cost in costs) or 1.0
     header = ["method", "time", "share", "tracked runs", "direct runs", "line that reads most"]
     rows = []

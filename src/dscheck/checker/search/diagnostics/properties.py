@@ -1,14 +1,7 @@
 """The properties that a search checked: their source locations, and which of them are vacuous.
 
-A property is *vacuous* if it could not have failed: it reads no variable, its parameter ranges over an empty
-set, or it is a @leads_to whose first condition never holds. It then holds, but tests nothing.
-
-The evidence comes from the search's footprints, each of which records what one run of a method read and
-returned. An *instance* is a property with fixed arguments, such as `safe(s1)`, and `tree` is its index in
-`system.instances`. `system.rules.footprints(tree)` lists its footprints as pairs (reads, result).
-
-A *goal* is a @sometimes method, which must hold in some state. An @ends method says which *terminal* states,
-those without a step, are valid ends and not deadlocks. A *lemma* is a property that only supports a proof.
+A property is vacuous if it reads no variable, if its parameter ranges over an empty set, or if it is a
+@leads_to whose trigger never holds. The evidence comes from the search's footprints.
 """
 
 from __future__ import annotations
@@ -44,7 +37,6 @@ class CheckedProperty:
 
 
 def list_checked_properties(system: System, selected: Collection[str] | None) -> tuple[CheckedProperty, ...]:
-    """Return the properties and goals of a model, or the selected ones."""
     kinds = [*SAFETY, *LIVENESS, "sometimes"]
     if selected is not None:
         kinds += LEMMAS
@@ -69,9 +61,7 @@ def find_vacuous(
 ) -> tuple[tuple[str, str], ...]:
     """Return (name, reason) for each property that could not fail, and each @ends that was never needed.
 
-    `terminal_states` is the number of terminal states, or None if the search did not check for deadlocks.
-    `liveness` is the result of the liveness check, which adds the vacuous properties that it has found
-    itself.
+    `terminal_states` is None if the search did not check for deadlocks.
     """
     reasons = {checked.name: _explain_vacuity(system, checked) for checked in properties}
     if liveness is not None:
@@ -91,8 +81,7 @@ def _explain_vacuity(system: System, checked: CheckedProperty) -> str:
         return ""
     if not trees:
         return EMPTY_RANGE
-    # A property such as @linearizable has a *monitor*: a hidden variable that summarises the clients'
-    # operations so far. If it has had only its initial value, there was no operation.
+    # If a monitor has had only its initial value, there was no operation.
     if checked.kind in MONITORED:
         monitored = system.encoding.monitored
         monitors = (entry.monitor for entry in monitored if entry.declared.name == checked.name)
@@ -105,27 +94,23 @@ def _explain_vacuity(system: System, checked: CheckedProperty) -> str:
     # Such a property runs for each step, so it has no footprint only if there was none.
     if checked.kind == "every_step" and not any(system.rules.footprints(tree) for tree in trees):
         return "no step was taken"
-    # A @refines method maps each state to one of an abstract model.
     is_mapping = checked.kind == "refines"
     return "all states map to the same abstract state" if is_mapping else "it reads no variable"
 
 
 def _tests_steps(instance: Instance) -> bool:
-    """Return whether an instance is a formula with `enabled(...)` or `taken(...)`."""
     return instance.formula is not None and any(
         isinstance(atom, StepTest) for atom in instance.formula.atoms()
     )
 
 
 def _has_trigger(system: System, trees: Sequence[int]) -> bool:
-    """Return whether the first condition of a @leads_to has held in any run."""
     results = (result for tree in trees for _, result in system.rules.footprints(tree))
     if any(result >= TRIGGER for result in results):  # a result is a bit mask, and TRIGGER its highest bit
         return True
-    # A *direct* run leaves no footprint. For those runs, one flag covers all instances of the method.
+    # A direct run leaves no footprint. For those runs, one flag covers all instances of the method.
     return system.direct.policy.method_of(trees[0]).has_trigger
 
 
 def _reads_state(system: System, trees: Collection[int]) -> bool:
-    """Return whether the result of any of these trees depends on the state."""
     return any(reads for tree in trees for reads, _ in system.rules.footprints(tree))

@@ -1,11 +1,12 @@
 """Warnings about probable mistakes in a model, which let its properties hold without saying what was meant.
 
-`mistakes` runs all checks after a search:
+    mistakes.py       runs all checks
+    values.py         a variable had a value that its annotation excludes
+    comparisons.py    role == "laeder"
+    truth.py          require(self.is_ready), without the call
+    unused.py         self.count + 1 as a statement; a method that lacks its @action
+    methods.py        the source and the inferred types, for the last three
+    finite_types.py   interprets annotations
 
-    values         a variable had a value that its annotation excludes
-    comparisons    role == "laeder"
-    truth          require(self.is_ready), without the call
-    unused         self.count + 1 as a statement; a method that lacks its @action
-
-The last three read the source, through `methods`. `finite_types` interprets annotations.
+In this package, a variable `node` is a syntax node. The model's nodes have the class `Node`.
 """

@@ -8,10 +8,7 @@ for a warning. One of these must apply:
 * An expression is compared with itself: `a.term == a.term`.
 * A missing comma has joined two strings: `role in ("leader" "candidate")`.
 
-`Comparisons.check` is the entry point. It gets a `Method`: the syntax tree of one method of the model.
-`method.infer` returns the declared type of an expression, and `method.find_global` returns its value if it is
-a constant, or else `UNKNOWN`. A *subject* is the operand whose possible values are examined, as `role` above.
-`Node` is the class of a model's processes, while a variable `node` is a part of a syntax tree.
+The `subject` of a comparison is the operand whose possible values are examined, as `role` above.
 """
 
 from __future__ import annotations
@@ -48,16 +45,9 @@ _DISPLAY = ast.Tuple | ast.List | ast.Set
 
 
 class Comparisons:
-    """Checks the comparisons of one model after its search."""
-
     def __init__(self, system: System, misannotated: Collection[str], *, is_complete: bool) -> None:
-        """Prepare the checks for `system`, the compiled model with all values that its search has found.
-
-        Args:
-            misannotated: the variables and fields that had a value outside of their annotation. Such an
-                annotation proves nothing, so they get no warning that is based on it.
-            is_complete: whether the search has visited all reachable states.
-        """
+        """`misannotated` has the variables and fields that had a value outside their annotation, which thus
+        proves nothing. `is_complete` says whether the search has visited all reachable states."""
         self._system, self._misannotated, self._is_complete = system, misannotated, is_complete
         self._classes = list_classes(system.model)
         self._reported: set[tuple[Method, str]] = set()
@@ -65,7 +55,6 @@ class Comparisons:
         self._variables = {name for cls in self._classes for name in variables_of(cls)}
 
     def check(self, method: Method) -> Iterator[str]:
-        """Yield the warnings about one method."""
         for left, operator, right in method.iter_comparisons():
             if _is_plain_read(left) and _is_plain_read(right) and ast.dump(left) == ast.dump(right):
                 yield method.warn(left, f"{quote(left)} is compared with itself")
@@ -83,7 +72,7 @@ class Comparisons:
                 if item_type is not Any:
                     yield from self._check_operand(method, right, item_type, left)
 
-        for node in method.nodes:
+        for node in method.syntax_nodes:
             match node:
                 case ast.Call(func=ast.Attribute(attr="in_flight"), args=[cls], keywords=keywords):
                     yield from self._check_wanted_fields(method, method.find_global(cls), keywords)
@@ -116,12 +105,11 @@ class Comparisons:
     ) -> Iterator[str]:
         """Check a comparison of `other` with `subject` or its items, which have the type `annotation`."""
         name, value = _find_attribute(subject), method.find_global(other)
-        # A comparison with None is checked only for an attribute, and not for a local variable.
         if name in self._misannotated or (value is None and not name):
             return
         compared = f"{quote(subject)} is compared with {quote(other)}"
         if _excludes(annotation, value) or _has_other_class(annotation, other, method.infer(other)):
-            # A mutant, which is a variant of the model with a bug, may assign the excluded value on purpose.
+            # A mutant may assign the excluded value on purpose.
             if (name, ast.dump(other)) not in self._assigned:
                 yield method.warn(other, f"{compared}, which {format_annotation(annotation)} excludes")
         elif isinstance(other, ast.Constant) and type(value) is str and value:
@@ -138,7 +126,6 @@ class Comparisons:
                 yield method.warn(other, f"{compared}, which no step of the model assigns{hint}")
 
     def _is_field(self, method: Method, subject: ast.expr) -> bool:
-        """Return whether an expression reads a field of a message or another record."""
         classes = method.list_owner_classes(subject) if isinstance(subject, ast.Attribute) else []
         return any(_find_attribute(subject) in list_fields(cls) for cls in classes)
 
@@ -174,18 +161,13 @@ class Comparisons:
 
     @cached_property
     def _reached(self) -> set[str]:
-        """The strings in all values of variables and messages that the search has found.
-
-        A *slot* is one cell of the encoded state, and lists every value that it has had. If the slot stands
-        for a member of a set or an entry of a dict, `place.key` is that member or key.
-        """
+        """The strings in all values, members and keys that the search has found."""
         slots, seen = self._system.encoding.slots.all(), set[int]()
         values = (value for slot in slots for value in (slot.place.key, *slot.values))
         return {text for value in values for text in _iter_strings(value, seen)}
 
 
 def _is_plain_read(node: ast.expr) -> bool:
-    """Return whether an expression only reads a name, attribute or entry."""
     is_read = isinstance(node, ast.Name | ast.Attribute | ast.Subscript)
     return is_read and not any(isinstance(inner, ast.Call) for inner in ast.walk(node))
 
@@ -220,10 +202,7 @@ def _excludes_constant(annotation: Any, value: Any) -> bool:
 
 
 def _has_other_class(annotation: Any, other: ast.expr, other_type: Any) -> bool:
-    """Return whether a `Node` is compared with a string, or a set with a list, a tuple or a dict like `{}`.
-
-    Such values are never equal. `annotation` is the subject's type, and `other_type` is that of `other`.
-    """
+    """Return whether a `Node` is compared with a string, or a set with a list, a tuple or a dict (`{}`)."""
     if get_origin(annotation) in (set, frozenset):
         return isinstance(other, ast.List | ast.Tuple | ast.Dict)
     classes = [cls for cls in list_alternatives(annotation) if cls is not NoneType]
@@ -246,7 +225,6 @@ def _iter_produced_strings(tree: ast.Module) -> Iterator[str]:
 
 
 def _iter_strings(value: Any, seen: set[int]) -> Iterator[str]:
-    """Yield the strings in a value, without entering a part twice."""
     if isinstance(value, str):
         yield str.__str__(value)
     elif isinstance(value, Queue):  # a channel of a FIFO network; only its next message is examined

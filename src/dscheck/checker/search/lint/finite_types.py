@@ -4,16 +4,14 @@
     >>> allows(["up", "up"]), allows(["up", "dwon"])
     (True, False)
 
-The lint uses them to find values, such as a misspelt string, that a variable's annotation does not allow. A
-*node* is a participant of the model, such as a server, and a *record* is a dataclass or a NamedTuple.
-
-Containers and records are checked for their finite parts. Other types are not checked, and have no test:
+Containers and records (dataclasses and named tuples) are checked for their finite parts. Other types have no
+test:
 
     >>> print(FiniteTypes(model=object).build_test(list[int]))
     None
 
-The functions at the top take annotations apart. They return `Any` for whatever is unknown. `model` is the
-model's class, which helps to resolve the names in an annotation.
+The functions that take annotations apart return `Any` for whatever is unknown. `model` is the model's class,
+which helps to resolve names.
 """
 
 from __future__ import annotations
@@ -36,16 +34,13 @@ _MAX_DEPTH: Final = 20
 
 
 def find_annotation(cls: type, name: str, model: type) -> Any:
-    """Return the evaluated annotation of a variable or field; `Any` if it has none that can be evaluated."""
     annotation = annotation_of(cls, name)
     return Any if annotation is None else evaluate(*annotation, model)
 
 
 def evaluate(annotation: Any, owner: type, model: type) -> Any:
-    """Evaluate an annotation that was written in the class `owner`; return `Any` if that fails.
-
-    The model checker's search does not depend on it, so an invalid one is no error.
-    """
+    """Evaluate an annotation of the class `owner`. A search does not depend on it, so an invalid one is no
+    error."""
     try:
         return resolve(annotation, owner, "", model)
     except Exception:
@@ -67,7 +62,6 @@ def strip_aliases(annotation: Any) -> Any:
 
 
 def list_alternatives(annotation: Any) -> list[Any]:
-    """Return the types of a union, or the only type."""
     annotation = strip_aliases(annotation)
     is_union = get_origin(annotation) in (Union, UnionType)
     return list(map(strip_aliases, get_args(annotation))) if is_union else [annotation]
@@ -109,12 +103,9 @@ def format_annotation(annotation: Any) -> str:
 
 
 class FiniteTypes:
-    """Builds the tests for the annotations of one model."""
-
     def __init__(self, model: type) -> None:
         self._model = model
         self._records: dict[type, Test | None] = {}
-        """The test of each class so far."""
 
     def build_test(self, annotation: Any, depth: int = 0) -> Test | None:
         """Return a test of whether the annotation allows a value; None if it has no finite part."""
@@ -210,7 +201,6 @@ def _build_items_test(test: Test) -> Test:
 
 
 def list_fields(cls: type) -> list[str]:
-    """Return the fields of a dataclass or a NamedTuple; none for another class."""
     return [field.name for field in fields(cls)] if is_dataclass(cls) else list(getattr(cls, "_fields", ()))
 
 

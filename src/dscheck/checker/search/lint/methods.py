@@ -1,6 +1,6 @@
 """The methods that a user wrote for a model and its nodes, as syntax trees with the types of expressions.
 
-The checks of this package get a `Method` for each, from `list_methods`. In
+Take this handler:
 
     def on_vote(self, s: Server, m: Vote) -> None:
         require(s.role == Role.CANDIDATE)
@@ -8,9 +8,6 @@ The checks of this package get a `Method` for each, from `list_methods`. In
 `infer` gives the declared type of the expression `s.role`, by way of the annotation of `s`. `find_global`
 gives the value of `Role.CANDIDATE`. Types come from annotations, and from a few calls of the notation, such
 as `self.all(Server)`. `Any` stands for an unknown type, and `UNKNOWN` for an unknown value.
-
-The word "node" has two uses. A parameter or attribute `node` is a syntax node. The class `Node`, and
-`model.layout.nodes`, are the model's participants, such as servers.
 """
 
 from __future__ import annotations
@@ -41,7 +38,6 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
 
 UNKNOWN: Final = object()
-"""The value of an expression that is not a constant."""
 _MAX_QUOTE: Final = 60
 
 
@@ -72,8 +68,7 @@ def list_methods(model: Model) -> list[Method]:
 
 
 def _list_helpers(method: Method) -> list[FunctionType]:
-    """Return the functions of its own module that a method names."""
-    values = (method.find_global(node) for node in method.nodes if isinstance(node, ast.Name))
+    values = (method.find_global(node) for node in method.syntax_nodes if isinstance(node, ast.Name))
     return [
         value for value in values if isfunction(value) and value.__globals__ is method.function.__globals__
     ]
@@ -92,11 +87,7 @@ def _is_replaced(cls: type, function: FunctionType) -> bool:
 
 
 class Method:
-    """One method or helper function, with its syntax tree in `node`.
-
-    `cls` is the class of the model or of one of its nodes, and `owner` is the class that defines the method:
-    `cls` or a base.
-    """
+    """A method or helper. `cls` is the class of the model or a node, and `owner` the one that defines it."""
 
     def __init__(
         self, model: Model, cls: type, owner: type, function: FunctionType, node: ast.FunctionDef, kind: str
@@ -104,13 +95,10 @@ class Method:
         self.model, self.cls, self.owner, self.function, self.node = model, cls, owner, function, node
         self.kind = kind
         """Its decorator, such as "action" or "always"; empty for a helper."""
-        self.nodes = [inner for statement in node.body for inner in ast.walk(statement)]
-        """All syntax nodes of its body. (The nodes of the model are in `model.layout`.)"""
+        self.syntax_nodes = [inner for statement in node.body for inner in ast.walk(statement)]
         self._types: dict[str, Any] = {}
-        """The inferred type of each local name so far."""
 
     def warn(self, node: ast.expr | ast.stmt | ast.pattern, text: str) -> str:
-        """Return a warning about a part of the method."""
         return f"{self.node.name} ({format_line(self.function.__code__.co_filename, node.lineno)}): {text}"
 
     def find_global(self, node: ast.expr) -> Any:
@@ -151,7 +139,6 @@ class Method:
         return classes
 
     def infer(self, node: ast.expr) -> Any:
-        """Return the declared type of an expression."""
         match node:
             case ast.Name(id=name):
                 return self._infer_name(name)
@@ -219,7 +206,7 @@ class Method:
         """
         statements: dict[ast.AST, ast.AST] = {}
         bindings: dict[str, list[ast.AST]] = {}
-        for node in (*ast.walk(self.node.args), *self.nodes):  # a statement comes before its target
+        for node in (*ast.walk(self.node.args), *self.syntax_nodes):  # a statement comes before its target
             match node:
                 case ast.For(target=target) | ast.comprehension(target=target) | ast.Assign(targets=[target]):
                     statements[target] = node
@@ -234,7 +221,7 @@ class Method:
 
     def iter_comparisons(self) -> Iterator[tuple[ast.expr, ast.cmpop, ast.expr]]:
         """Yield each comparison of two operands, also those of a `match` statement."""
-        for node in self.nodes:
+        for node in self.syntax_nodes:
             if isinstance(node, ast.Compare):
                 yield from zip([node.left, *node.comparators], node.ops, node.comparators, strict=False)
             elif isinstance(node, ast.Match):
@@ -253,11 +240,9 @@ def _find_slice_type(hint: Any) -> Any:
 
 
 def _common_type(types: list[Any]) -> Any:
-    """Return the type if all are the same, and otherwise `Any`."""
     return types[0] if types and all(other == types[0] for other in types) else Any
 
 
 def quote(node: ast.AST) -> str:
-    """Return the source of an expression in backticks, shortened if it is long."""
     text = ast.unparse(node)
     return f"`{text}`" if len(text) <= _MAX_QUOTE else f"`{text[: _MAX_QUOTE - 3]}...`"

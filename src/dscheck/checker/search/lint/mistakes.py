@@ -1,15 +1,7 @@
 """Runs all checks for probable mistakes after a search.
 
-`explore` calls `find_mistakes`. `prove` has no reachable states, and calls `find_mistakes_in_source`. Both
-yield warnings.
-
 One mistake is an error instead. After `self.saved = copy(node)`, the state holds the node itself and no
 snapshot, so `self.saved.term` would change with the node. `reject_reads_of_stored_copies` finds such reads.
-
-A `System` is the model as the engine runs it. A `Method` is one method or helper of the model. Its `kind` is
-its decorator, its `node` is its syntax tree, and its `nodes` are all the syntax nodes in its body. So in the
-code, `node` is a syntax node, whereas "a copy of a node" and `node_classes` refer to the model's nodes, such
-as servers.
 """
 
 from __future__ import annotations
@@ -60,17 +52,12 @@ def find_mistakes(
 ) -> Iterator[str]:
     """Yield a warning for each probable mistake in a model, except in properties that were not selected.
 
-    Args:
-        system: The system after its search.
-        store: Its states; None after random walks.
-        stored: The number of states, if `store` is an explicit search.
-        selected: The names of the selected properties; None for all.
-        is_complete: Whether all reachable states were visited.
+    `store` is None after random walks, and `stored` is its number of states if it is an explicit search.
+    `selected` is None for all properties. `is_complete` says whether all reachable states were visited.
     """
     if _is_skipped.get():
         return
     yield from describe_namesakes(type(system.model))  # methods that may override by accident
-    # A warning for each variable or field that had a value which its type annotation excludes.
     excluded = find_excluded_values(system, store, stored)
     yield from excluded.values()
     misannotated = {subject.name for subject in excluded}
@@ -80,16 +67,11 @@ def find_mistakes(
 def find_mistakes_in_source(
     system: System, selected: Collection[str] | None, misannotated: Collection[str] = (), *, is_complete: bool
 ) -> Iterator[str]:
-    """Yield the warnings that come from the source of the model.
-
-    The check of comparisons relies on type annotations. `misannotated` names the variables that had a value
-    outside their annotation, so that it must not rely on theirs.
-    """
+    """Yield the warnings that need no reachable states. `misannotated` is as for `Comparisons`."""
     yield from (lost.message for lost in find_lost_marks(type(system.model), Model))  # ineffective decorators
     methods = list_methods(system.model)
     comparisons = Comparisons(system, misannotated, is_complete=is_complete)
     for method in methods:
-        # Only properties and the like can be selected by name. Actions and helpers are always checked.
         if selected is None or method.kind not in SELECTABLE or method.node.name in selected:
             yield from comparisons.check(method)
             yield from check_conditions(method)
@@ -100,8 +82,8 @@ def find_mistakes_in_source(
 def reject_reads_of_stored_copies(model: Model, holders: Collection[str]) -> None:
     """Raise ModelError if a method reads a node's variable through a stored copy of the node.
 
-    A copy that is stored or sent becomes the node itself, so it cannot serve as a snapshot. `holders` are the
-    variables, as `Class.name`, and the classes of messages in which some run has put such a copy.
+    `holders` are the variables, as `Class.name`, and the classes of messages in which some step has put such
+    a copy.
     """
     if not holders:
         return
@@ -109,7 +91,7 @@ def reject_reads_of_stored_copies(model: Model, holders: Collection[str]) -> Non
     variables = {name for cls in node_classes for name in variables_of(cls)}
     for method in list_methods(model):
         aliases = _find_aliases(method, holders)
-        for node in method.nodes:
+        for node in method.syntax_nodes:
             if not isinstance(node, ast.Attribute) or node.attr not in variables:
                 continue
             if _is_held(method, node.value, holders, aliases):
@@ -120,7 +102,7 @@ def reject_reads_of_stored_copies(model: Model, holders: Collection[str]) -> Non
 def _find_aliases(method: Method, holders: Collection[str]) -> set[str]:
     """Return the local names that are assigned from a holder, or that loop over one."""
     aliases: set[str] = set()
-    for node in method.nodes:
+    for node in method.syntax_nodes:
         match node:
             case (
                 ast.Assign(targets=[target], value=source)

@@ -1,18 +1,11 @@
 """Conditions that are always true because of their form, such as a method that is not called.
 
-Each of these has a part that is always true:
-
     self.is_ready and s.up                     the method is not called
     s.role == "leader" or "candidate"          a string is tested
     s.up and (t.up for t in s.peers)           a generator, without all(...) or any(...)
 
 `require` and the result of a property reject such a value at run time, but do not see it inside an
 expression. So `check_conditions` looks for it in the source.
-
-A `Method` is a method or helper function of the model. `method.node` is its syntax tree, and `method.nodes`
-are all syntax nodes of its body; the model's own nodes, such as servers, are `model.layout.nodes`.
-`method.kind` is its decorator, such as "action", and is empty for a helper. `find_global` gives the value of
-a literal or global name, and `infer` gives the type of an expression.
 """
 
 from __future__ import annotations
@@ -27,7 +20,6 @@ from dscheck.checker.search.lint.methods import Method, list_classes, quote
 
 
 def check_conditions(method: Method) -> Iterator[str]:
-    """Yield a warning for each expression that is tested for truth, and cannot be false."""
     for condition in dict.fromkeys(_iter_conditions(method)):
         if reason := _explain_truth(method, condition):
             yield method.warn(condition, f"{quote(condition)} is always true: {reason}")
@@ -46,7 +38,7 @@ def _check_loops(method: Method) -> Iterator[str]:
 
     With a `continue` in it, the loop may be a deliberate search for the first matching item.
     """
-    for node in method.nodes:
+    for node in method.syntax_nodes:
         match node:
             case ast.For(body=[*_, ast.Return(value=ast.expr() as value) as last]):
                 is_condition = is_boolean(value) or isinstance(method.find_global(value), bool)
@@ -56,7 +48,7 @@ def _check_loops(method: Method) -> Iterator[str]:
 
 def _iter_conditions(method: Method) -> Iterator[ast.expr]:
     """Yield the expressions of which only the truth matters."""
-    for node in method.nodes:
+    for node in method.syntax_nodes:
         match node:
             case (
                 ast.If(test=test)
@@ -84,7 +76,6 @@ def _returns_bool(method: Method) -> bool:
 
 
 def _split_operands(test: ast.expr) -> Iterator[ast.expr]:
-    """Yield the operands of nested `and` and `or`."""
     if isinstance(test, ast.BoolOp):
         for operand in test.values:
             yield from _split_operands(operand)
@@ -121,7 +112,9 @@ def _explain_truth(method: Method, condition: ast.expr) -> str:
 
 def _has_default(method: Method, value: ast.expr) -> bool:
     """Return whether an expression may be used for its value, as in `[...] or default`."""
-    choices = (node for node in method.nodes if isinstance(node, ast.BoolOp) and isinstance(node.op, ast.Or))
+    choices = (
+        node for node in method.syntax_nodes if isinstance(node, ast.BoolOp) and isinstance(node.op, ast.Or)
+    )
     return any(value in node.values[:-1] for node in choices)
 
 
@@ -136,7 +129,6 @@ def is_boolean(node: ast.expr) -> bool:
 
 
 def is_method(method: Method, node: ast.expr) -> bool:
-    """Return whether an expression names a function or method."""
     if not isinstance(node, ast.Attribute):
         return isinstance(node, ast.Name) and isfunction(method.find_global(node))
     owners = (method.model, *method.model.layout.nodes)
@@ -155,7 +147,6 @@ def is_method(method: Method, node: ast.expr) -> bool:
 
 
 def _is_field_name(method: Method, name: str) -> bool:
-    """Return whether some class in the method's module has an annotated attribute of this name."""
     classes = (value for value in method.function.__globals__.values() if isinstance(value, type))
     return any(name in vars(cls).get("__annotations__", ()) for cls in classes)
 
@@ -163,6 +154,6 @@ def _is_field_name(method: Method, name: str) -> bool:
 def _is_called(method: Method, function: ast.expr) -> bool:
     """Return whether a function is tested and then called, as in `if self.hook: self.hook()`."""
     text = ast.dump(function)
-    tests = (node for node in method.nodes if isinstance(node, ast.If | ast.IfExp | ast.BoolOp))
+    tests = (node for node in method.syntax_nodes if isinstance(node, ast.If | ast.IfExp | ast.BoolOp))
     around = (inner for test in tests if function in ast.walk(test) for inner in ast.walk(test))
     return any(isinstance(node, ast.Call) and ast.dump(node.func) == text for node in around)

@@ -1,17 +1,10 @@
 """Code that has no effect: a result that is dropped, or a method that has no decorator and is never called.
 
-This lint reads the source of a model's methods, and warns of lines such as these:
-
-    s.term == m.term             instead of an assignment, or of require(...)
-    s.votes.union({m.src})       the result is not assigned
-    Vote(term=s.term)            the message is not sent
-    term = m.term                instead of s.term = ...
-    def timeout(self): ...       @action is missing
-
-A `Method` is a parsed method of the class `cls`, which is the model's class or that of one of its nodes, such
-as a server. `owner` is the class that defines it, perhaps a base. `node` is its `def` in the syntax tree, and
-`nodes` are all syntax nodes of its body. `kind` is its *mark*, the name of a decorator such as `action`, and
-is empty for a helper.
+s.term == m.term             instead of an assignment, or of require(...)
+s.votes.union({m.src})       the result is not assigned
+Vote(term=s.term)            the message is not sent
+term = m.term                instead of s.term = ...
+def timeout(self): ...       @action is missing
 """
 
 from __future__ import annotations
@@ -35,14 +28,20 @@ _REFLECTION: Final = frozenset(("getattr", "methodcaller", "attrgetter"))
 
 
 def check_statements(method: Method) -> Iterator[str]:
-    """Yield a warning for each statement that computes something and drops it."""
     variables = {name for cls in list_classes(method.model) for name in variables_of(cls)}
-    read = {node.id for node in method.nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load)}
+    read = {
+        node.id
+        for node in method.syntax_nodes
+        if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load)
+    }
     # A global or nonlocal name may be read elsewhere.
     read.update(
-        name for node in method.nodes if isinstance(node, ast.Global | ast.Nonlocal) for name in node.names
+        name
+        for node in method.syntax_nodes
+        if isinstance(node, ast.Global | ast.Nonlocal)
+        for name in node.names
     )
-    for node in method.nodes:
+    for node in method.syntax_nodes:
         match node:
             case ast.Expr(value=value) if advice := _advise_on_dropped(method, value):
                 yield method.warn(node, f"{quote(value)} has no effect; {advice}")
@@ -75,7 +74,7 @@ def check_unused_methods(methods: Sequence[Method]) -> Iterator[str]:
     files = {method.function.__code__.co_filename for method in methods}
     # A method counts as used if its name is used anywhere in the model's files.
     used = {name for source in filter(None, map(read_source, files)) for name in source.used_names}
-    nodes = (node for method in methods for node in method.nodes)
+    nodes = (node for method in methods for node in method.syntax_nodes)
     if any(isinstance(node, ast.Name) and node.id in _REFLECTION for node in nodes):
         return
     for method in methods:
@@ -104,7 +103,7 @@ def _advise_on_unused(method: Method, inherited: Collection[str]) -> str:
     if method.cls is not type(method.model) or not is_annotated:
         return ""
     # A guard or an assignment suggests a step, and a returned temporal formula or condition a property.
-    for node in method.nodes:
+    for node in method.syntax_nodes:
         match node:
             case ast.Call(func=ast.Name("require")) | ast.Attribute(ctx=ast.Store()):
                 return "is @action or @receive missing?"

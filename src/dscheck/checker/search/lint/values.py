@@ -4,14 +4,8 @@ If `role: Literal["leader", "follower"]` is assigned a misspelt string, the warn
 
     s1.role = 'laeder' after elect(s1), but `role` is annotated ...
 
-The engine keeps each variable, entry, member or message in a *slot*, and a state holds the number of the
-slot's value. Each slot has a list of its distinct values, so `find_excluded_values` tests each value only
-once, after the search. States are read only if a value fails, to find the first step that produces it.
-
-Value number 0 is a slot's default: the declared value of a variable, or the absence of a member or message. A
-slot's `place` says what it holds: the `owner` and `name` of the variable, the `key` of an entry or member,
-and the set or dict that it is `within`. `FiniteTypes.build_test` turns an annotation into a predicate. It
-gives None if the annotation has no finite part, such as a `Literal`, and the value is then not checked.
+Each state slot has a list of its distinct values, so each value is tested only once, after the search. States
+are read only if a value fails, to find the first step that produces it.
 """
 
 from __future__ import annotations
@@ -55,12 +49,10 @@ class Subject(NamedTuple):
 
 
 class _ExcludedValue(NamedTuple):
-    """A value of one slot that an annotation excludes."""
-
     subject: Subject
     slot: int
     number: int
-    """The number of the value in that slot."""
+    """The value code."""
     description: str
     """Such as `s1.role = 'laeder'`."""
 
@@ -69,14 +61,7 @@ class _ExcludedValue(NamedTuple):
 
 
 def find_excluded_values(system: System, store: StateStore | None, stored: int) -> dict[Subject, str]:
-    """Return a warning for each variable or field that had an excluded value.
-
-    Args:
-        system: The system after its search.
-        store: Its states: a `Search` after an explicit search, the state sets of a symbolic one, or None
-            after random walks.
-        stored: The number of states, if `store` is an explicit search.
-    """
+    """Return a warning for each variable or field that had an excluded value. See `find_mistakes`."""
     excluded = _keep_reached(system, store, list(_iter_excluded_values(system)))
     if not excluded:
         return {}
@@ -97,14 +82,14 @@ def find_excluded_values(system: System, store: StateStore | None, stored: int) 
 def _keep_reached(
     system: System, store: StateStore | None, values: list[_ExcludedValue]
 ) -> list[_ExcludedValue]:
-    """Drop the values that are in no state, such as a declared value (number 0) that `setup` replaces."""
+    """Drop the values that are in no state, such as a declared value (code 0) that `setup` replaces."""
     if not values:
         return []
     # Random walks keep no states. A value other than the default is taken as reached, because the model has
     # produced it. The default is always listed, so it counts only if an initial state has it.
     if store is None:
         return [value for value in values if value.number or any(map(value.is_in, system.initial))]
-    # By slot, the value numbers in the stored states. A slot beyond this list has its default in all of them.
+    # A state slot beyond this list has its default in all states.
     seen = [set(numbers) for numbers in store.values()]
     return [
         value for value in values if value.number in (seen[value.slot] if value.slot < len(seen) else [0])
@@ -123,7 +108,6 @@ def _search_first_steps(original: System, subjects: Collection[Subject]) -> dict
 def _describe_first_steps(
     system: System, search: Search, stored: int, excluded: Sequence[_ExcludedValue]
 ) -> dict[Subject, str]:
-    """Describe, for each subject, its first excluded value and the step that leads to it."""
     by_slot: dict[int, dict[int, _ExcludedValue]] = {}
     for value in excluded:
         by_slot.setdefault(value.slot, {})[value.number] = value
@@ -135,9 +119,8 @@ def _describe_first_steps(
             held = by_number.get(number_at(state, slot))
             if held is not None and held.subject not in texts:
                 path = search.path(index)
-                # With symmetry reduction, the path may end in a permutation of `state`, so that another
-                # node has the value.
-                # A step of a path is (the number of its action with arguments, its choices, the next state).
+                # With symmetry reduction, the path may end in a permutation of `state`, so that another node
+                # has the value.
                 tree, _, last = path[-1]
                 in_last = (value for value in excluded if value.subject == held.subject and value.is_in(last))
                 when = f"after {system.instances[tree].label()}" if len(path) > 1 else "at the start"
@@ -156,8 +139,8 @@ def _iter_excluded_values(system: System) -> Iterator[_ExcludedValue]:
     for place in filter(slots.has, system.encoding.network.places()):
         excluded: dict[int, list[Subject]] = {}  # by the message's id, since many queues have the same head
         for number, value in enumerate(slots[place].values):
-            # The slot either holds the queue of a channel, of which only the first message is tested, or
-            # counts the copies of the message that is its key. Value number 0 means that there is no message.
+            # The slot holds the queue of a channel, of which only the head is tested, or counts the copies of
+            # the message that is its key. Code 0 means no message.
             message = value.head if isinstance(value, Queue) else place.key
             if number and isinstance(message, Message):
                 if id(message) not in excluded:
@@ -169,13 +152,11 @@ def _iter_excluded_values(system: System) -> Iterator[_ExcludedValue]:
 def _find_in_variables(slots: Sequence[Slot], types: FiniteTypes, model: type) -> Iterator[_ExcludedValue]:
     """Yield the excluded values among the slots of variables. What is tested depends on the kind of variable:
 
-        kind     slots                    a slot holds                         tested
-        plain    one                      the value                            the value
-        table    one for each entry       the entry's value                    the value
-        set      one for each element     whether the element is a member      the key, if it is a member
-        dict     one for each key         (value,), or false if it is absent   the key and value, if present
-
-    A *table* is a variable with a fixed set of keys, such as one entry for each node.
+    kind     slots                    a slot holds                         tested
+    plain    one                      the value                            the value
+    table    one for each entry       the entry's value                    the value
+    set      one for each element     whether the element is a member      the key, if it is a member
+    dict     one for each key         (value,), or false if it is absent   the key and value, if present
     """
     variables: dict[tuple[type, str], list[Slot]] = {}
     for slot in slots:
@@ -184,7 +165,6 @@ def _find_in_variables(slots: Sequence[Slot], types: FiniteTypes, model: type) -
         annotation = value_type = find_annotation(cls, name, model)
         if isinstance(getattr(cls, name, None), TableVariable):
             value_type = find_entry_type(value_type)
-        # `collection` is None unless the variable is a set or dict. Its field `empty` is None for a set.
         collection = variable_slots[0].place.within
         key_test = types.build_test(find_item_type(value_type)) if collection else None
         is_dict = collection is not None and collection.empty is not None

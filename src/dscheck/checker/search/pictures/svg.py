@@ -1,11 +1,6 @@
 """Rendering of a state graph as self-contained SVG: one row per depth, one colour per action.
 
-`svg` is the entry point. It puts the states into rows (`arrange_rows`), gives each a box, and draws a curve
-for each transition. Lengths are in pixels, and y grows downwards.
-
-The nodes of the graph are state numbers. Each has the attributes `variables` (values by name), `messages`
-(those in flight), `broken` (the properties that it violates) and `initial`. An edge has the name of its
-`action`, and a `label` that describes the step.
+Lengths are in pixels, and y grows downwards.
 """
 
 from __future__ import annotations
@@ -61,7 +56,6 @@ class _Box:
 
 
 def svg(graph: nx.MultiDiGraph[int]) -> str:
-    """Return a graph of `Result.to_networkx` as SVG. States and transitions have tooltips with details."""
     boxes = _place_boxes(graph)
     actions: list[str] = sorted({data["action"] for *_, data in graph.edges(data=True)})
     right = max((box.x + box.width / 2 for box in boxes.values()), default=0.0) + _MARGIN
@@ -85,7 +79,6 @@ def svg(graph: nx.MultiDiGraph[int]) -> str:
 
 
 def _place_boxes(graph: nx.MultiDiGraph[int]) -> dict[int, _Box]:
-    """Lay out the states in centred rows."""
     boxes = {node: _Box([str(node)]) for node in graph}
     if len(graph) <= _MAX_DETAILED_STATES:
         for node, box in boxes.items():
@@ -216,9 +209,8 @@ def arrange_rows(graph: nx.MultiDiGraph[int]) -> list[list[int]]:
     """Return the states by distance from an initial state, each row from left to right.
 
     Rows are sorted by the barycentre of their neighbours, in alternating downward and upward sweeps
-    (Sugiyama, Tagawa and Toda 1981). A downward sweep holds the row above fixed, and sorts each state by the
-    mean position of its neighbours there. An upward sweep uses the row below. Positions are scaled to the
-    range 0 to 1, so that rows of different lengths are comparable.
+    (Sugiyama, Tagawa and Toda 1981). Positions are scaled to the range 0 to 1, so that rows of different
+    lengths are comparable.
     """
     depth = {node: 0 for node in graph if graph.nodes[node].get("initial")}
     queue = deque(depth)

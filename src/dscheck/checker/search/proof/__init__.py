@@ -1,18 +1,23 @@
 """Inductive invariant checking (k-induction and Houdini) with Z3.
 
-Invariants are *inductive* if they hold initially (the base case), and if every step from any state that
-satisfies them, reachable or not, preserves them (the inductive step). They then hold in all reachable states.
+The base case searches the first states. The inductive step shows that every step from any state that
+satisfies the invariants, reachable or not, preserves them. A @bound restricts both. Python source is never
+translated: Z3 gets only footprints, as a search does, so both have the same semantics.
 
-    prove              the entry point; runs the phases below, and builds a `Proof` (proof)
-    bounded_search     the base case: a breadth-first search of the first states
-    domains            the values that each variable may have in the inductive step
-    induction          the inductive step, with the help of:
-      known_footprints   what the model's methods read and write, learned by running them
-      symbols            states and reads as Boolean formulas
-      unrolling          the preceding steps, for k > 1
-      solving            the calls of Z3
-    trace              decodes a counterexample to induction
+    prove.py              the entry point, which runs the phases
+    bounded_search.py     the base case
+    domains.py            the values that the inductive step considers
+    induction.py          the inductive step
+    known_footprints.py   learns what the model's methods read and write
+    symbols.py            states and observations as Boolean formulas
+    unrolling.py          the preceding steps, for k > 1
+    solving.py            the calls of Z3
+    trace.py              decodes a counterexample to induction (CTI)
+    proof.py              `Proof`, and its report
 
-Python source is never translated. Z3 gets only the recorded runs of methods, as a search does, so both have
-the same semantics.
+Terms:
+
+    domain    here, the value codes that the inductive step considers for a state slot
+    cube      a conjunction of observations with their results (`answer`)
+    formula   a Z3 expression, or Python's True or False if its value is already known
 """

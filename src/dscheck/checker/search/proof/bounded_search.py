@@ -3,10 +3,6 @@
 It finds the violations that are near, and serves the inductive step in two more ways. The values that it sees
 are the first guess at each variable's range. And if it has visited the first state of a counterexample to
 induction, that is a real counterexample.
-
-The inductive step tries to show that every step from a state that satisfies the invariants preserves them. A
-*counterexample to induction* is a run for which this fails. Its first state may be unreachable, so by itself
-it shows no bug.
 """
 
 from __future__ import annotations
@@ -38,11 +34,7 @@ class BaseCaseStats:
 
 
 class BoundedSearch:
-    """A breadth-first search of the first states of a model.
-
-    Creating it runs the search. `report` is the engine's result, whose `stop` says why it ended: for example
-    "states" at the limit on states, or "exhausted" if no state was left to expand.
-    """
+    """Creating it runs the search."""
 
     def __init__(self, system: System, states: int, steps: int, budget: Budget) -> None:
         """Search up to `states` states, but in any case to the depth `steps`."""
@@ -66,16 +58,15 @@ class BoundedSearch:
 
     @property
     def _is_complete(self) -> bool:
-        """Whether all reachable states were visited. `pruned` counts those that a @bound left unexpanded."""
         return self.report.stop == "exhausted" and not self.report.pruned
 
     def values(self) -> list[list[int]]:
-        """Return, for each cell of the state, the values that it has had, as the numbers that encode them."""
+        """Return, for each state slot, the value codes that it has had."""
         return self._search.values()
 
     def find_path(self, state: State) -> list[EngineStep] | None:
         """Return a shortest path to a state; None if it was not visited."""
-        for index in range(sum(self.report.stored)):  # `stored` has the number of states at each depth
+        for index in range(sum(self.report.stored)):
             if is_same_state(self._search.state(index), state):
                 return self._search.path(index)
         return None

@@ -1,8 +1,6 @@
-"""The finite set of values that each slot (state variable) may hold in a proof.
+"""The finite set of values that each state slot may hold in a proof.
 
-The proof is by induction, and checks the steps from all states whose slots lie in their domains. Slots and
-their values are known by number. A domain starts with the values seen in the base case, the states that were
-checked directly. In each *round*, it grows by the values that those steps write:
+A domain starts with the values of the base case. In each round, it grows by the values that steps write:
 
     >>> domains = Domains([[0, 1], [0]])
     >>> domains.add([(1, 2)])  # a step writes value 2 to slot 1
@@ -27,7 +25,7 @@ MAX_ROUNDS: Final = 40
 
 
 class Domains(dict[int, tuple[int, ...]]):
-    """The value numbers that each slot may hold."""
+    """The value codes that each state slot may hold."""
 
     def __init__(self, seen: Iterable[Sequence[int]]) -> None:
         super().__init__((slot, tuple(sorted(numbers))) for slot, numbers in enumerate(seen))

@@ -1,30 +1,16 @@
 """The inductive step: every transition from a state that satisfies the invariants preserves them.
 
 Take the invariant `x != 3`, and a step that adds 2 to x, modulo 4. From 0, only 0 and 2 are reachable. But if
-1 is among the possible values of x, the invariant is not inductive: 1 satisfies it, and its successor does
-not. That is a *counterexample to induction* (CTI).
-
-Z3 does not see the methods, only recorded runs of them. A `Rule` is one such run: a *cube*, the conjunction
-of what it read (`x` is 1), and what it wrote (`x` becomes 3). A `Case` has the rules of one method for the
-states of one cube, one for each outcome of its `choose` calls. Methods are known by `tree`, the number of a
-step or property with its arguments, and variables by `slot`.
+1 is in the domain of x, the invariant is not inductive: 1 satisfies it, and its successor does not.
 
 `Induction.run` repeats these phases:
 
-1. Learn. Z3 proposes a state that satisfies the invariants, as far as they are known, and that no case of a
-   method covers. The method runs on that state, which gives a new case. This repeats until no such state is
-   left.
-2. If a rule writes a value outside its slot's domain (the values that the proof considers), extend the
-   domains, and start again.
+1. Learn. Z3 proposes a state that satisfies the invariants, as far as they are known, and that no `Case` of a
+   method covers. The method runs on that state, which gives a new case. This repeats until none is left.
+2. If a `Rule` writes a value outside its slot's domain, extend the domains, and start again.
 3. For each rule, let Z3 search for a state in which it is enabled, and after which an invariant is false.
 
-A *blind update* is a change such as `count += 1`, which does not read the old value. A rule has it among its
-`operators`, and Z3 gets it as a table from old to new values.
-
-A slot holds the number of its value, and has 0 until it is written. `SymbolicState.holds(slot, numbers)` is
-the formula that it has one of these values, whereas `Case.holds` says that a property is true in that case. A
-formula that is constant is Python's `True` or `False`. A @bound is a predicate that limits the proof: no step
-is taken from a state in which it is false.
+Z3 gets a blind update as a table from old to new values.
 """
 
 from __future__ import annotations
@@ -74,14 +60,11 @@ class EncodedCti:
 
 @dataclass
 class InductionCounters:
-    """The progress of a proof."""
-
     rules: int = 0
     """Rules that may violate an invariant."""
     checked: int = 0
     """Those among them that were shown to preserve all invariants."""
     queries: int = 0
-    """Calls of Z3."""
     rounds: int = 0
     """Passes through the phases, each with larger domains."""
 
@@ -89,9 +72,8 @@ class InductionCounters:
 class Induction:
     """One attempt at the inductive step, with a fixed set of invariants.
 
-    With `k` above 1 this is k-induction: a CTI must also have k - 1 earlier states that satisfy the
-    invariants and lead to it. `footprints` stores the cases and learns new ones, `invariants` are trees, and
-    `on_query` is called before each query of Z3.
+    With `k` above 1, a CTI must also have k - 1 earlier states that satisfy the invariants and lead to it.
+    `invariants` are trees, and `on_query` is called before each query of Z3.
     """
 
     def __init__(
@@ -118,11 +100,9 @@ class Induction:
             if cti is not None:
                 return cti
             new_values = self._find_new_values()
-            # `is_closed` turns false when the domains have grown past their limits and were cut back. They
-            # then stay as they are: a CTI can still be found, but None is no proof. `is_check_due` is true in
-            # rounds 2, 4, 8, ...
+            # Domains that were cut back stay as they are: a CTI can still be found, but None is no proof.
             is_last = not new_values or not self._domains.is_closed
-            if is_last or self._domains.is_check_due:  # an early CTI saves the remaining rounds
+            if is_last or self._domains.is_check_due:
                 cti = self._check_all()
                 if is_last or cti is not None:
                     return cti
@@ -131,7 +111,6 @@ class Induction:
     # -- solver state
 
     def _start_round(self) -> None:
-        """Create a solver with an unconstrained state over the current domains."""
         self._counters.rounds += 1
         self._solver = Solver(self._budget)
         self._state = SymbolicState(self._solver, self._domains)
@@ -142,7 +121,6 @@ class Induction:
         self._within_bound = self._solver.declare_bool("within") if self._bounds else True
         """A query that assumes this gets only states that satisfy every @bound."""
         self._updates: dict[Rule, dict[int, dict[int, int]]] = {}
-        """The cache of `_tabulate_updates`."""
 
     def _exclude_if_false(self, tree: int, case: Case) -> None:
         """Exclude the states of a case in which an invariant or a @bound is false.
@@ -183,7 +161,6 @@ class Induction:
         return None
 
     def _cover_property(self, tree: int) -> None:
-        """Learn the cases of an invariant, by enumeration as far as possible and then with Z3."""
         start = self._system.initial[0]
         self._footprints.enumerate_cases(tree, start, self._domains, MAX_ENUMERATED_FOOTPRINTS)
         for case in self._footprints.get_cases(tree):
@@ -213,8 +190,6 @@ class Induction:
         return None
 
     def _build_exception_cti(self, rule: Rule, assumptions: Sequence[Any]) -> EncodedCti:
-        """Return a state that satisfies the invariants and in which the rule raises."""
-
         def find(*constraints: Any) -> list[int] | None:
             solution = self._solve(encode_cube(self._state, rule.cube), *assumptions, *constraints)
             return None if solution is None else self._decode_state(solution)
@@ -243,7 +218,6 @@ class Induction:
         return state
 
     def _order_slots(self) -> list[int]:
-        """Return the slots that have a domain, those of the network first."""
         encoding = self._system.encoding
         places = [*encoding.network.places(), *encoding.places()]
         numbers = [encoding.slots[place].number for place in places if encoding.slots.has(place)]
@@ -258,7 +232,6 @@ class Induction:
                     yield from (rule for rule in case.rules if rule.enabled)
 
     def _find_new_values(self) -> list[tuple[int, int]]:
-        """Return the (slot, value) pairs that steps write and that lie outside the domains."""
         new_values: dict[tuple[int, int], None] = {}
         for rule in self._iter_enabled_rules():
             if encode_cube(self._state, rule.cube) is False:  # it needs a value that the domains have dropped
@@ -296,11 +269,9 @@ class Induction:
         return conjoin([encode_cube(self._state, rule.cube), self._within_bound])
 
     def _is_within_domains(self, rule: Rule) -> bool:
-        """Return whether a rule writes only values that are in the domains."""
         return all(self._domains.has(*written) for written in rule.writes.items())
 
     def _restrict_updates(self, rule: Rule) -> dict[int, dict[int, int]]:
-        """Return the tables of `_tabulate_updates`, without the results outside the domains."""
         return {
             slot: {before: after for before, after in table.items() if self._domains.has(slot, after)}
             for slot, table in self._tabulate_updates(rule).items()
@@ -309,7 +280,6 @@ class Induction:
     # -- phase 3: checking the rules
 
     def _check_all(self) -> EncodedCti | None:
-        """Return a CTI for the first rule that has one."""
         readers = self._index_readers()
         # A rule that changes nothing preserves every invariant.
         rules = [rule for rule in self._iter_enabled_rules() if rule.writes or rule.operators]
@@ -354,11 +324,8 @@ class Induction:
         return readers
 
     def _check(self, rule: Rule, readers: Mapping[int, set[int]]) -> EncodedCti | None:
-        """Return a CTI whose last step is this rule, if there is one.
-
-        Only the invariants that read a slot that the rule writes can become false; `readers` has them by
-        slot.
-        """
+        """Return a CTI whose last step is this rule. Only invariants that read a written slot can become
+        false."""
         enabled = self._encode_enabled(rule)
         if enabled is False:
             return None
@@ -448,7 +415,6 @@ class Induction:
         return slots.apply(state, list(rule.writes.items()), list(rule.operators))
 
     def _list_violated(self, rule: Rule, state: State, trees: Iterable[int] | None = None) -> list[int]:
-        """Return the invariants that are false after a step."""
         target = self._apply(rule, state)
         candidates = self._invariants if trees is None else trees
         return [tree for tree in candidates if not self._footprints.holds(tree, target)]

@@ -1,22 +1,12 @@
 """What the model's methods do, as far as a proof has run them.
 
-A method runs on one concrete state, and its footprint records what it read and wrote. For
+Take this step:
 
     require(not self.done)
     self.done = True
 
-a run reads that `done` is False, and writes True. The same happens in every state in which `done` is False,
-whatever its other variables are. Such a set of states is a *cube*: a list of observations (reads) with their
-results. A cube and its effects are a `Rule`.
-
-The cubes of one method are disjoint, and are kept in a decision tree that branches on each observation in
-turn. An *instance* is a step or property with fixed arguments, such as `vote(s1)`. Each instance has its own
-decision tree, so the instance is called a *tree* too, and `tree` is its number. A method that calls `choose`
-has several runs in one state. Their rules form one `Case`, which is a leaf of the decision tree.
-
-A state is a list of integers. Each variable has a *slot* in it, which holds the number of its value. An
-observation reads one slot, a function of one slot (such as `len(log)`), or a `Group` of slots (such as the
-size of a set). `domains` has, for each slot, the value numbers that the proof considers.
+A run reads that `done` is False, and writes True. The same happens in every state of the cube `done ==
+False`. The cubes of one instance are disjoint, and are kept in a decision tree whose leaves are `Case`s.
 """
 
 from __future__ import annotations
@@ -40,12 +30,11 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, eq=False)
 class Rule:
-    """One run of a tree, valid for all states that match its cube."""
+    """One footprint of an instance, valid for all states that match its cube."""
 
     tree: int
     cube: Cube
     picks: tuple[int, ...]
-    """The index of the option that each `choose` call took."""
     holds: bool = False
     """For a property: whether it is true."""
     enabled: bool = False
@@ -53,9 +42,8 @@ class Rule:
     writes: Mapping[int, int] = field(default_factory=dict)
     """The new value of each slot that it assigns."""
     operators: tuple[int, ...] = ()
-    """The numbers of its updates that do not read the old value, such as `count += 1`."""
+    """Its blind updates."""
     error: BaseException | None = None
-    """The exception that the model raised, if any."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -72,16 +60,12 @@ class Case:
 
 
 class _Branch:
-    """An inner node of a decision tree: an observation, with a child for each of its results."""
-
     def __init__(self, observation: Observation) -> None:
         self.observation = observation
         self.children: dict[int, _Branch | Case] = {}
 
 
 class KnownFootprints:
-    """The footprints of a system's trees that have been learned so far."""
-
     def __init__(self, system: System) -> None:
         self.system = system
         self._roots: dict[int, _Branch | Case] = {}
@@ -93,13 +77,12 @@ class KnownFootprints:
             self._cases[tree] = []
             delivery = self.system.instances[tree].delivery
             if delivery is not None:  # a delivery is disabled while its message is not in flight
-                # So this case is known without a run. The observation `presence` gives 0 for no message.
+                # So this case is known without a run.
                 cube = ((delivery.presence, 0),)
                 self._insert(tree, Case(cube, (Rule(tree, cube, ()),)))
         return self._cases[tree]
 
     def find_or_learn(self, tree: int, state: State) -> Case:
-        """Return the case of a tree that covers a state, running the method if there is none yet."""
         return self._find(tree, state) or self._learn(tree, state)
 
     def _find(self, tree: int, state: State) -> Case | None:
@@ -159,7 +142,6 @@ class KnownFootprints:
 
     @property
     def count(self) -> int:
-        """The number of learned footprints."""
         return sum(len(case.rules) for cases in self._cases.values() for case in cases)
 
     def _learn(self, tree: int, state: State) -> Case:
@@ -180,11 +162,8 @@ class KnownFootprints:
     def _run(
         self, tree: int, state: State, picks: Sequence[int], seen: dict[int, tuple[Observation, int]]
     ) -> tuple[Rule, Sequence[int] | None]:
-        """Run a tree once, and add its observations to `seen`. Return its rule, and the next run's picks.
-
-        `picks` has the option for each of the first choices, and later choices take their first option. The
-        next picks are None after the last combination.
-        """
+        """Run an instance once, and add its observations to `seen`. Return its rule, and the next picks or
+        None."""
         observations: dict[int, tuple[Observation, int]] = {}
 
         def observe(observation: Observation) -> int:
@@ -205,7 +184,6 @@ class KnownFootprints:
         return _build_rule(system, tree, tuple(observations.values()), footprint), footprint.next_picks(0)
 
     def _insert(self, tree: int, case: Case) -> None:
-        """Add a case to its decision tree, as the leaf at the end of its observations."""
         self._cases[tree].append(case)
         if not case.cube:
             self._roots[tree] = case
@@ -231,12 +209,11 @@ def find_observed_slot(observation: Observation) -> int | None:
 
 
 def _build_rule(system: System, tree: int, cube: Cube, footprint: Footprint) -> Rule:
-    """Convert a footprint, whose `leaf` is a property's result, or DISABLED if a step's `require` failed."""
-    # The path has (observation, result) for each read, and (minus the number of options, pick) for a choice.
+    # A choice is in the path as (minus the number of options, pick).
     picks = tuple(picked for observation, picked in footprint.path if observation < 0)
     if footprint.error is not None:
         return Rule(tree, cube, picks, error=footprint.error)
-    if system.instances[tree].kind in PREDICATES:  # a property, and not a step
+    if system.instances[tree].kind in PREDICATES:
         return Rule(tree, cube, picks, holds=bool(footprint.leaf))
     if footprint.leaf == DISABLED:
         return Rule(tree, cube, picks)

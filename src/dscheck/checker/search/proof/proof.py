@@ -1,20 +1,6 @@
 """`Proof`: the verdict and statistics of `prove`, with a counterexample to induction if there is one.
 
-A counterexample to induction (CTI) is a step that leads from a state in which all invariants hold to one in
-which one is false. Its first state may be unreachable, so it refutes only the proof, and the verdict is
-undecided. The user then excludes that state with a further invariant, a @lemma.
-
-The classes come first, and then the wording of the report. `aliases` keeps the names that fields had in
-earlier releases, which the JSON still uses.
-
-A proof has two parts. The *base case* is an ordinary search of some reachable states. The *inductive step*
-uses Z3 to show that no step violates an invariant. A @bound of the model restricts both to the states that
-satisfy it.
-
-From `ModelOutcome`, a proof inherits its `verdict`, the `finding` (violation) and `trace` of a reachable
-counterexample, the counts of its cost, and its `account`: what was checked, left out and assumed. The methods
-that `Proof` overrides supply the parts of the report. A finding of the kind "fault" is an exception that the
-model raised.
+The JSON still uses the names that fields had in earlier releases.
 """
 
 from __future__ import annotations
@@ -63,7 +49,6 @@ class ProofRequest:
             "Proof", "integer", "Before the inductive step, check the invariants in up to N reachable states."
         ),
     ] = DEFAULT_SEARCH_STATES
-    # With `strict`, any warning turns "holds" into "undecided".
     strict: Annotated[bool, STRICT] = False
 
     def __post_init__(self) -> None:
@@ -235,7 +220,6 @@ class Proof(ModelOutcome):
 
 
 def _format_headline(proof: Proof) -> str:
-    """Return the verdict in one line."""
     verb = "holds" if len(proof.properties) == 1 else "hold"
     claim = f"{join_with_and(proof.properties)} {verb}"
     exceptions = format_exceptions(proof.failed_advisory)
@@ -259,14 +243,11 @@ def _format_headline(proof: Proof) -> str:
 
 
 def _format_warnings(proof: Proof) -> Iterator[str]:
-    """Yield the caveats that weaken the verdict."""
     if not (proof.is_closed or proof.has_searched_all):
         yield (
             "the proof covers only the values seen in the base case: "
             "limit unbounded variables with a @lemma or a @bound"
         )
-    # Probable mistakes in the model, and a note if another revision of a catalogue model may give another
-    # verdict.
     yield from proof.mistakes
     if proof.revision_note:
         yield proof.revision_note
@@ -305,8 +286,7 @@ def _format_stop(proof: Proof) -> str:
             names = join_with_and(proof.properties)
             seen = f"the values seen in {plural(proof.base_case.states, 'state')}"
             return f"some variables are unbounded; from {seen}, no step violates {names}"
-        # The induction succeeded, but the verdict is not "holds". If some state was checked (`exercised`),
-        # the account has the reason, such as a warning under `strict`. Otherwise the proof is vacuous.
+        # The proof succeeded, but the verdict is not "holds". Without an exercised state, it is vacuous.
         case "proved" | "exhausted" if proof.account.exercised:
             return proof.account.obstacle
         case "proved":
@@ -377,7 +357,6 @@ def _advise(proof: Proof) -> Iterator[str]:
 
 
 def _format_reachability(proof: Proof) -> str:
-    """Describe whether the first state of the CTI is reachable."""
     base_case = proof.base_case
     assert base_case is not None, "the base case precedes any CTI"
     states = plural(base_case.states, "state")
@@ -387,7 +366,6 @@ def _format_reachability(proof: Proof) -> str:
 
 
 def _format_cti(cti: Cti) -> Iterator[Line]:
-    """Yield the violation after the last step of a CTI, and then its first state and its steps."""
     if reason := list(format_finding(cti.finding)):
         yield from (*reason, Line("plain", ""))
     yield Line("step", "     before")

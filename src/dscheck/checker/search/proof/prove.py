@@ -1,26 +1,10 @@
 """`prove`: checks that the invariants of a model are inductive, with optional k-induction and Houdini.
 
-The base case is a breadth-first search of the first states. The inductive step, in `induction`, shows that no
-step from any state that satisfies all invariants violates one. If there is such a step, a counterexample to
-induction (CTI), the result is undecided, unless the base case has reached its first state.
-
 Either phase is repeated with fewer invariants if one fails that may be dropped:
 
 * With `houdini=True`, any @lemma. So the user can offer guesses, and the proof keeps those that are inductive
   together.
-* An *advisory* property: one that a later revision added to a catalogue model, and that a user's subclass
-  inherits but need not satisfy. Dropping it keeps the subclass working after an upgrade.
-
-Terms:
-
-* The `System` is the model, encoded for the engine. Its `instances` are its properties and its methods with
-  given arguments, and a *tree* is an index into them.
-* A *footprint* is one recorded run of an instance: what it read and wrote. A *rule* is a footprint of a step
-  that changes the state. The inductive step checks each rule.
-* A *slot* is a part of the state, such as a variable, and its *domain* is the set of values that the
-  inductive step considers for it. The domains start with the values of the base case, and grow by those that
-  steps write. They are *closed* unless that growth hits a limit; without closed domains, nothing is proved.
-* The *account* is the part of a result that says what was checked, left out and assumed.
+* An advisory property.
 """
 
 from __future__ import annotations
@@ -151,8 +135,6 @@ def prove(
 
 
 class _Prover:
-    """The state of one call of `prove`."""
-
     def __init__(
         self, model: Model, request: ProofRequest, budget: Budget, progress: Progress | None
     ) -> None:
@@ -165,22 +147,18 @@ class _Prover:
         self._failed: dict[str, str] = {}
         """The advisory properties that were dropped, each with the reason."""
         self._surroundings = Surroundings(model)
-        """Watches for hidden state: data outside the model's variables that its methods change."""
         self._counters = InductionCounters()
         self._discarded_calls = 0
         """The Python calls of the systems that `_prepare` has replaced."""
         self._audited = 0
-        """The number of runs that were repeated to detect hidden state."""
         self._base: BoundedSearch | None = None
         self._base_stats: BaseCaseStats | None = None
         self._domains: Domains | None = None
         self._has_searched_all = False
-        """Whether the base case has visited all reachable states, and has passed the audits."""
         self._is_prepared = False
         """Whether `_system` and `_footprints` exist. A limit or Ctrl-C can prevent that."""
 
     def _prepare(self) -> None:
-        """Create the system for the properties and the remaining lemmas."""
         self._system = System(
             self._model, properties=[*self._properties, *self._lemmas], surroundings=self._surroundings
         )
@@ -230,7 +208,6 @@ class _Prover:
             if report.finding is None:
                 return report
             kind, tree, _ = report.finding
-            # The kind is "always" if the tree is a false invariant or lemma, and "fault" if it has raised.
             names = [self._system.instances[tree].name]
             has_raised = kind == "fault"
             has_dropped = kind == "always" and self._drop_lemmas(names)
@@ -330,15 +307,7 @@ class _Prover:
     def _build_proof(
         self, stop: str, *, cti: Cti | None = None, finding: Finding | None = None, trace: Trace | None = None
     ) -> Proof:
-        """Build the result. `stop` is the reason why the proof ended:
-
-        * "proved";
-        * "violation": `finding` occurs in a reachable state, and `trace` leads there;
-        * "gap": there is a `cti`, which may be unreachable;
-        * "domains": there is no CTI, but the domains are not closed;
-        * "time", "memory", "interrupted", or the solver's reason for giving up;
-        * "exhausted", which replaces these limits if the search is accepted as the proof.
-        """
+        """`stop` is as in `Proof`. A limit becomes "exhausted" if the search is accepted as the proof."""
         if self._accepts_search and stop not in ("proved", "violation", "gap", "interrupted"):
             stop = "exhausted"
         domains = self._domains if self._domains is not None else Domains(())
@@ -383,11 +352,8 @@ class _Prover:
         )
 
     def _build_account(self) -> Account:
-        """Return what was checked, left out and assumed.
-
-        If the base case has no state within the model's @bound, the proof is vacuous, and nothing counts as
-        checked. A property that the user's selection leaves out is marked `ignored`: omitted on purpose.
-        """
+        """If the base case has no state within the model's @bound, the proof is vacuous: nothing counts as
+        checked."""
         states = self._base_stats.states if self._base_stats is not None else 0
         unchecked = _list_unchecked(self._model, [*self._properties, *self._failed])
         names = [f"{name} ({kind})" for name, kind in unchecked]
@@ -431,7 +397,6 @@ class _Prover:
 
 
 def _select_properties(model: Model, selected: Collection[str] | None) -> list[str]:
-    """Return the names of the properties to prove."""
     invariants = [declared.name for declared in model.declared("always")]
     if not invariants:
         raise ModelError(f"{model} has no property marked @always, so there is nothing to prove")

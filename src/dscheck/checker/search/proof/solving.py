@@ -7,8 +7,7 @@
     solver.pop()
     solver.solve()               a Z3 model in which a is true
 
-Each solver has its own Z3 context, so that one proof does not affect another. A *formula* is a Z3 expression,
-or Python's True or False if its value is already known.
+Each solver has its own Z3 context, so that one proof does not affect another.
 """
 
 from __future__ import annotations
@@ -29,8 +28,6 @@ class ProofAborted(Exception):  # noqa: N818 - an outcome of the proof, not an e
 
 
 class Solver:
-    """An incremental solver for Boolean formulas."""
-
     def __init__(self, budget: Budget) -> None:
         self.context: Any = z3.Context()
         self.queries = 0
@@ -66,12 +63,10 @@ class Solver:
             self._solver.add(z3.BoolVal(False, self.context) if formula is False else formula)
 
     def push(self) -> None:
-        """Open a scope of assertions."""
         self._solver.push()
         self._scope_depth += 1
 
     def pop(self) -> None:
-        """Retract the assertions since the last `push`."""
         self._solver.pop()
         self._scope_depth -= 1
         if not self._scope_depth:

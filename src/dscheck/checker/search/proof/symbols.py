@@ -1,13 +1,8 @@
 """One-hot Boolean encoding of states for Z3, and of observations on them.
 
-A state consists of *slots*, such as variables, each with the number of a value from its *domain*. A slot with
-the domain (0, 1, 2) gets three Boolean variables, of which exactly one is true. A slot with two values needs
-one variable, and one with a single value none. Slots are identified by numbers too, but `number` and
-`numbers` below mean the numbers of values. A slot without a domain always has the value 0.
-
-An *observation* is something that a method has read: a slot's value, a function of that value such as its
-length, or a fact about a *group*. A group has the slots of the possible members of a set, and a member is
-present if its slot is not 0. The `answer` of an observation is its result, as an integer.
+A state slot with the domain (0, 1, 2) gets three Boolean variables, of which exactly one is true. A slot with
+two values needs one variable, and one with a single value none. A slot without a domain always has the value
+0.
 
 A count is encoded as a *unary counter*: a list whose item n is the formula "the count is at least n". Its
 first item is True, and its last is False.
@@ -31,10 +26,8 @@ from dscheck.checker.rules.slot import Group, Observation, Slot
 from dscheck.checker.search.proof.solving import Solver
 
 Formula = Any
-"""A Z3 Boolean expression, or a Python bool."""
 
 Cube = tuple[tuple[Observation, int], ...]
-"""A conjunction of observations with their results."""
 
 _ZERO: Final = (0,)
 """The domain of a slot that was never written."""
@@ -56,10 +49,7 @@ class StateFormulas(Protocol):
 
 
 class SymbolicState:
-    """An arbitrary state within the domains. Implements `StateFormulas`.
-
-    `domains` has the possible values of each slot, and `name` is a prefix for the names of Z3's variables.
-    """
+    """An arbitrary state within the domains. `name` is a prefix for the names of Z3's variables."""
 
     def __init__(self, solver: Solver, domains: Mapping[int, Sequence[int]], name: str = "") -> None:
         self._solver, self._domains = solver, domains
@@ -89,7 +79,6 @@ class SymbolicState:
         self._literals |= zip(((slot, number) for number in numbers), (first, *others), strict=True)
 
     def holds(self, slot: int, numbers: Collection[int]) -> Formula:
-        """Encode that a slot holds one of these values."""
         domain = self._domains.get(slot, _ZERO)
         inside = tuple(number for number in domain if number in numbers)
         if not inside or len(inside) == len(domain):
@@ -105,7 +94,6 @@ class SymbolicState:
         return self._membership_cache[slot, inside]
 
     def at_least(self, slots: Sequence[int]) -> list[Formula]:
-        """Return a list whose item n encodes that at least n of these slots are non-zero."""
         members = tuple(slot for slot in slots if slot in self._domains)
         if members not in self._count_cache:
             are_present = [_encode_nonzero(self, slot) for slot in members]
@@ -144,7 +132,6 @@ class SuccessorState:
         self._count_cache: dict[tuple[int, ...], list[Formula]] = {}
 
     def holds(self, slot: int, numbers: Collection[int]) -> Formula:
-        """Encode that a slot holds one of these values after the step."""
         if slot in self._writes:
             return self._writes[slot] in numbers
         if slot in self._updates:
@@ -152,11 +139,7 @@ class SuccessorState:
         return self._before.holds(slot, numbers)
 
     def at_least(self, slots: Sequence[int]) -> list[Formula]:
-        """Return a list whose item n encodes that at least n of these slots are non-zero after the step.
-
-        The count is derived from the previous one, adjusted for the changed slots, so that Z3 need not relate
-        two independent circuits.
-        """
+        """The previous count is adjusted, so that Z3 need not relate two independent circuits."""
         if tuple(slots) not in self._count_cache:
             self._count_cache[tuple(slots)] = self._count(slots)
         return self._count_cache[tuple(slots)]
@@ -202,7 +185,6 @@ def _encode_difference(total: Sequence[Formula], part: Sequence[Formula], count:
 
 
 def encode_observation(state: StateFormulas, observation: Observation, answer: int) -> Formula:
-    """Encode that an observation of a state has this result."""
     subject = observation.subject
     if isinstance(subject, Slot):
         return state.holds(subject.number, (answer,))
@@ -236,7 +218,6 @@ def _encode_nonzero(state: StateFormulas, slot: int) -> Formula:
 
 
 def encode_cube(state: StateFormulas, cube: Cube) -> Formula:
-    """Encode that a state matches a cube."""
     parts = []
     for observation, answer in cube:
         key = observation.number, answer

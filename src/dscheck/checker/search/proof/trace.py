@@ -1,21 +1,10 @@
 """Conversion of a counterexample to induction (CTI) to a trace, whose first state need not be reachable.
 
-A CTI is a path through states that satisfy all invariants, followed by a step that fails:
-
     cti.states      s0        s1
     cti.rules           r0        r1       r1 is the failing step
     cti.violated                      the invariants that fail after r1; empty if r1 itself has raised
 
-The state after the failing step is not stored, and is computed here. The CTI is in the engine's numbers:
-
-* A state is a list with the number of each variable's value.
-* A *tree* is the number of a step or invariant with its arguments. `system.instances[tree]` describes it.
-* A *rule* is one run of a tree. It has `picks` (the index of the option of each `choose`), `writes`,
-  `operators` (updates such as `+= 1`), and the `error` that it has raised, if any.
-* `footprints.find_or_learn(tree, state)` gives the rules of a tree in a state. An invariant has just one.
-* An item of a path is (tree, picks, state after the step). The first has the tree -1 and the first state.
-
-A `Finding` describes the failure for the report. Its kind "fault" means an exception in the model.
+The state after the failing step is not stored, and is computed here.
 """
 
 from __future__ import annotations
@@ -52,7 +41,6 @@ def build_cti_trace(
     for rule, state in zip(cti.rules, following, strict=False):
         path.append((rule.tree, list(rule.picks), list(state)))
     if _is_plain_violation(footprints, cti):
-        # Given the violated invariant (@always), `build_trace` marks the steps that are irrelevant to it.
         trace = build_trace(system, path, ("always", cti.violated[0], []))
     else:
         trace = build_trace(system, path)
@@ -72,14 +60,12 @@ def _is_plain_violation(footprints: KnownFootprints, cti: EncodedCti) -> bool:
 
 
 def compute_last_state(system: System, cti: EncodedCti) -> list[int]:
-    """Return the state after the failing step."""
     rule = cti.rules[-1]
     written = list(rule.writes.items())
     return system.encoding.slots.apply(cti.states[-1], written, list(rule.operators))
 
 
 def build_cti_finding(footprints: KnownFootprints, cti: EncodedCti) -> Finding:
-    """Describe the violation after the last step, or its exception."""
     system = footprints.system
     if not cti.violated:
         rule = cti.rules[-1]
@@ -98,6 +84,5 @@ def list_in_flight(system: System, state: State) -> tuple[TraceMessage, ...]:
 
 
 def _find_changed_variables(system: System, state: State) -> tuple[str, ...]:
-    """Return the variables that differ from the first initial state."""
     start = format_variables(system, system.initial[0])
     return tuple(name for name, value in format_variables(system, state).items() if value != start[name])

@@ -5,13 +5,8 @@ also be the end of two steps through such states:
 
     copy -2  --step-->  copy -1  --step-->  last  --the step to check-->
 
-That excludes many unreachable states, so more invariants can be proved. Each copy has its own Z3 variables.
-Each step takes exactly one `Rule`: a recorded run of a method, with the condition under which it applies (its
-cube) and the values that it writes to slots, the parts of a state.
-
-The formulas come from `symbols`. `state.holds(slot, numbers)` says that the slot has one of these values,
-each given by its number. `encode_cube(state, cube)` says that the state meets the condition. An implication
-"a implies b" is written as `disjoin([negate(a), b])`.
+That excludes many unreachable states, so more invariants can be proved. Each copy has its own Z3 variables,
+and each step takes exactly one `Rule`.
 """
 
 from __future__ import annotations
@@ -34,7 +29,7 @@ from dscheck.checker.search.proof.symbols import (
 )
 
 Updates = Mapping[int, Mapping[int, int]]
-"""For each slot that a rule changes without reading it, as by `+= 1`: a table from old to new values."""
+"""For each state slot with a blind update: a table from old to new values."""
 
 
 class Unrolling:
@@ -49,16 +44,8 @@ class Unrolling:
         violating: Iterable[Cube],
         steps: Sequence[tuple[Rule, Updates]],
     ) -> None:
-        """Add the constraints of the path to the solver.
-
-        Args:
-            domains: the numbers of the possible values of each slot.
-            last: the state from which the step to check begins.
-            count: the number of states before `last`, which is k - 1.
-            violating: the conditions under which an invariant is false, or a state is beyond a `@bound`
-                (a limit that the model puts on the states to consider). No copy may meet one.
-            steps: the rules that a step of the path may take, each with its updates.
-        """
+        """`violating` has the cubes in which an invariant or a @bound is false, and `steps` the rules that
+        the path may take."""
         self._solver, self._domains, self._steps = solver, domains, steps
         self.is_active = solver.declare_bool("leads here")
         """The path constraints apply only to the queries that assume this literal. So the same solver can
@@ -102,10 +89,7 @@ class Unrolling:
                 self._require(disjoin([*writers[slot], same]))
 
     def decode(self, model: Any, slots: int) -> tuple[list[list[int]], list[Rule]]:
-        """Return the states before `last`, and the rule taken from each, in a solution (`model`) of Z3.
-
-        A state is a list with the value numbers of the first `slots` slots.
-        """
+        """Return the states before `last`, and the rule taken from each, in a solution (`model`) of Z3."""
         states = [copy.decode(model, slots) for copy in self._copies]
         steps = [
             next(

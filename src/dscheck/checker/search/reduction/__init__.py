@@ -2,9 +2,11 @@
 
 Neither is taken on trust:
 
-    symmetry           guesses which nodes are interchangeable, and corrects the guess during the search
-    symmetry_classes   finds those that the initial states allow
-    sampled_states     refutes wrong guesses early
-    view               checks that a liveness counterexample of merged states is real
-    view_audit         looks for merged states that behave differently
+    symmetry.py           guesses which nodes are interchangeable, and corrects the guess during the search
+    symmetry_classes.py   finds those that the initial states allow
+    sampled_states.py     refutes wrong guesses early
+    view.py               checks that a liveness counterexample of merged states is real
+    view_audit.py         looks for merged states that behave differently
+
+A symmetry *class* is a set of interchangeable atoms: nodes of one type, or strings of one declared domain.
 """

@@ -1,16 +1,11 @@
 """A cheap test of a guess at symmetry, on the states that an unreduced search has found.
 
-If s1 and s2 are interchangeable, and a state in which s1 leads is reached in three steps, so is the same
-state with the two swapped, its *image*. So if breadth-first search has stored all states of that depth, it
-has stored the image too. A missing image refutes the guess.
+If s1 and s2 are interchangeable, and a state in which s1 leads is reached in three steps, so is its image
+under their swap. So if breadth-first search has stored all states of that depth, a missing image refutes the
+guess.
 
-The test can only refute; the reduced search verifies the guesses that pass. It runs no method and numbers no
-new value, so it leaves the search as it was. An *atom* is a node, or a string that names something, such as a
-key.
-
-A state is a list with a number for each *slot*. A slot stores one *place*, such as the variable `s1.vote`,
-and numbers the values that have occurred there. A `Transposition` swaps two atoms in both places and values:
-under the swap of s1 and s2, `s1.vote = s2` becomes `s2.vote = s1`.
+The test can only refute; the reduced search verifies the guesses that pass. It runs no method and encodes no
+new value, so it leaves the search as it was.
 """
 
 from __future__ import annotations
@@ -31,13 +26,12 @@ SAMPLE_SIZE: Final = 8
 class SampledStates:
     """The first state of a search that has stopped, and evenly spaced states of its complete levels.
 
-    A *level* has the states of one depth, and `report.stored` has the size of each. The last level is left
-    out, because the search may not have reached the images of its states yet.
+    The last level is left out, because the search may not have reached the images of its states yet.
     """
 
     def __init__(self, encoding: Encoding, search: Search, report: Report) -> None:
         self._encoding, self._search = encoding, search
-        complete = sum(report.stored[:-1])  # the number of states before the last, unfinished level
+        complete = sum(report.stored[:-1])
         deepest_first = ((complete - 1) * part // SAMPLE_SIZE for part in range(SAMPLE_SIZE, 0, -1))
         self._states = {number: search.state(number) for number in (0, *deepest_first) if complete}
 

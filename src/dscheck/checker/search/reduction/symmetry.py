@@ -1,10 +1,7 @@
 """Symmetry reduction: guesses which nodes are interchangeable, and corrects the guess if it is wrong.
 
-If rm1, rm2 and rm3 are interchangeable, they form a *class*. States that differ only by a renaming of them
-are an *orbit*, of which the search visits only one: 80 of the 288 states of two-phase commit. The members of
-a class, called *atoms*, are nodes of one type, or strings of one declared domain.
-
-The user declares no symmetry. `Exploration` drives a `SymmetryReduction` through these stages:
+If rm1, rm2 and rm3 are interchangeable, the search visits one state of each orbit: 80 of the 288 states of
+two-phase commit. The user declares no symmetry, so it is found in these stages:
 
 1. With `symmetry="auto"`, the search starts unreduced, and pauses after `AUTO_THRESHOLD_STATES` states. With
    "on", it is reduced from the start.
@@ -15,8 +12,8 @@ The user declares no symmetry. `Exploration` drives a `SymmetryReduction` throug
 4. If they differ, as when a method compares the names of nodes, the search restarts with smaller classes. If
    none are left, the paused search continues, or "on" raises NotSymmetric.
 
-Each attempt of the search uses the current `classes`, and runs inside `fall_back_on_error`. The engine's
-`Report` of it goes to `accept_or_refine`. A `tree` is the number of a step or property with its arguments.
+Each attempt of the search uses the current `classes`, and runs inside `fall_back_on_error`. Its report goes
+to `accept_or_refine`.
 """
 
 from __future__ import annotations
@@ -68,7 +65,6 @@ _SUPPORTED_KINDS: Final = (
     *LEMMAS,
     *MONITORED,
 )
-"""The kinds of methods that symmetry reduction supports. A method's *kind* is the name of its decorator."""
 MIN_PERMUTATIONS: Final = 6
 """With fewer permutations, as of two nodes, the reduction saves little."""
 _MAX_COMPARISONS: Final = 400_000
@@ -100,12 +96,10 @@ class SymmetryReduction:
 
     def __init__(self, system: System, request: Request, *, can_pause: bool) -> None:
         self.classes: Classes = []
-        """The current guess at the classes of interchangeable nodes."""
         self._is_deferred = False
         """Whether the classes are guessed once the search exceeds `state_threshold`."""
         self._is_required = request.symmetry == "on"
         self._refused: list[str] = []
-        """The reasons for `SymmetryStats.refused`."""
         self.can_pause = can_pause
         """Whether the search pauses at `state_threshold`. With a checkpoint or a cluster, it ends there."""
         self.paused: Search | None = None
@@ -144,11 +138,7 @@ class SymmetryReduction:
 
     @contextmanager
     def fall_back_on_error(self) -> Iterator[None]:
-        """Disable the reduction if the search fails with it. A real error recurs in the next attempt.
-
-        The errors of the first clause are raised at once, as is any error of an unreduced search.
-        `NotPermutable` means that some value cannot be renamed.
-        """
+        """Disable the reduction if the search fails with it. A real error recurs in the next attempt."""
         try:
             yield
         except (NotSymmetric, HiddenState, CopyMismatch, CheckpointError, ClusterError):
@@ -191,24 +181,17 @@ class SymmetryReduction:
         sample = SampledStates(system.encoding, search, report)
         classes = [part for members in classes for part in self._split_by_sample(system, sample, members)]
         classes = _guess_classes(system, classes)  # it comes second, since it permutes every initial state
-        # Symmetry is verified on *footprints*, the recorded reads and writes of methods. A costly method is
-        # one that has often run without them, because they were rarely reused. Recording them all would be
-        # slow.
+        # Symmetry is verified on footprints, which would be slow for a method that mostly has direct runs.
         if classes and (costly := system.direct.policy.list_costly(report.states)):
             self._refuse(f"it needs footprints, which do not pay for {', '.join(costly)}")
             return []
         return classes
 
     def _split_by_sample(self, system: System, sample: SampledStates, members: list[Atom]) -> Classes:
-        """Split a class into the parts that the sample does not refute, and note one reason.
-
-        If two atoms are interchangeable, then swapping them in a reachable state gives another state of the
-        same depth, its *image*. So a sampled state whose image the search has not found refutes the swap.
-        """
+        """Split a class into the parts that the sample does not refute, and note one reason."""
         refuted: list[tuple[int, Atom, Atom]] = []
 
         def can_swap(first: Atom, second: Atom) -> bool:
-            # The number of a state that refutes the swap, or None if there is none.
             number = sample.find_without_image(first, second)
             if number:  # 0 is the initial state, and nodes that differ there need no explanation
                 refuted.append((number, first, second))
@@ -217,8 +200,7 @@ class SymmetryReduction:
         parts = split_classes([members], can_swap)
         if refuted:
             number, first, second = refuted[0]
-            # The path from an initial state up to the first state without an image. `tree` is the step into
-            # that state. If `before` is empty, that state is itself initial, so there is no step to name.
+            # If `before` is empty, the first state without an image is initial, so there is no step to name.
             *before, (tree, _, _) = sample.trace_to_asymmetry(number, first, second)
             if before:
                 step, after = system.instances[tree].label(), _describe_depth(len(before) - 1)
@@ -229,13 +211,10 @@ class SymmetryReduction:
     def _refine(self, system: System, search: Search, report: Report, tree: int) -> None:
         """Split the classes, because `tree` is not symmetric in the last state of the report's trace.
 
-        The engine numbers the atoms class by class, as in `nodes`. It returns a permutation that shows the
-        asymmetry (`moved`, as pairs of an atom and its image), the instance that should have behaved like
-        `tree` under it (`counterpart`), and the pairs of atoms that are still interchangeable.
-
-        Suppose that the class is [s1, s2, s3], and that a step treats s1 differently. Only s2 and s3 remain a
-        pair, so the class becomes [s2, s3]. That has only two permutations. So if there is a paused search,
-        the class is dropped, and that search continues instead of a new one.
+        The engine numbers the atoms class by class. It returns a permutation that shows the asymmetry
+        (`moved`, as pairs of an atom and its image), the instance that should have behaved like `tree` under
+        it, and the pairs of atoms that are still interchangeable. If few permutations remain, a paused search
+        continues instead of a new one.
         """
         state = state_at(report.trace, -1)
         counterpart, moved, symmetric_pairs = search.explain_asymmetry(tree, state)
@@ -315,11 +294,9 @@ def _find_obstacle(model: Model, request: Request) -> str:
 
 
 def list_unsupported(model: Model) -> Iterator[Declared]:
-    """Yield the properties that cannot be checked with symmetry reduction."""
     for declared in declared_in(type(model)):
-        # A @recoverable says that a goal stays reachable. Without parameters, the goal names no atom, so it
-        # is reachable from all states of an orbit, or from none. Its only instance has the empty tuple of
-        # arguments.
+        # The goal of a @recoverable without parameters names no atom, so it is reachable from all states of
+        # an orbit, or from none.
         is_common_goal = declared.kind == "recoverable" and not any(model.instances_of(declared))
         if declared.kind not in _SUPPORTED_KINDS and not is_common_goal:
             yield declared

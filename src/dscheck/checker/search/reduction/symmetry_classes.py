@@ -1,7 +1,7 @@
 """Find the classes of nodes that are interchangeable in a model's initial states.
 
-If s1 starts as the leader, and s2 and s3 as followers, the only *class* is [s2, s3]: swapping these two maps
-the initial states to themselves. A class has *atoms*: nodes of one type, or strings of one declared domain.
+If s1 starts as the leader, and s2 and s3 as followers, the only class is [s2, s3]: swapping these two maps
+the initial states to themselves.
 """
 
 from __future__ import annotations
@@ -49,8 +49,8 @@ def find_initial_classes(system: System, candidates: Classes | None = None) -> C
 def list_candidates(model: Model) -> Classes:
     """Return the first nodes of each type, and the first strings of each domain.
 
-    A *domain* is a declared list of values, such as the names of keys. One that shares a string with an
-    earlier domain or a node's name is left out, so that each name stands for one atom.
+    A domain that shares a string with an earlier domain or a node's name is left out, so that each name
+    stands for one atom.
     """
     node_types = dict.fromkeys(type(node) for node in model.layout.nodes)
     candidates: Classes = [

@@ -1,20 +1,13 @@
 """A search under a @view: the options that support it, and its counterexamples.
 
-A view is the part of a state by which the search identifies it. If it hides a counter that grows forever,
-states that differ only in that counter are merged, and the graph is finite. But a cycle of that graph need
-not be a run of the model: it may jump from a state to another with the same view. So `confirm_path` takes the
+If a view hides a counter that grows forever, the graph is finite. But a cycle of that graph need not be a
+behaviour of the model: it may jump from a state to another with the same view. So `confirm_path` takes the
 steps of a liveness counterexample again, on real states.
 
 If the counter grows in each pass through the cycle, no real state ever repeats. Such a counterexample is
 sound only under the assumption that a view must meet: states with the same view agree in all properties, and
 their steps lead to the same views. The cycle can then be taken again from where it ends, forever. dscheck
 tests that assumption, but cannot prove it, so the result says that the violation is "under its view".
-
-A *path* is a run as the engine gives it: a list of (tree, picks, the state after the step), whose first entry
-holds only the first state. `tree` is the number of an *instance*: a step or property with its arguments, such
-as `read(c1)`. `picks` has the index of the option that each `choose` call took. A *lasso* is a path with a
-number `loop`: its first `loop` steps are taken once, and the others, one *round*, repeat forever. For a
-finite path, `loop` is None. The `System` is the model as the search encodes it.
 """
 
 from __future__ import annotations
@@ -36,18 +29,11 @@ if TYPE_CHECKING:
     from dscheck.checker.search.request import Request
 
 _MAX_UNROLLED_ROUNDS: Final = 4
-"""The most rounds of a lasso that are examined for a real cycle."""
+"""The most rounds of a lasso's cycle that are examined for a real cycle."""
 
 
 def resolve_engine(model: Model, request: Request, *, has_checkpoint: bool) -> Request:
-    """Return the request with an engine that applies the model's view.
-
-    That is the explicit engine, so `layers`, an option of the symbolic one, is cleared. Random walks ignore
-    the view and work on real states, so a request for them is left as it is.
-
-    Raises:
-        DscheckError: an option cannot be used with a view.
-    """
+    """Return the request with the explicit engine, which applies the view. Random walks ignore the view."""
     if request.walks is not None:
         return request
     options = {
@@ -78,14 +64,10 @@ def confirm_path(
         return None
     real = [path[0], *steps]
     if loop is None:
-        # A finite path may need one more step to show why a formula is false. If p and q are false in the
-        # last state, every next step violates `implies(taken(a), p) & implies(~taken(a), q)`, but which half
-        # fails depends on that step.
         candidates = [complete_prefix(system, tree, real)]
     else:
         # Prefer a lasso that returns to the same real state. If a hidden counter keeps growing, there is
-        # none, and the lasso that returns only to the same view is used. `is_violation` accepts that one only
-        # if the real model can repeat the cycle, which it tries for up to about 1,000 steps.
+        # none.
         candidates = [*_unroll(replay, real, loop), (real, loop)]
     return next((candidate for candidate in candidates if is_violation(system, tree, *candidate)), None)
 

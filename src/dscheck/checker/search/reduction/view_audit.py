@@ -1,9 +1,8 @@
 """The audit of a @view: a search for states that it merges although they behave differently.
 
-A view is the part of a state by which a search identifies it. Of all states with one view, only the first,
-their *representative*, is expanded; the others are *merged*. That is sound only if they behave alike. A view
-that forgets a variable `synced` may merge two states that agree in every property and in the views of their
-successors, and differ only two steps later. So `ViewAudit.find_doubt` makes four tests:
+Of all states with one view, only the first, their representative, is expanded. A view that forgets a variable
+`synced` may merge two states that agree in every property and in the views of their successors, and differ
+only two steps later. So `ViewAudit.find_doubt` makes four tests:
 
 1. It compares a sample of the merged states with their representatives: the values of the properties, and the
    views of the successors.
@@ -12,19 +11,7 @@ successors, and differ only two steps later. So `ViewAudit.find_doubt` makes fou
 3. That search must find no violation and no goal that the search with the view has missed.
 4. If that search ends, the model is small, and its liveness is checked without the view too.
 
-A difference gives a `Doubt`, which makes the verdict undecided. The tests are limited, so passing them proves
-nothing. Terms:
-
-* An *instance* is a step or property with its arguments, such as `read(c1)`. The engine has a decision tree
-  for each, so its number is called `tree`. An `EngineStep` is (tree, choices, successor).
-* `system` is the model as the engine runs it. If the model must refine another, `system.spec` is that
-  abstract model, and `abstract_state` maps a state to it.
-* `search` is the finished search with the view. Its `quotient` computes views, has the numbers of the
-  `merged` states, and finds a state's representative. The search without the view is called `unmerged`.
-* A search's `Report` has the number of states `stored` at each depth, and the `finding`, such as a violation,
-  with its `trace`. Its `stop` is "exhausted" if no state was left to expand.
-* A *goal* is a condition that should be reachable. A *bound* is the model's own limit on its states: a state
-  beyond it is neither expanded nor merged.
+The tests are limited, so passing them proves nothing. The search without the view is called `unmerged`.
 """
 
 from __future__ import annotations
@@ -72,8 +59,6 @@ _REMEDY: Final = "add what distinguishes them to the view"
 
 
 class ViewAudit:
-    """Looks for a state that behaves differently from the first state with its view."""
-
     def __init__(
         self, system: System, search: Search, quotient: Quotient, request: Request, budget: Budget
     ) -> None:
@@ -84,14 +69,13 @@ class ViewAudit:
         self._has_formulas = bool(system.trees(TEMPORAL))
 
     def find_doubt(self, report: Report) -> Doubt | None:
-        """Audit the view of the search that has ended with this report."""
         name, merged = self._quotient.name, self._quotient.merged
         if merged and self._quotient.is_always_none:
             return Doubt(f"{name} returns None in every state", "return what identifies a state")
         if self._request.audit == "none" or not merged:
             return None
         random = Random(self._request.seed)
-        merged = random.sample(merged, len(merged))  # a shuffled copy
+        merged = random.sample(merged, len(merged))
         sample = merged if self._request.audit == "all" else merged[: self._count_comparable()]
         if doubt := self._compare_all(map(self._search.state, sample)):  # test 1
             return doubt
@@ -129,7 +113,6 @@ class ViewAudit:
         return next(filter(None, map(self._compare, in_time)), None)
 
     def _search_without_view(self, starts: list[list[int]]) -> tuple[Search, Report]:
-        """Search breadth-first from these states, up to the limits at the top of this file."""
         system, spec, request = self._system, self._system.spec, self._request
         abstract = None if spec is None else (spec.rules, spec, spec.initial)
         search = Search(system.rules, system, starts, spec=abstract, direct=system.direct)
@@ -167,7 +150,6 @@ class ViewAudit:
             successors = [after for _, _, after in steps if not is_same_state(state, after)]
 
     def _describe_hidden(self, report: Report, unmerged_report: Report) -> str:
-        """Describe a violation or a goal that only the search without the view has found, if there is one."""
         instances = self._system.instances
         if unmerged_report.finding is not None:
             kind, tree, _ = unmerged_report.finding
@@ -200,11 +182,8 @@ class ViewAudit:
         return list(iter_steps(self._system, state, self._system.trees(*STEPS)))
 
     def _compare(self, state: State) -> Doubt | None:
-        """Return a doubt if a state differs from its representative, `first`, in a property or a step.
-
-        Three things must agree: the properties of the state, the outcomes of its steps, and which properties
-        of steps those steps violate. There is nothing to compare if no searched state has this view.
-        """
+        """Return a doubt if a state differs from its representative in a property, a step, or a step
+        property."""
         system, quotient = self._system, self._quotient
         number = quotient.find_representative(state)
         if number is None or not quotient.is_within_bounds(state):
@@ -247,7 +226,7 @@ class ViewAudit:
         An outcome is the successor's view. For safety it does not matter which step leads there: two states
         agree if one reaches a view by `retry` and the other by `send`. But if only `send` is fair, their
         liveness may differ. So for a step with fairness, the outcome also has the tree, and whether the step
-        *stutters*, that is, changes nothing. With temporal formulas, the outcome of every step has these.
+        stutters. With temporal formulas, the outcome of every step has these.
         """
         outcomes: dict[Hashable, int] = {}
         for tree, _, after in steps:

@@ -1,5 +1,8 @@
 """The wording of a result, and its export in formats for continuous integration.
 
-`headline`, `summary` and `caveats` give the first line, the rows of statistics and the warnings of a report.
-`Result` calls them. `junit` and `sarif` take a finished `Result`.
+headline.py   the first line
+summary.py    the rows of statistics
+caveats.py    the warnings
+junit.py      JUnit XML
+sarif.py      SARIF
 """

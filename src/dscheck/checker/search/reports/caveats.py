@@ -2,14 +2,6 @@
 
 For example, a model may hold only because a wrong guard keeps an action from ever being enabled. Warnings do
 not change the verdict, except that `--strict` turns "holds" into "undecided" if there is one.
-
-Terms:
-
-* A *goal* is a @sometimes property, which some reachable state should satisfy.
-* `result.walks` is the number of random walks, or None if the search was systematic.
-* `result.mistakes` are the lint's warnings about probable mistakes in the model.
-* `result.safety_formulas` are the temporal properties whose violations all show on a finite path. They are
-  checked like invariants, so the warnings about liveness do not apply to them.
 """
 
 from __future__ import annotations
@@ -24,10 +16,7 @@ from dscheck.common.verdict import Verdict
 
 
 def format_warnings(result: SearchOutcome) -> Iterator[str]:
-    """Yield the warnings in the order of the report.
-
-    A violation is real however little else was tested, so it gets no warnings about coverage.
-    """
+    """A violation is real however little else was tested, so it gets no warnings about coverage."""
     if result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
         yield from _warn_of_untested(result)
         yield from result.mistakes
@@ -35,7 +24,6 @@ def format_warnings(result: SearchOutcome) -> Iterator[str]:
         yield from _warn_of_variables(result)
     else:
         yield from result.mistakes
-    # A node of a model is only a name for its variables, so a copy of it is not a snapshot.
     if result.stored_copies:
         yield (
             f"a copy of a node is stored in {join_first(result.stored_copies)}, where it is the node "
@@ -51,23 +39,21 @@ def format_warnings(result: SearchOutcome) -> Iterator[str]:
     # dscheck itself may leave out properties. That matters only if nothing was found.
     if (omission := result.request.omission) is not None and result.finding is None:
         yield f"the verdict does not cover {omission.what}: {omission.remedy}"
-    if result.revision_note:  # another revision of the catalogue model may give another verdict
+    if result.revision_note:
         yield result.revision_note
     if result.checkpoint_error:
         yield f"the checkpoint {result.checkpoint} is out of date: {result.checkpoint_error}"
-    # The audit repeats runs of the methods, to detect state that is kept outside the variables.
     if result.request.audit == "all" and not result.audit_is_complete:
         yield f"the audit stopped early, after {plural(result.audited, 'run')}"
 
 
 def _warn_of_untested(result: SearchOutcome) -> Iterator[str]:
-    """Yield the goals, actions and properties that the search has not exercised."""
-    within = format_range(result)  # a phrase that says how far the search went
+    within = format_range(result)
     yield from (f"the goal {goal} was not reached{within}" for goal in result.unreached)
     if result.never_enabled:
         verb = "enabled" if result.walks is None else "taken"
         yield f"never {verb}{within}: {', '.join(result.never_enabled)}"
-    # A property is vacuous if it could not fail. That is unknown if the search stopped before any method ran.
+    # Whether a property is vacuous is unknown if the search stopped before any method ran.
     if result.python_calls or result.verdict is Verdict.HOLDS:
         yield from (f"{name} is vacuous: {reason}" for name, reason in result.vacuous)
     if result.verdict is Verdict.HOLDS and checks_nothing(result):
@@ -75,7 +61,6 @@ def _warn_of_untested(result: SearchOutcome) -> Iterator[str]:
 
 
 def _warn_of_liveness(result: SearchOutcome) -> Iterator[str]:
-    """Yield a warning if liveness was not checked on all runs."""
     if result.walks is not None:
         if liveness := [name for name in result.unchecked_liveness if name not in result.safety_formulas]:
             names = join_first(liveness)
@@ -86,7 +71,6 @@ def _warn_of_liveness(result: SearchOutcome) -> Iterator[str]:
     elif result.undecided_by_depth:
         yield "liveness needs all states, and was not decided: leave out --depth"
     elif result.is_partial and (liveness := _list_decided_liveness(result)):
-        # The search finished, but --depth or a @bound has cut off some runs.
         yield f"{join_first(liveness)}: only runs within the explored states were checked"
 
 
@@ -112,7 +96,6 @@ def _list_decided_liveness(result: SearchOutcome) -> list[str]:
 
 
 def _explain_unchecked(result: SearchOutcome) -> str:
-    # `merged` counts the states that were skipped because an earlier one has the same @view.
     if result.merged and result.is_finished:
         return "needs a view that keeps what the steps depend on"
     return "needs a finished search"

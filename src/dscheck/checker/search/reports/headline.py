@@ -1,23 +1,8 @@
 """The verdict of a search in one line, and the phrases for its scope.
 
-    TwoPhaseCommit holds in all its 56 states
-    Likes violates every_like_counts, after 4 steps
-    Raft is undecided: no violation in 1,000 states, then the state limit was reached
-
-`format_headline` is the entry point. The other reports use the same phrases.
-
-`result.stop` says why the search ended. It is "exhausted" if no state was left to expand, "depth" if that is
-so up to the depth limit, and "walks" after all requested random walks. Other values name a limit, a violation
-or an interrupt. After the first two, the search `is_finished`. Three things narrow the scope of "holds":
-
-* The depth limit. `frontier` counts the states that were not expanded, and `undecided_by_depth` has the
-  liveness properties that the limit leaves undecided.
-* The model's *bound*, a condition beyond which states are not expanded. `pruned` counts those.
-* The model's *view*, a function of the state. Of the states with the same view, only the first is expanded,
-  and `merged` counts the others. A counterexample `rests_on_view` if it is real only if such states behave
-  alike.
-
-A *goal* (`@sometimes`) is a condition that some state must satisfy, and `unreached` has those that none did.
+TwoPhaseCommit holds in all its 56 states
+Likes violates every_like_counts, after 4 steps
+Raft is undecided: no violation in 1,000 states, then the state limit was reached
 """
 
 from __future__ import annotations
@@ -38,7 +23,6 @@ _ADJECTIVES = {"linearizable": "linearizable", "sequentially_consistent": "seque
 
 
 def format_headline(result: SearchOutcome) -> str:
-    """Return the verdict and its scope in one line."""
     match result.verdict:
         case Verdict.HOLDS if checks_nothing(result):
             return f"{result.model}: no property was checked{format_scope(result)}"
@@ -55,8 +39,7 @@ def format_headline(result: SearchOutcome) -> str:
         case Verdict.UNDECIDED if result.undecided_by_depth:
             caveat = f"but a search with a depth limit cannot decide {join_first(result.undecided_by_depth)}"
             return f"{result.model} is undecided: no violation up to depth {result.depth}, {caveat}"
-        # The account lists what was checked. Its obstacle is a reason against "holds", such as that no
-        # property could fail. If the only reason is an unchecked liveness property, the next case names it.
+        # If the only reason is an unchecked liveness property, the next case names it.
         case Verdict.UNDECIDED if result.is_finished and (
             result.account.obstacle or not result.unchecked_liveness
         ):
@@ -100,22 +83,15 @@ def format_range(result: SearchOutcome) -> str:
 
 
 def _format_exceptions(result: SearchOutcome) -> str:
-    """Return ", apart from ..." for the properties that are false although the model holds.
-
-    A newer version of a catalogue model may add *advisory* properties and goals, which a user's existing
-    subclass need not satisfy. Any other goal that a complete search misses is a violation, so here
-    `unreached` has only advisory ones.
-    """
+    """Any other goal that a complete search misses is a violation, so here `unreached` has only advisory
+    ones."""
     missed = result.unreached if result.stop == "exhausted" else ()
     return format_exceptions((*result.failed_advisory, *missed))
 
 
 def _is_fully_checked(result: SearchOutcome) -> bool:
-    """Return whether all reported states were checked.
-
-    The symbolic engine may compute the reachable states without breadth-first levels, so that `depth` is
-    None. If such a search is stopped, it may not have checked its newest states.
-    """
+    """A symbolic search by saturation (`depth` is None) that is stopped may not have checked its newest
+    states."""
     return result.engine == "explicit" or result.depth is not None or result.stop == "exhausted"
 
 
@@ -124,7 +100,6 @@ def _format_partly_checked(result: SearchOutcome) -> str:
 
 
 def _format_extent(result: SearchOutcome) -> str:
-    """Describe how much an undecided search covered, and why it stopped."""
     extent = format_states(result)
     if result.walks is not None:
         extent += (
@@ -134,7 +109,6 @@ def _format_extent(result: SearchOutcome) -> str:
 
 
 def format_states(result: SearchOutcome) -> str:
-    """Return the number of states. After random walks, it may be an estimate or a lower bound."""
     if result.states_accuracy == "exact":
         return plural(result.states, "state")
     unit = 10 ** max(len(str(result.states)) - 2, 0)  # two significant digits
@@ -163,12 +137,6 @@ def _format_stop(result: SearchOutcome) -> str:
 
 
 def _format_violation(result: SearchOutcome) -> str:
-    """Return the headline of a violated or invalid model.
-
-    The finding's `kind` is usually the decorator of the property. `always` and `lemma` mark invariants, and
-    `recoverable` a condition that must stay reachable. `initial` and `refines` come from the comparison with
-    an abstract model.
-    """
     finding, model = result.finding, result.model
     assert finding is not None
     steps = len(result.trace.steps) if result.trace is not None else 0
@@ -205,16 +173,10 @@ def _format_violation(result: SearchOutcome) -> str:
 
 
 def _format_property(finding: Finding) -> str:
-    """Return the name of the violated property with its arguments."""
     return finding.name + (f" for {finding.arguments_text}" if finding.arguments_text else "")
 
 
 def _format_lasso(result: SearchOutcome) -> str:
-    """Describe a liveness counterexample: some steps, and then a cycle that repeats forever.
-
-    `trace.loop` is the number of steps before the cycle. With an empty cycle, the run stays in its last
-    state.
-    """
     trace = result.trace
     assert trace is not None
     assert trace.loop is not None

@@ -1,9 +1,4 @@
-"""Export of a result as JUnit XML, with one test case per property.
-
-The result is that of `dscheck explore`. Its `finding` is the violation that the search reports, if any. A
-*goal* is a property marked `@sometimes`, which some state must satisfy. A `Check` is one test case, and its
-*problem* is None if it passed.
-"""
+"""Export of a result as JUnit XML, with one test case per property."""
 
 from __future__ import annotations
 
@@ -30,7 +25,6 @@ def render_junit(result: Result) -> str:
 
 
 def _list_test_cases(result: Result) -> Iterator[Check]:
-    """Yield a case for each property, for deadlock, and for the search itself."""
     for checked in result.properties:
         problem = _find_problem(result, checked.name)
         yield Check(checked.name, problem, file=make_relative(checked.file), line=checked.line)
@@ -57,11 +51,8 @@ def _is_decided(result: Result, name: str) -> bool:
     """Return whether a property that is not violated was checked in full."""
     if _is_reached(result, name):
         return True
-    # A *vacuous* property could not fail in this search. It counts as undecided only if the result has
-    # `doubts`: reasons that keep its verdict from being "holds".
+    # A vacuous property counts as undecided only if the result has doubts.
     is_untested = bool(result.account.doubts) and name in dict(result.vacuous)
-    # Also open are goals that may yet be reached, liveness properties that were not checked on all runs, and
-    # those that a limit on the depth or a @bound leaves undecided.
     is_open = is_untested or name in (*result.unreached, *result.unchecked_liveness, *result.undecided)
     return result.is_finished and result.states > 0 and not is_open
 

@@ -1,8 +1,6 @@
 """Export of a result as SARIF 2.1.0 (OASIS 2020), which code hosts show at the property's source line.
 
-The input is the `Result` of a model check. Its `finding` is the violation or the error in the model, if any,
-and `undecided` has the reason for each property that was not decided. Its `account` lists what the verdict
-covers. SARIF's own "results" are called *entries* here. The steps of a counterexample become a code flow.
+SARIF's own "results" are called entries here. The steps of a counterexample become a code flow.
 """
 
 from __future__ import annotations
@@ -77,7 +75,7 @@ def _build_verdict_entry(result: Result) -> dict[str, Any]:
     }
     if finding is not None and result.trace is not None:
         flow: dict[str, Any] = {"threadFlows": [{"locations": _list_steps(result.trace)}]}
-        if finding.fairness is not None:  # a violation of liveness: say which actions were fair
+        if finding.fairness is not None:
             flow["message"] = {
                 "text": "\n".join(f"{fact.label}: {fact.text}" for fact in list_facts(finding))
             }
@@ -86,10 +84,7 @@ def _build_verdict_entry(result: Result) -> dict[str, Any]:
 
 
 def _list_steps(trace: Trace) -> list[dict[str, Any]]:
-    """Return all steps. The repeated rounds of a long trace are "unimportant", so a viewer may hide them.
-
-    A *fold* is such a range of steps, numbered from 1 and including its last.
-    """
+    """Return all steps. The repeated rounds of a long trace are "unimportant", so a viewer may hide them."""
     steps: list[dict[str, Any]] = [{"location": {"message": {"text": step.label}}} for step in trace.steps]
     for fold in list_folds(trace):
         for step in steps[fold.first - 1 : fold.last]:
@@ -98,7 +93,6 @@ def _list_steps(trace: Trace) -> list[dict[str, Any]]:
 
 
 def _locate(result: Result, place: Location | None) -> dict[str, Any]:
-    """Return the location of a line or, without one, the model's file."""
     file = place.file if place is not None else result.origin.file or result.origin.module
     location: dict[str, Any] = {"artifactLocation": {"uri": quote(make_relative(file))}}
     if place is not None:

@@ -1,22 +1,10 @@
 """The statistics of a search as rows of its report, and the result for each property.
 
-`format_summary` yields a label and a text for each row that applies:
-
-    covered   288 states, 1,145 transitions, 10 steps deep
-    visited   80 of them; the others differ only by a renaming of rm1, rm2, rm3
-    checked   consistent, transaction_commit
-    reached   all_commit after 10 steps, all_abort after 3 steps
-    cost      0.6 s
-
-Terms:
-
-* A state is *expanded* once its successors are computed. The `frontier` states were found, but not expanded.
-* A state is *past the bound*, or `pruned`, if a @bound method is false in it. It is not expanded.
-* A state is `merged` if a @view method, an abstraction of the state, gives the same as for an earlier state.
-* *Walks* are random runs, which replace the exhaustive search. `result.walks` is None for other searches.
-* `result.goals` are the @sometimes properties, each of which some state should satisfy.
-* `result.stop` is why the search ended, such as "exhausted", or the limit "depth", "time" or "walks".
-* `result.finding` is the violation, or None.
+covered   288 states, 1,145 transitions, 10 steps deep
+visited   80 of them; the others differ only by a renaming of rm1, rm2, rm3
+checked   consistent, transaction_commit
+reached   all_commit after 10 steps, all_abort after 3 steps
+cost      0.6 s
 """
 
 from __future__ import annotations
@@ -35,14 +23,13 @@ from dscheck.common.verdict import Verdict
 
 
 def format_summary(result: SearchOutcome, *, verbose: bool) -> Iterator[tuple[str, str]]:
-    """Yield the statistics as (label, text) rows."""
     yield from _format_covered(result)
     if result.verdict is Verdict.HOLDS and (checked := _list_checked(result)):
         yield "checked", ", ".join(checked)
     if result.verdict is Verdict.HOLDS and checks_nothing(result) and result.terminal_states:
         states = plural(result.terminal_states, "state")
         yield "terminal", f"{states} with no enabled step; --deadlock shows a run to the nearest"
-    if result.stuck:  # this goal is that of a violated @recoverable property, which must stay reachable
+    if result.stuck:
         yield "stuck", f"{plural(result.stuck, 'state')} cannot reach the goal"
     if result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
         yield from _format_skipped(result)
@@ -53,14 +40,13 @@ def format_summary(result: SearchOutcome, *, verbose: bool) -> Iterator[tuple[st
         yield "cluster", f"{plural(stats.workers, 'worker')}{lost}" if stats.workers else "not used"
     if result.request.accept_walks and result.walks is not None and result.finding is None:
         yield "accepted", _format_acceptance(result)
-    if result.race:  # the explicit and the symbolic engine both ran, and this text says which one won
+    if result.race:
         yield "engines", result.race
     if result.checkpoint and result.verdict is Verdict.UNDECIDED and not result.is_finished:
         yield "resume", f"dscheck resume {quote(result.checkpoint)}"
 
 
 def _format_covered(result: SearchOutcome) -> Iterator[tuple[str, str]]:
-    """Yield the numbers of states and transitions, and the effect of a reduction."""
     covered = [format_states(result)]
     if result.transitions is not None:
         covered.append(plural(result.transitions, "transition"))
@@ -80,7 +66,6 @@ def _format_covered(result: SearchOutcome) -> Iterator[tuple[str, str]]:
 
 
 def _format_skipped(result: SearchOutcome) -> Iterator[tuple[str, str]]:
-    """Yield the states whose successors were not computed, because of a limit or a @bound."""
     skipped = []
     if result.frontier and result.stop != "depth":  # at a depth limit, the verdict's scope gives this number
         skipped.append(f"{plural(result.frontier, 'state')} not yet expanded")
@@ -93,7 +78,6 @@ def _format_skipped(result: SearchOutcome) -> Iterator[tuple[str, str]]:
 
 
 def _format_goals_and_counts(result: SearchOutcome) -> Iterator[tuple[str, str]]:
-    """Yield the @sometimes properties that were reached, and the states of each @counted method."""
     reached = [
         goal.name if goal.depth is None else f"{goal.name} after {plural(goal.depth, 'step')}"
         for goal in result.goals
@@ -116,10 +100,6 @@ def _list_checked(result: SearchOutcome) -> list[str]:
 
 
 def _format_symmetry(stats: SymmetryStats, qualifier: str) -> Iterator[tuple[str, str]]:
-    """Yield the effect of symmetry reduction, and each reason why it was refused for some nodes.
-
-    Each of `stats.classes` is a group of interchangeable nodes. `qualifier` follows the number of states.
-    """
     if stats.classes:
         nodes = " and of ".join(map(", ".join, stats.classes))
         yield "visited", f"{stats.visited:,} {qualifier}; the others differ only by a renaming of {nodes}"
@@ -143,12 +123,7 @@ def _format_cost(result: SearchOutcome, verbose: bool) -> Iterator[tuple[str, st
 
 
 def _format_acceptance(result: SearchOutcome) -> str:
-    """Say whether `--accept-walks` gives the exit code 0, and why.
-
-    Walks cannot prove a property, so their verdict is undecided. The option accepts them if they are *clean*:
-    they ran to their number or time limit, tested something, and found no violation. There must also be no
-    `obstacle`, which is a reason to doubt any verdict.
-    """
+    """Say whether `--accept-walks` gives the exit code 0, and why."""
     if result.has_clean_walks:
         return "yes: the walks found no violation, which proves nothing about other runs"
     if result.stop not in ("walks", "time"):
@@ -157,10 +132,7 @@ def _format_acceptance(result: SearchOutcome) -> str:
 
 
 def describe_property(result: SearchOutcome, checked: CheckedProperty) -> Row:
-    """Return a property's row on the HTML page of a search without a violation.
-
-    `role` selects the row's style. A property is *vacuous* if it could not have failed in this search.
-    """
+    """Return a property's row on the HTML page of a search without a violation."""
     if any(goal.name == checked.name and goal.reached for goal in result.goals):
         status, role = "reached", "good"
     elif checked.name in result.unreached:

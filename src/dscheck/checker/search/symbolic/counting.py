@@ -1,8 +1,4 @@
-"""Count the states and transitions of a finished symbolic search for its report, as far as time allows.
-
-A *node* is a node of a decision diagram. A `tree` is the number of a step with its arguments, such as
-`read(c1)`. `rules.dependencies()` has an entry for each run of an enabled step that Python has recorded.
-"""
+"""Count the states and transitions of a finished symbolic search for its report, as far as time allows."""
 
 from __future__ import annotations
 
@@ -77,11 +73,7 @@ class ReportBuilder:
     def _count_transitions(
         self, space: StateSpace, expanded: StateSet, nodes: int
     ) -> tuple[list[int | None], list[int | None]]:
-        """Return, by tree, how often it was taken and in how many states. None means at least once.
-
-        Raises:
-            Aborted: a limit was reached, or the search was interrupted.
-        """
+        """Return, by tree, how often it was taken and in how many states. None means at least once."""
         diagrams = space.diagrams
         dependencies = self._system.rules.dependencies()
         is_cheap = nodes * len(dependencies) <= _MAX_COUNTING_COST

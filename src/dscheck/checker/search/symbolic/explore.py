@@ -1,15 +1,8 @@
-"""The driver of a symbolic search, which handles sets of states as decision diagrams.
-
-`SymbolicSearch.run` begins with a short explicit search, the warm-up, which learns what most steps do. Then
-it computes the reachable states in one of two ways:
+"""The driver of a symbolic search. After a warm-up, it computes the reachable states in one of two ways:
 
 * Breadth-first, with one set (layer) for each depth. That gives depths and shortest counterexamples.
 * By saturation, which applies the steps in the order that suits the diagram. That is usually faster, but
   gives no paths. So if it finds a violation, a breadth-first search follows, to find the counterexample.
-
-The `StateSpace` applies the model's steps to sets of states. A *goal* is a predicate that must hold in some
-reachable state, and `tree` is its number. A `finding` is a violation. `stop` says why a search ended:
-"exhausted" if it is complete, "violation", "interrupted", or the name of a limit.
 """
 
 from __future__ import annotations
@@ -38,8 +31,6 @@ if TYPE_CHECKING:
 
 
 class SymbolicSearch:
-    """One symbolic search: breadth-first if depths are needed, otherwise by saturation."""
-
     def __init__(self, system: System, request: Request) -> None:
         self._system, self._request = system, request
         self._progress: Callable[[dict[str, int]], None] | None = None
@@ -48,7 +39,6 @@ class SymbolicSearch:
     def run(
         self, seconds: float | None, memory: int | None, progress: Callable[[dict[str, int]], None] | None
     ) -> SymbolicReport:
-        """Search within the time and memory limits."""
         self._progress, self._budget = progress, Budget(Limits(seconds=seconds, memory=memory))
         is_layered = self._is_layered()
         try:
@@ -68,7 +58,6 @@ class SymbolicSearch:
         return StateSpace(self._system, self._budget, self._report_progress if self._progress else None)
 
     def _is_layered(self) -> bool:
-        """Return whether to search breadth-first: as the user has chosen, or else if an option needs it."""
         request, model = self._request, self._system.model
         if request.layers is not None:
             return request.layers
@@ -82,7 +71,6 @@ class SymbolicSearch:
     # -- breadth first
 
     def _search_by_layers(self, space: StateSpace, depth: int | None) -> SymbolicReport:
-        """Search breadth-first, up to `depth` if that is given."""
         layers = LayeredSearch(space, self._create_refinement(space), deadlock=self._request.deadlock)
         stop = _run_until_halted(lambda: layers.run(depth, self._request.states))
         space.set_limits(None)  # construct the trace without limits
@@ -100,7 +88,6 @@ class SymbolicSearch:
         goals = [(tree, layers.goals[tree]) for tree in sorted(layers.goals)]
 
         def path(index: int) -> list[EngineStep]:
-            """Return a shortest path to a state in which `goals[index]` holds."""
             tree, level = goals[index]
             return trace_back(space.diagrams, layers.sets[: level + 1], space.reached[tree])
 
@@ -132,7 +119,7 @@ class SymbolicSearch:
         if stop == "exhausted":
             stop = _run_until_halted(lambda: self._check_transitions(space, saturation.states, refinement))
         if stop == "violation":
-            report = self._search_by_layers(self._create_space(), None)  # BFS gives a shortest counterexample
+            report = self._search_by_layers(self._create_space(), None)
             # A limit may stop that second search before it reaches the violation, which still exists.
             return replace(report, has_untraced_violation=report.finding is None)
         return self._reports.build(

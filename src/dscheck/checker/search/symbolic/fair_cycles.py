@@ -1,11 +1,6 @@
-"""Find the fair runs that stay within a set of states, and extract one as a *lasso*: a path and a cycle.
+"""Find the fair behaviours that stay within a set of states, and extract one as a lasso.
 
-A cycle a -> b -> a is unfair if a weakly fair step is enabled in both a and b but never taken, or a strongly
-fair step in either. A `tree` is the number of a step with its arguments, such as `read(c1)`.
-
-A path is a list of (tree, choices, the state after the step), whose first entry has only the start state. So
-it has length 1 if its start is already in the target, and it is empty if there is no path.
-`preimage(within, target, tree)` returns the states of `within` with such a step into `target`.
+A path has length 1 if its start is already in the target, and is empty if there is no path.
 """
 
 from __future__ import annotations
@@ -26,7 +21,6 @@ if TYPE_CHECKING:
 class _Lasso(NamedTuple):
     path: list[EngineStep]
     loop: int
-    """The number of steps before its cycle."""
 
 
 class _Obligation(NamedTuple):
@@ -66,9 +60,7 @@ class FairCycles:
         start. If it cannot return, it has left the strongly connected component of its start, and a new cycle
         starts where it is. That can happen only finitely often, since no path leads back to a component.
 
-        Suppose that the path ends in a, and that fairness requires the step a -> b. If b leads back to a, the
-        cycle is a -> b -> a. If not, a -> b becomes part of the path before the cycle, which then starts at
-        b. Obligations are recomputed after each extension, because new states may enable further fair steps.
+        Obligations are recomputed after each extension, because new states may enable further fair steps.
         """
         loop = len(path) - 1
         while True:
@@ -120,7 +112,7 @@ class FairCycles:
         last = state_at(steps, -1) if steps else state
         if steps and not diagrams.intersection(diagrams.states([last]), exempt):
             assert tree is not None, "without a step, the path ends in an exempt state"
-            # The step may have several outcomes, each with its choices (`picks`). Take one that stays.
+            # The step may have several outcomes. Take one that stays.
             options = (
                 (picks, diagrams.states([after]))
                 for picks, after in iter_successors(self._system, tree, last)

@@ -1,18 +1,7 @@
 """Symbolic breadth-first search, which gives exact depths and shortest counterexamples.
 
-Level 0 is the set of initial states, and level n + 1 has the successors of level n that are in no earlier
-level. Each level is one decision diagram, and is checked as a whole: first its states, and then the steps
-from them. The levels are kept, so that `paths.trace_back` can find a way from the start to a violation.
-
-A finding is (kind, tree, picks), as in an explicit search. `tree` is the number of the step or property with
-its arguments, or -1 if none applies, and `picks` are the indices that its `choose` calls took. The kinds
-are "always" for an invariant, "fault" for an exception, "deadlock", "every_step" for a property of steps, and
-two for a refinement: "initial" and "refines", for an initial state or a step that the abstract model lacks.
-
-The model's methods are Python, so the engine has to learn their behaviour. `space.cover(states)` runs them
-until their results are known for all these states, and returns the violations and exceptions there. A *goal*
-is a condition that some state should satisfy, and `space.reached` has those that `cover` has found true. A
-*bound* is a condition of the model outside which states are checked, but not expanded.
+Each level is one decision diagram, and is checked as a whole: first its states, and then the steps from them.
+The levels are kept, so that `paths.trace_back` can find a way from the start to a violation.
 """
 
 from __future__ import annotations
@@ -32,15 +21,10 @@ if TYPE_CHECKING:
 
 
 class LayeredSearch:
-    """A breadth-first search that keeps the set of states of each level.
-
-    Raises:
-        Aborted: the initial set could not be built within the limits.
-    """
+    """Creating it raises Aborted if the initial set cannot be built within the limits."""
 
     def __init__(self, space: StateSpace, refinement: Refinement | None, *, deadlock: bool) -> None:
         self._space, self._refinement, self._deadlock = space, refinement, deadlock
-        """`deadlock` says whether deadlocks are violations."""
         self.sets: list[StateSet] = []
         """The states of each level."""
         self.levels: list[int] = []
@@ -48,9 +32,7 @@ class LayeredSearch:
         self.checked_depth = -1
         """The deepest level that was checked completely."""
         self.pruned = 0
-        """States not expanded because a @bound is false there."""
         self.frontier = 0
-        """States found but not expanded."""
         self.visited: StateSet = space.initial_states()
         self.expanded: StateSet = space.diagrams.states([])
         self.goals: dict[int, int] = {}
@@ -133,7 +115,6 @@ class LayeredSearch:
         return self._space.system.instances[tree].kind in STEPS
 
     def _check_transitions(self, states: StateSet, level: int) -> None:
-        """Check the steps from a level for exceptions, deadlocks, @every_step properties and refinement."""
         space = self._space
         violation = pick_first_violation(space.cover(states))
         if violation is not None:

@@ -1,20 +1,10 @@
 """Symbolic liveness checking: fair-cycle detection and goal reachability (AG EF) on the reachable set.
 
-`@leads_to` with the conditions (requested, granted) is violated by a fair run that reaches a state with a
-request, and from there stays forever among the states without a grant. Every liveness property has such a
-*goal* (here, granted), and is violated by a fair run of this form:
+A liveness property is violated by a fair behaviour without its goal; see `_check_fair_cycles`. A @recoverable
+needs no fairness: it is violated by a state from which no path reaches the goal.
 
-    eventually          a run that never has the goal
-    leads_to            a run that never has the goal from some request on
-    always_eventually   a run that never has the goal from some state on
-    eventually_always   a run that lacks the goal infinitely often
-
-`FairCycles` computes the states of such runs, as a set, and extracts a lasso: a path whose last steps repeat
-forever. `@recoverable` needs no fairness: it is violated by a state from which no path reaches the goal.
-
-Only *expanded* states, those whose successors were computed, are used. A run that leaves them, at a depth
-limit or a @bound, is no counterexample. A `tree` is the number of a property with its arguments.
-`states_reaching(within, target)` returns the states of `within` with a path to `target` inside `within`.
+Only expanded states are used. A behaviour that leaves them, at a depth limit or a @bound, is no
+counterexample.
 """
 
 from __future__ import annotations
@@ -40,7 +30,6 @@ if TYPE_CHECKING:
     from dscheck.checker.search.symbolic.report import ReachedSets
 
 
-# A liveness property evaluates to a bit mask: GOAL, and TRIGGER for the first condition of a @leads_to.
 _WITH_GOAL = (GOAL, GOAL | TRIGGER)
 _WITH_TRIGGER = (TRIGGER, GOAL | TRIGGER)
 _WITH_TRIGGER_ONLY = (TRIGGER,)
@@ -59,11 +48,8 @@ def check_liveness(
 ) -> LivenessResult:
     """Check the liveness properties up to the first violation.
 
-    `bounded` says that a @bound has cut off some runs. A property may then pass only because no run that
-    could violate it is left. So evidence is collected for each property, from which `find_untested` lists
-    those that remain undecided.
-
-    If the limit of `seconds` or `memory` aborts the check, the result names the properties that are left.
+    `bounded` says that a @bound has cut off some behaviours, so that `BoundEvidence` is needed. If a limit
+    aborts the check, the result names the properties that are left.
     """
     space, system = reached.space, reached.space.system
     space.set_limits(seconds, memory, progress and (lambda nodes: progress({"nodes": nodes})))
@@ -72,9 +58,7 @@ def check_liveness(
     bound_evidence: dict[int, BoundEvidence] = {}
     fair = cache(partial(_find_fair_states, reached))
     try:
-        # A handler that takes batches of messages needs extra steps that express its fairness. The search did
-        # not have those, so `cover_trees` runs them in Python for the expanded states. `prepare` loads the
-        # known steps into the diagrams; with `stops=False`, a violated invariant aborts no operation.
+        # The search did not have the fair steps of batch handlers, so their rules must be learned now.
         if system.trees(*NEED_FAIRNESS) and (added := system.add_batch_fairness()):
             space.prepare(stops=False)
             space.cover_trees(reached.expanded, added)
@@ -98,15 +82,7 @@ def check_liveness(
 
 
 def _collect_bound_evidence(reached: ReachedSets, tree: int, fair: Callable[[], StateSet]) -> BoundEvidence:
-    """Return the facts that show whether a property could have failed within the @bound.
-
-    * `has_goal`: the goal holds in some state.
-    * `has_cause`: the first condition of a @leads_to holds in some state. Other properties need no cause.
-    * `has_witness`: some fair run stays within the bound, from such a cause if there is one. For
-      @recoverable: every state has a path to the goal within the bound.
-
-    `fair` returns the cached result of `_find_fair_states`.
-    """
+    """`fair` returns the cached result of `_find_fair_states`."""
     diagrams, expanded = reached.space.diagrams, reached.expanded
     kind, goal = reached.space.system.instances[tree].kind, _select_states(reached, tree, _WITH_GOAL)
     if kind == "recoverable":
@@ -197,7 +173,6 @@ def _select_states(reached: ReachedSets, tree: int, masks: tuple[int, ...]) -> S
 def _build_violation(
     reached: ReachedSets, tree: int, path: list[EngineStep], loop: int | None
 ) -> LivenessResult:
-    """Execute a counterexample in Python, and explain it. The steps after the first `loop` repeat."""
     system = reached.space.system
     path = reexecute(system, path)
     assert loop is None or is_violation(system, tree, path, loop), "the lasso must be valid in Python"

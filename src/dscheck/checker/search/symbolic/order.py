@@ -1,8 +1,7 @@
 """Chooses the order of the variables in a decision diagram, by single-linkage clustering.
 
-A diagram is small if variables that depend on each other are adjacent. The variables are *slots*, the
-numbered parts of a state. The evidence of a dependence is a *footprint*: the slots that one run of a step
-reads or writes. If one step uses slots 0 and 2, and another 1 and 3:
+A diagram is small if state slots that depend on each other are adjacent. The evidence of a dependence is a
+footprint that has both. If one step uses slots 0 and 2, and another 1 and 3:
 
     >>> order_by_footprints([(0, 2), (1, 3)], slots=4)
     [0, 2, 1, 3]
@@ -31,12 +30,10 @@ Edges = Sequence[tuple[int, ...]]
 
 
 def order_by_rules(rules: Rules) -> list[int]:
-    """Return the variable order for `rules`, the engine's store of the footprints that are known so far."""
     return order_by_footprints((slots for _, slots in rules.dependencies()), rules.slot_count())
 
 
 def order_by_footprints(footprints: Iterable[Sequence[int]], slots: int) -> list[int]:
-    """Return the variable order of the slots 0 to `slots` - 1."""
     edges = sorted({tuple(edge) for edge in footprints if len(edge) > 1})
     if not edges:
         return list(range(slots))
@@ -46,11 +43,9 @@ def order_by_footprints(footprints: Iterable[Sequence[int]], slots: int) -> list
 def cluster_slots(edges: Edges, slots: int) -> list[int]:
     """Order the slots by joining the pairs with the highest affinity first.
 
-    A *row* is an ordered cluster. Each slot starts in a row of its own. Each pair of slots then joins their
-    two rows, unless they are in one already. The rows that remain at the end are concatenated.
-
-    The *degree* of a slot is the number of footprints that have it. A footprint of n slots gives each of its
-    pairs 1 / (n - 1), divided by the geometric mean of the two degrees.
+    Each slot starts in an ordered cluster (`row`) of its own, and each pair then joins its two clusters. A
+    footprint of n slots gives each of its pairs the affinity 1 / (n - 1), divided by the geometric mean of
+    the numbers of footprints that have either slot.
     """
     degrees = Counter(slot for edge in edges for slot in edge)
     affinity: dict[tuple[int, int], float] = defaultdict(float)

@@ -1,15 +1,7 @@
 """Extraction of concrete paths from sets of states, and their validation in Python.
 
-A symbolic search knows only the set of states at each depth, a *layer*, and not how each was reached. So a
-path is found backwards: from the last state to any predecessor in the layer before it, and so on.
-
-A *path* is a run as the engine gives it: a list of (tree, picks, the state after the step), whose first entry
-holds only the first state. `tree` is the number of an *instance*: a step or property with its arguments, such
-as `read(c1)`. `picks` has the index of the option that each `choose` call took.
-
-A single state is a list of integers, which encode the values of the variables. `Diagrams` has the operations
-on sets of states. The search computes successors from steps that it has *learned* by recording runs of the
-methods, so `reexecute` confirms a path by running the methods themselves.
+A symbolic search knows only the set of states at each depth, and not how each was reached. So a path is found
+backwards: from the last state to any predecessor in the layer before it, and so on.
 """
 
 from __future__ import annotations
@@ -36,7 +28,7 @@ def trace_back(diagrams: Diagrams, layers: Sequence[StateSet], state: list[int])
         tree, picks, before = predecessor
         steps.append((tree, picks, state))
         state = before
-    steps.append((-1, [], state))  # no step leads to the first state
+    steps.append((-1, [], state))
     return steps[::-1]
 
 
@@ -57,15 +49,9 @@ def find_path(space: StateSpace, start: StateSet, targets: StateSet, within: Sta
 
 
 def reexecute(system: System, path: Sequence[EngineStep]) -> list[EngineStep]:
-    """Execute a path in Python, and return it with the resulting states.
-
-    Raises:
-        HiddenState: a step behaves differently than when it was learned, so it depends on something outside
-            the model's state.
-    """
+    """Confirm a path by running its methods. Raises HiddenState if a step differs from its rule."""
     taken = [path[0]]
     for tree, picks, expected in path[1:]:
-        # `state_at(taken, -1)` is the last state so far, and `occurrence` says how the method ended.
         after, occurrence = system.apply_step(tree, state_at(taken, -1), picks)
         if not occurrence.enabled or occurrence.exception is not None or not is_same_state(after, expected):
             raise hidden_state_error(system.instances[tree], "running it again gave a different result")

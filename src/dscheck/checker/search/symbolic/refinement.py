@@ -1,7 +1,6 @@
 """Symbolic refinement checking: every step must map to a step of the abstract model, or stutter.
 
-The mapping is the model's @refines method, and the abstract model is called `spec`. All steps from a set of
-states are checked at once:
+All steps from a set of states are checked at once:
 
 1. Extend each state by its abstract state.
 2. Take all steps, which leave that extension as it is.
@@ -16,14 +15,9 @@ For example, with the mapping `total = x + y`:
     2            1  1  1
     3            1  1  1             2
 
-A state is a list of integers. Zeros at its end do not matter: `trim_state` removes them for comparisons, and
-`pad_state` adds them. A pair is one list, in which the value of each variable before the step is followed by
-that after it, as in [a before, a after, b before, b after].
-
-`space.diagrams` is the engine, which keeps sets of states as decision diagrams. It cannot run Python, so it
-knows a method only in the cases that it has *learned*, by Python running the method and reporting the result.
-A *tree* has the learned cases of one method with its arguments. The steps of the abstract model are learned
-on demand: a remaining pair is a violation only once Python has run all steps from its first state.
+A pair is one list, in which the value of each state slot before the step is followed by that after it, as in
+[a before, a after, b before, b after]. The steps of the abstract model are learned on demand: a remaining
+pair is a violation only once Python has run all steps from its first state.
 """
 
 from __future__ import annotations
@@ -43,8 +37,6 @@ _BEFORE, _AFTER = 0, 1
 
 
 class Refinement:
-    """Checks sets of concrete steps against the abstract model."""
-
     def __init__(self, space: StateSpace) -> None:
         assert space.system.spec is not None, "only a model with a mapping has an abstract one"
         self._space, self._spec = space, space.system.spec
@@ -82,7 +74,6 @@ class Refinement:
         source_only = [0 if index % 2 else value for index, value in enumerate(pair)]
         predecessor = diagrams.find_predecessor(before, after, source_only)
         assert predecessor is not None, "every successor has a predecessor in the set"
-        # `picks` are the alternatives that the step takes at nondeterministic choices.
         tree, picks, state = predecessor
         return state, (tree, picks, after)
 
@@ -111,11 +102,7 @@ class Refinement:
         self._space.cover_trees(states, self._space.system.trees("refines"))
 
     def _learn_updates(self) -> bool:
-        """Learn the missing results of updates in the abstract model. Return whether any were missing.
-
-        The engine keeps an update such as `+= 1` as a table from old to new values. The last subtraction has
-        noted the old values that these tables lack.
-        """
+        """Learn the results of blind updates that the last subtraction lacked; return False if none."""
         missing = self._space.diagrams.missing_in_spec()
         self._spec.learn_updates(missing)
         return bool(missing)
@@ -126,6 +113,5 @@ class Refinement:
             return False
         self._queried.add(trim_state(abstract))
         state = pad_state(abstract, self._spec.rules.slot_count())
-        # Run every step of the abstract model in this state. The empty list fixes none of its choices.
         self._spec.learn([(tree, state, []) for tree in self._spec.trees(*STEPS)])
         return True

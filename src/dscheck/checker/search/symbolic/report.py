@@ -1,12 +1,4 @@
-"""The report of a symbolic search, in the same form as the engine's report of an explicit one.
-
-An *instance* is a step or property with its arguments, such as `read(c1)`. The engine has a decision tree for
-each, so its number is called `tree`. A `slot` is a part of the state, such as a variable.
-
-A symbolic search stores sets of states as decision *diagrams*. It works breadth-first, one *level* (depth) at
-a time, or by *saturation*, which applies the steps in another order and so knows no depths. A state is
-*expanded* once its successors are computed. A *goal* is a condition that some reachable state should satisfy.
-"""
+"""The report of a symbolic search, in the same form as the engine's report of an explicit one."""
 
 from __future__ import annotations
 
@@ -26,10 +18,8 @@ class ReachedSets:
     """The final sets of a search."""
 
     space: StateSpace
-    """The owner of the diagrams, which has the operations on these sets."""
     states: StateSet
     expanded: StateSet
-    """The states whose successors were computed."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -37,11 +27,8 @@ class SymbolicReport:
     """The counterpart of `dscheck._engine.Report`. None means unknown; saturation gives no depths."""
 
     stop: str
-    """Why the search ended: exhausted, depth, violation, states, time, memory or interrupted."""
     finding: EngineFinding | None
-    """The violation, if there is one: its kind, and the tree and choices of the method that failed."""
     trace: Sequence[EngineStep]
-    """The path to the finding."""
     states: int
     transitions: int | None
     depth: int | None
@@ -49,9 +36,7 @@ class SymbolicReport:
     levels: Sequence[int]
     """The number of states at each depth."""
     frontier: int
-    """States that were found but not expanded."""
     pruned: int
-    """States that were not expanded because a @bound is false there."""
     ended: int | None
     """Expanded states without a successor."""
     taken: Sequence[int | None]

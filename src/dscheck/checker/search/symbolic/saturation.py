@@ -3,14 +3,8 @@
 Saturation applies the steps to a decision diagram from the bottom up, each up to its fixed point. The
 diagrams then stay much smaller than in a breadth-first search, but depths are lost.
 
-The engine can apply only *rules*: runs of the model's methods that Python has recorded. If none of a method's
-rules applies to a state, that state is a *gap*. So the search proceeds in rounds: saturate with the known
-rules, run Python on the gaps in the resulting set, and repeat. It ends when the set is closed under the
-rules, and has no gap. A *node* is a node of a diagram here.
-
-An operation on diagrams stops as soon as a known rule shows a violation, but does not return the state. `run`
-then raises `Aborted("found")`. The random walks that help to learn rules may find a violation too, and `run`
-then returns "violation".
+The search proceeds in rounds: saturate with the known rules, run Python on the gaps in the resulting set, and
+repeat. It ends when the set is closed under the rules, and has no gap.
 """
 
 from __future__ import annotations
@@ -27,9 +21,8 @@ if TYPE_CHECKING:
 _MAX_REORDER_NODES: Final = 10_000
 """The size of a diagram that decides how its variable order is improved between rounds.
 
-A variable of the diagram is a *slot*: one cell of the state. New rules may add slots. Below this size, the
-order is computed again from the rules if they have done so. From this size on, the diagram is sifted: each
-variable is moved to its best position.
+Below this size, the order is computed again if new rules have added state slots. From this size on, the
+diagram is sifted.
 """
 
 _FIRST_ROUND_NODES: Final = 1 << 20
@@ -46,8 +39,6 @@ _MIN_NODES_FOR_WALKS: Final = 1 << 17
 
 
 class Saturation:
-    """A reachability search that does not track depths."""
-
     def __init__(self, space: StateSpace) -> None:
         self._space = space
         self.states: StateSet = space.initial_states()
@@ -92,7 +83,6 @@ class Saturation:
         otherwise "learned".
         """
         space, diagrams = self._space, self._space.diagrams
-        # `hits` has (kind, method instance, choices, example state) for each gap, among other things.
         diagrams.probe(self.states)
         hits = diagrams.probe_hits(self.states)
         if not space.learn(self.states, hits):

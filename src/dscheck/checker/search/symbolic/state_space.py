@@ -1,18 +1,8 @@
 """Operations on sets of states, which run the model's methods wherever their behaviour is not known yet.
 
-The engine keeps a set as a decision diagram, and can apply only *rules* to it: recorded runs of methods, each
-of which holds for all states that agree in what it read. If `tick` has run only with x = 0, the states with x
-= 1 are a *gap* in its rules. The engine finds one example state for each gap, and Python runs the method
-there. A set without gaps is *covered*, and only then are its successors and properties exact.
-
-An update such as `x += 1` does not count as a read of x, so one rule serves for all values of x. The engine
-has a table from the old value to the new one instead. `diagrams.missing` returns the entries that an
-operation needed but did not find, and Python computes those too.
-
-An *instance* is a step or property with its arguments, such as `read(c1)`. The engine has a decision tree for
-each, so its number is called `tree`. `picks` are the indices that its `choose` calls took. The `System` is
-the compiled model: `system.learn` runs methods and records their rules, and `system.trees(kind)` lists the
-instances of the methods with one decorator, such as @bound. A single state is a list of integers.
+If `tick` has run only with x = 0, the states with x = 1 are a gap. The engine finds one example state for
+each gap, and Python runs the method there. Python also computes the entries that an operation has lacked in
+the table of a blind update (`diagrams.missing`).
 
 `diagrams.select(states, trees, result)` returns the states in which at least one of the trees has this
 result. So with `_FALSE`, it returns those that violate at least one of the predicates.
@@ -37,13 +27,12 @@ _NODE_MEMORY_SHARE: Final = 0.3
 """The rest of the memory is for caches, and for tables that exist twice while they are resized."""
 _DEFAULT_NODE_BYTES: Final = 1 << 33
 _FALSE: Final = 0
-"""The result of a predicate that is false."""
 
 Hits = list[tuple[str, int, list[int], list[int]]]
-"""The results of *probing* a set, that is, of applying the rules to its states.
+"""The results of probing a set, that is, of applying the rules to its states.
 
-Each is (kind, tree, picks, an example state). The kind is "gap" if no rule applies to the state, "violated"
-for a false invariant, "raised" for an exception, or "reached" for a true goal (a @sometimes property).
+Each is (kind, tree, picks, an example state). The kind is "gap", "violated" for a false invariant, "raised"
+for an exception, or "reached" for a true goal.
 """
 
 
@@ -144,18 +133,15 @@ class StateSpace:
     # -- operations on covered sets
 
     def select_outside_bounds(self, states: StateSet) -> StateSet:
-        """Return the states in which a @bound is false. A search does not expand those."""
         return self.diagrams.select(states, self.system.trees("bound"), _FALSE)
 
     def select_within_bounds(self, states: StateSet) -> StateSet:
         return self.diagrams.difference(states, self.select_outside_bounds(states))
 
     def count_by_predicate(self, states: StateSet) -> list[int | None]:
-        """Return the number of states that satisfy each @counted method."""
         instances, trees = self.system.instances, self.system.trees(COUNTED)
         groups = [[tree for tree in trees if instances[tree].name == name] for name in self.system.counted]
-        # A group has the instances of one method. In a state in which an instance is true, its result is not
-        # always 1, but the position of its method in `system.counted`, counted from 1.
+        # A true instance of a @counted method gives the position of that method in `system.counted`, from 1.
         return [
             self.count(self.diagrams.select(states, group, 1 + index)) for index, group in enumerate(groups)
         ]
@@ -167,7 +153,6 @@ class StateSpace:
         return self.diagrams.select(terminal, ends, _FALSE) if ends else terminal
 
     def select_terminal(self, states: StateSet) -> StateSet:
-        """Return the states without an enabled step."""
         return self.diagrams.difference(states, self.diagrams.enabled(states))
 
     def compute_successors(self, states: StateSet) -> StateSet:
@@ -181,16 +166,11 @@ class StateSpace:
             self.prepare(stops=False)
 
     def count(self, states: StateSet) -> int:
-        """Return the number of states in a set."""
         return self.diagrams.count(states)
 
 
 def pick_first_violation(hits: Hits) -> tuple[EngineFinding, list[int]] | None:
-    """Return the violation with the lowest tree and picks, and its state. `hits` is a result of `cover`.
-
-    The violation is (kind, tree, picks). Its kind is "always" for a false invariant, and "fault" for an
-    exception in the model's code.
-    """
+    """Return the violation with the lowest tree and picks, and its state. `hits` is a result of `cover`."""
     if not hits:
         return None
     kind, tree, picks, state = min(hits, key=lambda hit: hit[1:3])

@@ -1,17 +1,12 @@
 """Symbolic checking of @every_step properties.
 
 Such a property reads two states, as in `self.term >= before(lambda: self.term)`. But a decision diagram holds
-single states, not pairs. So the property is split into a chain of parts, called *trees*, which read the state
-before the step and the state after it in turn. The result of a tree is false, true, or the number of the tree
-that continues.
+single states, not pairs. So the property is split into a chain of decision trees, which read the state before
+the step and the state after it in turn.
 
 In the example, one tree divides the source states by their term. For those with term 2, the next tree is
 evaluated on their successors, and is false where the term is less than 2. In general, the sets of sources and
 targets are narrowed in turn, by each result of each tree, until a result is false.
-
-A tree is given by its number. It is a decision tree, which is learned on demand by running the model's Python
-code, and its results are its leaves. A step is (the number of its action, `picks`, the state after it), where
-`picks` are the options that its `choose` calls took.
 """
 
 from __future__ import annotations
@@ -71,8 +66,8 @@ def _iter_violations(space: StateSpace, tree: int, steps: _Steps, *, is_after: b
     `is_after` says whether this tree reads the state after the step, rather than the one before.
     """
     states = steps.after if is_after else steps.before
-    space.prepare(stops=False)  # loads the newly learned trees and variables into the diagrams
-    space.cover_trees(states, [tree])  # learns this tree for all these states
+    space.prepare(stops=False)
+    space.cover_trees(states, [tree])
     # The leaves from DISABLED (-1) down are no results, but a failed guard or an exception.
     results = {leaf for _, leaf in space.system.rules.footprints(tree) if leaf > DISABLED}
     remaining = states

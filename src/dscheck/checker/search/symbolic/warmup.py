@@ -1,8 +1,7 @@
 """Warm-up of a symbolic search: a short explicit search and random walks learn most rules in advance.
 
-A *rule* is a recorded run of one of the model's methods, which applies to all states that agree in what it
-read. A symbolic search can learn missing rules too, but must then repeat operations on large decision
-diagrams. Single states are much cheaper. The walks come in batches, and end once they learn next to nothing.
+A symbolic search can learn missing rules too, but must then repeat operations on large decision diagrams.
+Single states are much cheaper. The walks come in batches, and end once they learn next to nothing.
 """
 
 from __future__ import annotations
@@ -38,13 +37,9 @@ def warm_up(
 ) -> bool:
     """Explore explicitly from `states`, and return whether a violation was found.
 
-    `system` is the model as the engine runs it, and collects the rules. They save calls of Python later, and
-    determine the order of the variables in the decision diagrams. A violation is not reported here: the
-    caller's search finds it again. Nothing deeper than `depth` is visited, because the caller's search will
-    not need those rules, and an unbounded model has no end of them.
-
-    Raises:
-        KeyboardInterrupt: the search was interrupted.
+    The rules also determine the order of the variables. A violation is not reported here: the caller's search
+    finds it again. Nothing deeper than `depth` is visited, because the caller's search will not need those
+    rules, and an unbounded model has no end of them.
     """
     budget = Budget(Limits(seconds=seconds))
     search = Search(system.rules, system, states)

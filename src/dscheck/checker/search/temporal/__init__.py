@@ -1,5 +1,9 @@
 """Liveness properties and temporal formulas, checked on the graph of all reachable states.
 
-The engine searches for the fair cycles. `liveness` calls it, and interprets its report. For a @temporal
-property, `formulas` prepares the engine's input, with an automaton from `automata`.
+    liveness.py   calls the engine's search for fair cycles, and interprets its report
+    formulas.py   prepares a @temporal property for it, and detects a vacuous one
+    automata.py   translates a formula into an automaton
+
+A *proposition* is the bit that stands for one atom of a formula: a condition, `enabled(...)` or `taken(...)`.
+The parameter `bounded` says whether a @bound has cut off some behaviours.
 """

@@ -17,9 +17,8 @@ A *cover* is one way to meet them in the current step, and becomes a transition.
 now; or a holds now, and the same obligation remains for the next step, which *postpones* it. A run is
 accepted if it postpones no obligation forever.
 
-A *proposition* is an `Atom` of the formula: a condition without temporal operators, such as p. The `until`
-subformulas are the *eventualities*. Propositions, eventualities and subformulas (*nodes*) are each numbered
-separately, and a set of any of them is a bit mask.
+The `until` subformulas are the eventualities. Propositions, eventualities and subformulas (nodes) are each
+numbered separately, and a set of any of them is a bit mask.
 """
 
 from __future__ import annotations
@@ -72,10 +71,9 @@ class _Node(NamedTuple):
     """A subformula in negation normal form."""
 
     operator: str
-    """One of "and", "or", "until" and "release", or for a *literal* "true" or "false".
+    """One of "and", "or", "until" and "release", or for a literal "true" or "false".
 
     These two are not constants: "true" means that the proposition holds, and "false" that it does not.
-    `a release b` is the dual of until, `~(~a until ~b)`.
     """
     operands: tuple[int, ...]
     """The numbers of other nodes, or the bit mask of the proposition."""
@@ -222,7 +220,6 @@ class _Tableau:
                 return self._conjoin([self._covers[invariant], self._covers[end] + later])
 
     def _is_literal(self, number: int) -> bool:
-        """Return whether a node is a proposition, or the negation of one."""
         return self._nodes[number].operator in ("true", "false")
 
     def _exclude(self, number: int) -> list[_Cover]:
@@ -257,7 +254,6 @@ class _Tableau:
         return covers
 
     def cover_all(self, obligations: int) -> list[_Cover]:
-        """Return the ways to meet a set of obligations."""
         return self._conjoin(self._covers[number] for number in _list_members(obligations))
 
     def drop_implied(self, obligations: int) -> int:

@@ -1,19 +1,17 @@
 """Prepares @temporal properties for the engine, and finds out whether their check has tested anything.
 
-`always(implies(requested, eventually(granted)))` holds if no fair run violates it. But it holds vacuously if
-no fair run ever has a request, its *premise*. So the engine gets two automata: one for the violations, and
-one for the *witnesses*, the runs that meet the premise. A formula without a fair witness is reported as
-vacuous or, if a @bound has cut off runs, as undecided. A *trigger* is less than a witness: a finite path that
-meets the premise, whether or not the search found a fair run that continues it. The parameter `bounded` says
-whether a @bound has cut the search.
+Take `always(implies(requested, eventually(granted)))`. It holds if no fair behaviour violates it, but that
+says nothing if no fair behaviour has a request. So the engine gets two automata:
 
-A *bad prefix* is a finite path that violates a formula however it goes on, like a path to `~p` for
-`always(p)`. It can be found before the search ends. A *safety* formula has one for every violation. In the
-automaton of the violations, a bad prefix leads to a *universal* state, which accepts every continuation.
+    violations   accepts the behaviours that violate the formula
+    witnesses    accepts those that meet its premise, here `requested`
 
-A *proposition* is the bit that stands for one condition of a formula, or for one `enabled(...)` or
-`taken(...)`. An *instance* is a step or property with its arguments, such as `read(c1)`. The engine has a
-decision tree for each, so its number is called `tree`.
+Without a fair witness, the formula is reported as vacuous. If a @bound has cut the search, the witness may
+lie beyond the bound, so the formula is undecided instead. The engine therefore also reports whether there is
+a trigger: a finite path that meets the premise. It becomes a witness if a fair behaviour extends it.
+
+A bad prefix, such as a path to `~p` for `always(p)`, can be found before the search ends. It leads to a state
+of `violations` that accepts every continuation.
 """
 
 from __future__ import annotations
@@ -46,16 +44,12 @@ NO_PREMISE: Final = "its premise holds in no fair run"
 
 @dataclass(frozen=True, slots=True)
 class FormulaQuestion:
-    """One instance of a @temporal property, as the engine takes it. A proposition is a bit mask."""
+    """One instance of a @temporal property, as the engine takes it."""
 
     violations: Automaton
-    """Accepts the runs that violate the formula."""
     witnesses: Automaton | None
-    """Accepts the runs that meet the formula's premise.
-
-    Without a premise, every run is a witness. The automaton is then needed only if a @bound cut the search,
-    which may have left no fair run at all. Otherwise it is None.
-    """
+    """None if the formula has no premise, unless a @bound has cut the search, which may have left no fair
+    behaviour."""
     is_trigger_enough: bool
     """Whether a finite path that meets the premise counts as a witness.
 
@@ -89,11 +83,7 @@ class FormulaKinds(NamedTuple):
 
 
 def fit_engine_to_formulas(model: Model, request: Request) -> Request:
-    """Return the request with the explicit engine, if it is "auto" and has to check a formula.
-
-    Raises:
-        DscheckError: it has the symbolic engine, which cannot check a formula.
-    """
+    """Replace the engine "auto" by the explicit one, since the symbolic engine cannot check a formula."""
     selected = request.properties
     names = [
         method.name for method in model.declared(TEMPORAL) if selected is None or method.name in selected
@@ -105,7 +95,6 @@ def fit_engine_to_formulas(model: Model, request: Request) -> Request:
             f"the symbolic engine cannot check @temporal {', '.join(names)}; use the explicit engine, or "
             "select the other properties with --property"
         )
-    # `layers` is an option of the symbolic engine only.
     return replace(request, engine="explicit", layers=None)
 
 
@@ -174,7 +163,7 @@ def build_question(system: System, tree: int, *, bounded: bool) -> FormulaQuesti
     predicates = [(propositions[atom], condition) for atom, condition in condition_trees.items()]
     tests: dict[str, list[int]] = {}  # for "enabled" and "taken", the propositions of each tree
     for atom, proposition in propositions.items():
-        # A `StepTest` is an `enabled(...)` or a `taken(...)`, and may match several steps.
+        # A `StepTest` may match several steps.
         if isinstance(atom, StepTest):
             by_tree = tests.setdefault(atom.test, [0] * len(system.instances))
             for step in find_matching_trees(system, atom):

@@ -1,25 +1,8 @@
 """Liveness checking on the explicit state graph: fair-cycle detection and goal reachability (AG EF).
 
-`check_liveness` runs after the search has ended without a violation. The engine looks for a lasso: a path,
-and then a fair cycle in which the property's *goal* is missed. For @recoverable, it looks for a state from
-which the goal is unreachable. This module turns the engine's report into a `LivenessResult`.
-
 A @bound can hide every counterexample. If each round of a protocol raises a bounded counter, no cycle lies
 within the bound, and so none is found. A property is therefore undecided unless the states within the bound
 could have shown a violation; see `BoundEvidence`.
-
-`check_prefixes` runs while the search pauses. It looks only for a *bad prefix*: a finite path that violates a
-@temporal formula however it goes on. An *instance* is a step or property with its arguments, such as
-`read(c1)`. The engine has a decision tree for each, so its number is called `tree`.
-
-Other terms:
-
-* The *first condition* of a @leads_to is the p of "p leads to q", and its goal is q.
-* A @bound is a condition outside which states are not expanded.
-* A @view is a function of the state. The search treats states with the same view as one, so a path of the
-  engine may not exist in the real model, and must be replayed to confirm it.
-* A `path` lists the steps of a run, each with the state after it. Entry 0 has the initial state. For a lasso,
-  `loop` is the index of the entry at which the cycle begins; otherwise it is None.
 """
 
 from __future__ import annotations
@@ -49,14 +32,11 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class LivenessResult:
-    """The outcome of checking the liveness properties."""
-
     stop: str
     """exhausted, violation, or the reason for stopping early: time, memory, states, interrupted."""
     unchecked: tuple[str, ...]
     """The properties that were not checked."""
     finding: Finding | None = None
-    """The violated property with its explanation. `trace` is the run that violates it."""
     trace: Trace | None = None
     stuck: int = 0
     """The number of states from which the goal of the violated property is unreachable."""
@@ -78,7 +58,7 @@ class BoundEvidence(NamedTuple):
     has_goal: bool
     """Its goal holds in some state."""
     has_cause: bool
-    """The first condition of a @leads_to holds in some state; True for other properties."""
+    """The trigger of a @leads_to holds in some state; True for other properties."""
     has_witness: bool
     """Some fair run stays within the bound, and passes the first condition if there is one.
 
@@ -106,8 +86,6 @@ def check_liveness(
     """
     trees = system.trees(*LIVENESS)
     if system.trees(*NEED_FAIRNESS):
-        # A batch handler receives several messages in one step. This adds a fair step for each message, so
-        # that a fair run cannot ignore one message forever.
         system.add_batch_fairness()
     # The engine gets a @temporal formula as automata, and any other property as its tree and kind.
     formulas = {tree: build_question(system, tree, bounded=bounded) for tree in system.trees(TEMPORAL)}
@@ -170,7 +148,6 @@ def _explain_counterexample(system: System, tree: int, report: LivenessReport) -
         else:
             rests_on_view = not is_same_state(state_at(path, loop), state_at(path, -1))
     elif loop is None:
-        # A bad prefix may need one more step to show why the formula is false. Other paths stay as they are.
         path, loop = complete_prefix(system, tree, path)
     system.dict_order_audit.check_path(path)
     trace = replace(build_trace(system, path), loop=loop)
