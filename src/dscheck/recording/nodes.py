@@ -1,6 +1,6 @@
 """The servers of a recorded run, as the `Nodes` of the harness.
 
-Faults come in *rounds*. With `--fault kill --fault pause`, a round is half a second without faults, then a
+Faults come in rounds. With `--fault kill --fault pause`, a round is half a second without faults, then a
 kill, then a pause. Faults never overlap: each waits for healthy nodes, and for an operation to succeed after
 the previous one. A fault is built in, a user's pair of commands, or an own step.
 """

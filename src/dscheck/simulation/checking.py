@@ -1,14 +1,12 @@
-"""The verdict on one simulated run. The entry point is `check_run`.
+"""The verdict on one simulated run.
 
     what happened                             verdict     phrase
     a node exited                             violated    has a node that exited
     a read of `lin-kv` was stale              violated    is not linearizable
     no call was recorded                      undecided   is undecided
 
-The run's history goes to `verify`, whose result is a `Verification`. `final_reads` then corrects that for
-runs that ended early or had a crash. Like a run, a verification has an *account* of what was checked, with
-*doubts*: reasons why finding no violation proves nothing. Its `obstacle` is the first reason against "holds",
-or empty. A run is *vacuous* if its calls could not have shown a violation.
+The run's history goes to `verify`. `final_reads` then corrects the result for runs that ended early or had a
+crash.
 """
 
 from __future__ import annotations
@@ -47,8 +45,6 @@ _FAILURE_PHRASES: Final = {
 
 @dataclass(frozen=True, slots=True)
 class RunCheck:
-    """The result of `check_run`."""
-
     verdict: Verdict
     phrase: str
     """What follows "run 17" in a sentence, such as "is not linearizable"."""
@@ -58,7 +54,6 @@ class RunCheck:
     """What identifies the violation in other runs: the names of the anomalies, or the kind of the node's
     failure. It has no keys, values or times, since those change when steps are removed."""
     reason: str = ""
-    """Why the run is undecided."""
     is_vacuous: bool = False
     """Whether it is undecided only because its calls tested nothing. Other runs can make up for it."""
     allowed: frozenset[str] = frozenset()
@@ -74,7 +69,6 @@ def check_run(
 ) -> RunCheck:
     """Check a run within a time limit. Raises DscheckError if a level does not apply to the workload."""
     verification = None
-    # `outcomes` counts the recorded calls.
     if run.outcomes:
         history, levels = read_history(run.history), choose_levels(workload_factory, consistency)
         if DURABLE in levels:
@@ -142,7 +136,6 @@ def _find_vacuity(verification: Verification) -> str:
 
 
 def _explain_undecided(verification: Verification) -> Doubt:
-    """Return the main reason why the check of a history was undecided."""
     account = verification.account
     if verification.abort_reason:
         return Doubt(verification.abort_reason)

@@ -1,7 +1,7 @@
-"""The clients of a simulated run. They perform a workload's steps, and record the history.
+"""The clients of a simulated run. They perform workload steps, and record the history.
 
-A *step* is one call of the workload's `act` or, at the end of the run, of its `finish`, which reads all data
-from a node. That is blocking code, so it runs as a coroutine that is suspended while it waits for a reply:
+A step is one call of the workload's `act` or `finish`. That is blocking code, so it runs as a coroutine that
+is suspended while it waits for a reply:
 
     start_step("n0", 7)    runs `act` up to its request, which client c1 sends to n0
     deliver(reply)         resumes `act`, which records the result and returns; c1 is idle again
@@ -10,9 +10,8 @@ If no reply arrives in time, `act` is resumed with an error instead. The call is
 client takes the place of c1. As in Maelstrom, a client uses one node and has at most one pending request. A
 step that finds all clients busy waits for one, and is skipped if that takes too long.
 
-Times are simulated nanoseconds. Three types are called a client here. `_ClientState` is the client itself,
-such as c1. `capture.Client` has its process in the history, and `Client` is the interface that the workload's
-code gets for one step.
+Three types are called a client here. `_ClientState` is the client itself, such as c1. `capture.Client` has
+its process in the history, and `Client` is the interface that the workload's code gets for one step.
 """
 
 from __future__ import annotations
@@ -49,8 +48,6 @@ FIRST_FINAL_STEP: Final = 10**7
 
 @dataclass(slots=True)
 class _ClientState:
-    """What a client keeps between steps."""
-
     name: str
     node: str
     processes: capture.Client
@@ -116,15 +113,8 @@ class Clients:
     Starting a step and delivering a reply run the workload's code. They raise MalformedReplyError for a
     failure of a node, and DscheckError for an exception in a user's workload.
 
-    Args:
-        workload_factory: creates the run's workload.
-        node_names: the nodes.
-        seed: the run's seed.
-        now: returns the simulated time.
-        send: sends a body from a client to a node.
-        schedule: calls a function at a simulated time.
-        timeout: how long a client waits for a reply.
-        concurrency: the most steps in progress, not counting final reads. None means no limit.
+    `send` sends a body from a client to a node. `concurrency` is the most steps in progress, not counting
+    final reads; None means no limit.
     """
 
     def __init__(
@@ -169,7 +159,6 @@ class Clients:
 
     @property
     def is_idle(self) -> bool:
-        """Whether no request is pending."""
         return not self._waiting
 
     def reset_final_reads(self) -> None:
@@ -282,7 +271,6 @@ class Clients:
         self._send(client.name, client.node, {**request, "msg_id": client.last_msg_id})
 
     def _perform(self, step: _Step) -> None:
-        """Run a step, in its coroutine."""
         node = step.client.node
         session = NodeSession(node, step.coroutine.suspend)
         client = Client(

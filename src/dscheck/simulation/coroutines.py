@@ -89,7 +89,6 @@ class Coroutine:
         )
 
     def _serve(self) -> None:
-        """Run the functions that `start` sends, in the thread, until `close`."""
         while not self._is_closed and (function := self._inputs.get()):
             try:
                 function()

@@ -33,7 +33,6 @@ class Envelope(NamedTuple):
 
 
 def is_client(name: str) -> bool:
-    """Return whether a valid address is a client's."""
     return name[0] == "c"
 
 

@@ -1,4 +1,4 @@
-"""The clock, event queue and random numbers of a run. Times are in nanoseconds.
+"""The clock, event queue and random numbers of a run.
 
 >>> events = EventQueue(is_virtual=True, deadline=None)
 >>> events.schedule(5 * SECOND, print, "a timeout")
@@ -34,10 +34,6 @@ _TWO_INTEGERS: Final = Struct("<QQ")
 
 class EventQueue(Clock):
     """The clock of a simulated run. It jumps to the next action, unless the nodes run in real time.
-
-    The base class has the current time `now`, and `schedule`, which adds (time, sequence number, action,
-    arguments) to the heap `_events`. With `is_virtual`, time is simulated. Otherwise the clock sleeps until
-    each action is due.
 
     `deadline` is the value of `time.monotonic()` at which the run is ended as undecided.
     """

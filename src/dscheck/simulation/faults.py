@@ -1,7 +1,6 @@
 """The effects of faults on simulated nodes and on their network.
 
-The nemesis (`harness/nemesis.py`) decides when a fault step of the plan begins and ends. When it begins, the
-nemesis calls `SimulatedNodes.prepare`, and stays in the returned context until the end:
+The nemesis decides when a fault begins and ends. Any faults may overlap:
 
     fault step             at its beginning                                  at its end
     kill n0                ends n0's processes                               starts n0 again
@@ -10,20 +9,8 @@ nemesis calls `SimulatedNodes.prepare`, and stays in the returned context until 
     disk-error n0          lets writes or syncs of n0 fail                   restarts n0, if one has failed
     partition n0           adds a loss of 100% to the links to and from n0   removes that
 
-Any faults may overlap. A fault has *struck* once it has affected a message or a running program.
-
-A `FaultStep` is the fault as planned, and a `Fault` is the record of its occurrence, with the actual targets
-in `nodes` and a description in `detail`. A step's `fault` is its full name, such as "partition:ring", and its
-`kind` is the part before the colon. Its *trigger* is "time" if it begins when it is due, or else an event of
-a node for which it then waits. The nemesis makes these calls for a step:
-
-    accept        when it schedules the step; adds the step's time to the nodes' `fault_times`
-    find_leader   when the step is due, if its targets depend on the leader
-    watch         when the step is due, if it waits for an event
-    prepare       when the step begins; removes its time from `fault_times` again
-
-A node may run ahead of the run's clock, but stops at the first of its `fault_times`. Otherwise a fault would
-come too late for it.
+A node may run ahead of the run's clock, and a fault would then come too late for it. So `accept` adds the
+time of a step to the nodes' `fault_times`, at which they stop, and `prepare` removes it.
 """
 
 from __future__ import annotations
@@ -63,12 +50,9 @@ _TRIGGER_WORDS: Final = {
 _Links = list[tuple[str, str]]
 """Pairs of a sender and a receiver."""
 _Heal = Callable[[], None]
-"""Ends a fault."""
 
 
 class SimulatedNodes(Nodes):
-    """The nodes and the network of a run, in the form that the nemesis needs."""
-
     def __init__(self, world: World) -> None:
         self._world, self._nodes = world, world.nodes
         self.names = world.settings.node_names
@@ -91,10 +75,6 @@ class SimulatedNodes(Nodes):
         )
 
     def watch(self, node: str, step: FaultStep, action: Callable[[], None]) -> Callable[[], bool]:
-        """Run the action at the step's trigger.
-
-        The returned function cancels that. It returns False if it is too late: the trigger has occurred.
-        """
         watches, watch = self._nodes[node].watches, Watch(step.trigger, step.trigger_count, action)
         watches.append(watch)
 
@@ -114,7 +94,6 @@ class SimulatedNodes(Nodes):
         self._world.wait_for_setup(max(timeout, self._world.settings.init_timeout))
 
     def prepare(self, step: FaultStep, time: int, fault: Fault) -> AbstractContextManager[None]:
-        """Describe a fault in its `detail`, and return the context in which it is active."""
         for node in list_nodes_to_stop(self._world, step):
             node.fault_times.remove(time)
         fault.detail = join_with_and(sorted(fault.nodes))
@@ -182,7 +161,6 @@ class SimulatedNodes(Nodes):
         return heal
 
     def _prepare_links(self, step: FaultStep, fault: Fault) -> Callable[[], _Heal]:
-        """Describe a fault of the network in its `detail`, and return the function that injects it."""
         pairs = _list_links(step.fault, fault.nodes, list(self._nodes))
         if step.kind == "partition":
             probability, fault.detail = 1.0, _describe_cut(pairs)
@@ -198,11 +176,7 @@ class SimulatedNodes(Nodes):
         return partial(self._disturb_links, step, fault, pairs, probability)
 
     def _disturb_links(self, step: FaultStep, fault: Fault, pairs: _Links, probability: float) -> _Heal:
-        """Add the fault to each link, where it affects a message with this probability.
-
-        `step.only` restricts the fault to one kind of message, unless it is empty. `held` collects the
-        messages that wait for the fault's end, and is None for a fault that holds none back.
-        """
+        """Add the fault to each link, where it affects a message with this probability."""
         network, seed, max_delay = self._world.network, self._world.surroundings.seed, MAX_DELAY
         if self._world.settings.rules.varies_delays:  # some bugs need a message that is only slightly late
             max_delay //= Random(f"{seed} {step.time} delay").choice((1, 4, 16))
@@ -230,8 +204,8 @@ class SimulatedNodes(Nodes):
 def list_nodes_to_stop(world: World, step: FaultStep) -> list[Node]:
     """Return the nodes that must not run past the time of a step.
 
-    A node may run some milliseconds ahead of the run's clock. A fault of the network without a trigger stops
-    no node, because it affects a message when the run's clock reaches the time of its sending.
+    A fault of the network without a trigger stops no node, because it affects a message when the run's clock
+    reaches the time of its sending.
 
     A shape in `PARTITIONS`, such as "partition:leader", depends on the leader. The node whose event it waits
     for is thus not known in advance, so all nodes stop.

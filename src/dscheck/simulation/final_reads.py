@@ -1,6 +1,4 @@
-"""Correct the check of a run for what its *final reads*, made after all faults have ended, can show.
-
-They are *settled* if the replicas were first given time to converge, as in a workload that `needs_settling`.
+"""Corrects the check of a run for what its final reads can show.
 
 * If the run ended before its settled final reads, the levels that need them cannot count as violated.
 * A level that ignores real time, such as `serializable`, may accept a write that a crash has lost. So after a

@@ -1,8 +1,6 @@
 """Choose the consistency levels at which the histories of a simulation are checked.
 
-The user may request some, as in `--consistency serializable`. Otherwise the workload names its own. A
-`WorkloadFactory` creates the workload of each run. Its `source` is in `WORKLOADS` if the workload is built
-in, and is otherwise a user's file.
+The user may request some, as in `--consistency serializable`. Otherwise the workload names its own.
 """
 
 from __future__ import annotations
@@ -83,7 +81,6 @@ def verify_at_levels(
 
 
 def read_history(content: bytes) -> History:
-    """Parse the content of a history.jsonl."""
     with NamedTemporaryFile(prefix="dscheck-", suffix=".jsonl") as file:  # the engine parses only files
         file.write(content)
         file.flush()

@@ -8,8 +8,7 @@ A flood needs two thirds of the limit in one burst. If the user has lowered the 
 the default limit, so that a low limit cannot make a correct program fail.
 
 The limit on output works in the same way, but there a burst is what one node wrote in the current second and
-the previous one. A `Failure` is a violation by a node, and a `Limit` makes the run undecided. Times and
-latencies are in nanoseconds.
+the previous one.
 """
 
 from __future__ import annotations

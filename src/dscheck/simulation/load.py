@@ -1,20 +1,7 @@
-"""The clients of a simulated run, behind the interface `Load` that the harness drives.
+"""The clients of a simulated run, as a `Load` of the harness.
 
-The harness (`harness/run.py`) starts the calls of the plan here. When all faults have ended, it begins the
-*recovery phase*: it probes the nodes with further calls until they work again, and then reads all data from
-each (the *final reads*). This class supplies the evidence. For example, if `cas` succeeded before the last
-fault ended but has not since, `list_unrecovered` names it, and the harness goes on probing.
-
-The harness calls `begin_recovery` first. It then calls `probe` while `list_unrecovered` or `list_owing_nodes`
-names anything. Last come `reset_final_reads`, `start_final_read` for each node, and `end_final_reads`.
-
-* A *step* is one item of the workload, which a client performs with one or more requests to a node. The
-  `recorder` writes its calls to the history, as `lines`.
-* A node *owes an answer* from the timeout of a request until it answers another of the same type.
-* A node's `ignored_requests` counts the requests that it has read since its last message, at `last_output`.
-* *Services* are the key-value stores that the simulator offers to the nodes. Some may reply with stale
-  values.
-* `events.advance(duration, until)` runs the simulation for that many nanoseconds, or until a condition holds.
+This class supplies the evidence for the recovery phase. For example, if `cas` succeeded before the last fault
+ended but has not since, `list_unrecovered` names it, and the harness goes on probing.
 """
 
 from __future__ import annotations
@@ -40,12 +27,7 @@ _MAX_REQUESTS: Final = 10
 
 
 class SimulatedLoad(Load):
-    """The load of one run.
-
-    `world` has its event queue, clients, nodes and network. `nodes` injects the faults. Its `last_heal_line`
-    is the length of the history when the last fault ended, or None if none has. `numbers` yields the step
-    numbers for the probes.
-    """
+    """`numbers` yields the step numbers for the probes."""
 
     def __init__(self, world: MaelstromWorld, nodes: SimulatedNodes, numbers: Iterator[int]) -> None:
         self._world, self._events, self._clients = world, world.events, world.clients
@@ -57,7 +39,6 @@ class SimulatedLoad(Load):
             f"or a lower {format_option('concurrency')}"
         )
         self._recovery_start = 0
-        """When the recovery phase began."""
         self._earlier_successes: dict[str, int] = {}
         """For each function, its successful calls up to the end of the last fault."""
         self._earlier_stale_replies: int | None = None
@@ -101,7 +82,6 @@ class SimulatedLoad(Load):
         return {name: "" for name, count in earlier.items() if successes[name] == count}
 
     def list_unanswered(self) -> list[Unanswered]:
-        """Return the types of request to which each node owes an answer, with their counts in recovery."""
         log = self._clients.requests
         if not self._world.settings.rules.judges_each_node:
             counts = log.count_without_any_reply(self._recovery_start)
@@ -110,7 +90,6 @@ class SimulatedLoad(Load):
         return [Unanswered(node, f"{kind} request", sent) for (node, kind), sent in counts.items()]
 
     def list_owing_nodes(self) -> list[str]:
-        """Return the nodes of `list_unanswered`, and the silent ones."""
         return [*super().list_owing_nodes(), *(node.name for node in self._list_silent_nodes())]
 
     def _list_silent_nodes(self) -> list[Node]:
@@ -132,7 +111,6 @@ class SimulatedLoad(Load):
         return self._events.advance(timeout, lambda: self._clients.is_idle)
 
     def reset_final_reads(self, *, is_settled: bool) -> None:
-        """Let the final reads start over. `is_settled`, whether the nodes are healthy, is not needed here."""
         self._clients.reset_final_reads()
         self.final_reads = self._clients.final_reads
         self._earlier_stale_replies = self._world.services.stale_replies

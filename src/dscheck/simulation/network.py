@@ -8,22 +8,17 @@ are on the link at that moment decide its fate:
     delay               arrives up to 2 s later; at 100%, it is held until the fault ends
     duplicate           arrives, and a copy arrives up to 2 s later
 
-A *service* is a store that the simulator provides to the nodes, such as Maelstrom's `lin-kv`. Faults affect
-only links between two nodes. The messages of clients have almost no latency. Slower calls would overlap more
-often, and overlapping calls may be ordered either way, which hides anomalies.
+Faults affect only links between two nodes. The messages of clients have almost no latency. Slower calls would
+overlap more often, and overlapping calls may be ordered either way, which hides anomalies.
 
 The network also pairs replies with requests. A restarted node numbers its requests from the start again, so
-it could take a reply to its earlier process for the answer to a new request. `Packet.requester_incarnation`
-lets the receiver discard such a reply. A node's *incarnation* is the number of times that it has been killed:
+it could take a reply to its earlier process for the answer to a new request. So packets carry the sender's
+incarnation, the number of times that it has been killed:
 
     n0 sends msg_id 1 to n1      the packet has the incarnation 0
     n1 reads it                  its node calls `expect_reply`, which stores that 0
     n0 is killed and restarts    its incarnation is 1
     n1 sends in_reply_to 1       `send` sets `requester_incarnation` to 0, so n0 can discard the reply
-
-A message has three forms. The `Envelope` is its JSON line, with the parsed `dest` and `body`. The `Message`
-is its entry in the run's trace, whose `fate` says what became of it. The `Packet` carries both to the
-receiver. Times are in nanoseconds.
 """
 
 from __future__ import annotations
@@ -57,13 +52,13 @@ _KEPT_RUN_BYTES: Final = 64 << 20
 
 
 class Packet(NamedTuple):
-    """A message on its way."""
+    """A message on its way. The `envelope` is its JSON line, and the `message` is its entry in the run's
+    trace."""
 
     number: int
     """Its index in `Network.messages`."""
     envelope: Envelope
     message: Message
-    """Its entry in the run's trace."""
     fate: Fate
     """What the trace says if it is received."""
     incarnation: int
@@ -86,7 +81,6 @@ class LinkFault(NamedTuple):
     """The effect of a fault on one link: it hits each message with this probability."""
 
     fault: Fault
-    """Its `kind` is a row of the table above. Its `has_struck` is set once it has affected a message."""
     probability: float
     random: RandomStream
     max_delay: int = MAX_DELAY
@@ -100,15 +94,13 @@ class LinkFault(NamedTuple):
 
 
 class _Hit(NamedTuple):
-    """A fault that affects one message."""
-
     link_fault: LinkFault
     fraction: float
     """A random number in [0, 1), which decides how late the message is."""
 
 
 def classify_message(body: Mapping[str, object]) -> str:
-    """Return the *kind* of a message: its type, its booleans and its empty lists.
+    """Return the kind of a message: its type, its booleans and its empty lists.
 
     Those fields usually decide what the receiver does, so a fault may aim at one kind.
 

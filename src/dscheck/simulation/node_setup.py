@@ -1,15 +1,15 @@
-"""The *setup* of a node: the requests that it gets after a start, and the messages that wait for its replies.
+"""The setup of a node: the requests that it gets after a start, and the messages that wait for its replies.
 
 A program that has started gets the request `init`, and in some workloads `topology`. Both come from a special
 client, SETUP_CLIENT. The first setup follows Maelstrom: the run waits until all nodes have answered `init`,
 and then calls `send_topology` on each.
 
 Maelstrom restarts no node, so a program may assume that no client's data reaches it before `topology`. After
-a restart, its *peers* (the other nodes) do have such data, so their messages are *held*. But a node may need
-a peer's reply to finish its setup, so they are not held forever. During a setup, a message is delivered:
+a restart, its peers do have such data, so their messages are held. But a node may need a peer's reply to
+finish its setup, so they are not held forever. During a setup, a message is delivered:
 
     from                        when
-    SETUP_CLIENT, a service     at once; a service is a store of the simulator, such as `lin-kv`
+    SETUP_CLIENT, a service     at once
     another client              when the setup has ended
     a peer, in the first setup  once the node has answered `init`, or 10 ms after its start
     a peer, after a restart     when the setup has ended, 10 ms after the node has sent a message to a peer,
@@ -90,7 +90,6 @@ class NodeSetup:
         self._admit_peers_later(self._events.now, delay)
 
     def abort(self) -> None:
-        """Note that the node was killed."""
         self._incarnation += 1
         self._is_running, self.unanswered, self.held = False, deque(), []
 
@@ -135,7 +134,6 @@ class NodeSetup:
             self._admit_peers_later(time, _HANDLER_TIME)
 
     def _continue(self, incarnation: int) -> None:
-        """Send the next request or, if none is left, deliver the messages that were held."""
         if incarnation != self._incarnation:
             return
         if self.unanswered:

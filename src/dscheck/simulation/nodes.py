@@ -1,7 +1,6 @@
 """One node in a run: the turns of its machine, and its input and output.
 
-A node's program runs on a `Machine`, in *turns*. In a turn it gets the messages that have arrived, and runs
-until it waits or reaches a given time. The main path is:
+The main path is:
 
     receive       puts a message into the inbox, and requests a turn
     _take_turn    passes the inbox to the machine as JSON lines, and runs it
@@ -9,9 +8,6 @@ until it waits or reaches a given time. The main path is:
 
 A turn is expensive, so the machine may run up to 10 ms ahead of the run's clock. That only delays its input,
 as a slower network would. But it must not run past one of its faults.
-
-After each start, the node's `setup` holds some messages back until the program has answered `init`. Times are
-in nanoseconds. *Revision* 1 is the behaviour of release 0.3.0, with which its saved runs are replayed.
 """
 
 from __future__ import annotations
@@ -64,7 +60,6 @@ class Surroundings:
     events: EventQueue
     network: Network
     meter: OutputMeter
-    """Counts the bytes that the nodes write, and enforces the limit on them."""
     disk_events: list[DiskEvent] = field(default_factory=list)
     on_data_at_risk: Callable[[str], None] = lambda _node: None
     """Called with the name of a node after a turn in which a power loss could have done harm; see `Turn`."""
@@ -123,11 +118,7 @@ class Node:
         self.log = deque[Chunk]()
         """The end of its standard error."""
         self.fault_times: list[int] = []
-        """The times of the coming faults that it must not run past, in order.
-
-        The code that injects faults adds a time when it schedules a fault, and removes it when the fault
-        begins.
-        """
+        """The times of the coming faults that it must not run past, in order."""
         self.horizon = 0
         """The time up to which it has run ahead. A fault that is drawn during the run must come later."""
         self.watches: list[Watch] = []
@@ -250,7 +241,6 @@ class Node:
         if self._needed_starts:
             return
         fraction, _ = self._random.draw(self._events.now)
-        # The argument is a random seed, made from the 53 bits of the float.
         self.machine.start(int(fraction * 2**53))
         self.machine.set_paused(self._pauses.active > 0)
         self._process = Process()
@@ -344,7 +334,6 @@ class Node:
         return b"".join(lines)
 
     def _read_output(self, process: Process, turn: Turn) -> None:
-        """Keep the end of the turn's log, count its bytes against the limit, and send its messages."""
         for chunk in turn.log:
             self.log.append(chunk)
             self._log_size += len(chunk.data)

@@ -4,8 +4,7 @@
 >>> [(call.time // MILLISECOND, call.node) for call in plan.steps]
 [(8177, 'n2'), (9264, 'n0'), (9264, 'n1')]
 
-A step says only when a node is called. What the call does follows from the seed and the step's number. The
-plan is an `OpenPlan` because it has no faults yet: its *rules* add them as further steps during the run.
+A step says only when a node is called. What the call does follows from the seed and the step's number.
 """
 
 from __future__ import annotations
@@ -29,11 +28,10 @@ def draw_plan(settings: Settings, seed: int) -> OpenPlan:
 
 
 def vary_plan(settings: Settings, parent: OpenPlan, seed: int, start: int, target: str) -> OpenPlan:
-    """Return a *variation*: a plan that repeats the run of `parent` up to the time `start`, and then differs.
+    """Return a variation that repeats the run of `parent` up to the time `start`.
 
-    To repeat that run, the plan keeps the parent's earlier steps, and its `random_seed`, from which a run
-    takes its random numbers. The later calls are drawn from `seed`. If none is drawn that late, the last one
-    is moved to `start`.
+    To repeat that run, the plan keeps the parent's earlier steps and its `random_seed`. The later calls are
+    drawn from `seed`. If none is drawn that late, the last one is moved to `start`.
 
     The fault rules are the parent's or new ones, with equal probability, and add nothing before `start`.
     `target` is a node at which the rules may aim faults at that time.
@@ -48,10 +46,7 @@ def vary_plan(settings: Settings, parent: OpenPlan, seed: int, start: int, targe
 
 
 def _draw_calls(settings: Settings, rng: Random) -> tuple[CallStep, ...]:
-    """Draw bursts of calls. Handlers take almost no time, so evenly spread calls would never overlap.
-
-    A *burst* has up to 8 calls, which begin at the same time or within `spread` of it.
-    """
+    """Draw bursts of up to 8 calls. Handlers are so fast that evenly spread calls would never overlap."""
     names, max_burst = settings.node_names, rng.choice((1, 2, 4, 8))
     weights = [1] * len(names)
     # In one run of four, one node gets most of the calls.

@@ -1,18 +1,13 @@
 """Checks a run of `record` against the guarantee that was requested from the system.
 
-`record --verify` and `record --simulate` call `check_run`. Two kinds of level meet here. A system's `level`
-is its own name for a guarantee, such as PostgreSQL's "repeatable-read". A *consistency level* is what
-`verify` checks; in that example, snapshot isolation. The steps are:
+A system's level, such as PostgreSQL's "repeatable-read", stands for a consistency level, here snapshot
+isolation. The default levels are those that `verify` checks if none is requested.
 
-1. If the run ended with reads of all data (*final reads*), they must show every acknowledged write.
-2. The history is checked at the workload's consistency level, if it has one. Otherwise it is checked at that
-   of the system's `level`, which decides the verdict. The default levels of its data type are then checked
-   too, for a short time, so that the report can say which of them hold.
-3. In that second case, replicas whose final reads differ after a fault are a violation too.
-
-A `Verification` has an entry in `level_results` for each level that it lists, but only its `requested_levels`
-decide its verdict. The *default levels* are those that `verify` checks if none is requested. Of a history,
-`final` marks the final reads, and `events` has the faults; they are None and empty if there are none.
+  1. If the run has final reads, they must show every acknowledged write.
+  2. The history is checked at the requested consistency levels, if there are any. Otherwise it is checked at
+     that of the system's level, which decides the verdict. The default levels are then checked too, for a
+     short time, so that the report can say which of them hold.
+  3. In that second case, replicas whose final reads differ after a fault are a violation too.
 """
 
 from __future__ import annotations
@@ -58,11 +53,7 @@ _SIDE_SECONDS_PER_OPERATION: Final = 0.001
 
 
 def validate_level_names(system: type[System], workload_level: str) -> None:
-    """Reject a misspelt consistency level. Call this before the run.
-
-    A system's `consistency_names` maps its own levels to consistency levels. `workload_level` is the
-    workload's `verify_level`: a consistency level, or empty.
-    """
+    """Reject a misspelt consistency level. Call this before the run. `workload_level` may be empty."""
     # a subclass may drop levels and still inherit their names
     levels = list(dict.fromkeys(level for cls in system.__mro__ for level in getattr(cls, "levels", ())))
     where = f"consistency_names of {system.name}"

@@ -15,8 +15,6 @@ from dscheck.recording.systems.system import NoEffect
 
 
 class SimulatedRecorder(Recorder):
-    """Records calls, transactions and faults. It has no file and no writer thread."""
-
     def __init__(self, header: Mapping[str, Any], now: Callable[[], int]) -> None:
         # `Recorder.__init__` is not called, because it would open a file and start a thread.
         self.no_effect = NoEffect

@@ -1,8 +1,8 @@
 """Tracks the requests for which the nodes of a simulated run still owe an answer.
 
-At the end of a run, a node that owes an answer gets further calls, to find out whether it hangs. But a fault
-may lose a request, and the protocol lets a node ignore one. So a request is also *settled* by the answer to a
-clearly later one of its type:
+At the end of a run, such a node gets further calls, to find out whether it hangs. But a fault may lose a
+request, and the protocol lets a node ignore one. So a request is also settled by the answer to a clearly
+later one of its type:
 
 >>> log, second = RequestLog(), 1000 * MILLISECOND
 >>> lost = log.add_request(("n0", "cas"), now=0)
@@ -14,9 +14,6 @@ clearly later one of its type:
 
 Requests that were sent at nearly the same time do not settle each other. If three arrive together and only
 the second is answered, the node may be stuck in either of the others, and must answer a fourth.
-
-The clients call `add_request` when they send a request, and then `add_reply` or `add_timeout`. The recovery
-phase, which follows the last fault, calls `count_unanswered` with the time of its own start as `since`.
 """
 
 from __future__ import annotations

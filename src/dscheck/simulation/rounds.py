@@ -1,7 +1,7 @@
 """Draws the faults of a run while it executes, by following the rules of its plan.
 
 Take the rule "within 50 ms after a node has begun a new broadcast, and at the latest after 2 s, cut that node
-off". Each time that it fires is a *round*, and the node is the round's *target*:
+off". A round that begins at the end of that interval, its deadline, has no cause:
 
     0.40 s   n1 begins to broadcast `append_entries`
     0.42 s   round 1: n1 is cut off
@@ -11,20 +11,6 @@ off". Each time that it fires is a *round*, and the node is the round's *target*
 
 A round may also move the next calls forward, so that they reach the target just before or after its faults
 begin. Each fault becomes an ordinary step of the run's plan, so replay and shrinking need nothing from here.
-
-Terms:
-
-* The *plan* has the run's steps, which at first are the clients' calls, and the rules. Times are in ns.
-* A rule's *cause* is the event that starts a round: a new broadcast, a rare message, data at risk of a power
-  loss, or only the passing of time. The round follows after at most the rule's `lag`. If no cause occurs
-  within about its `interval`, that is its *deadline*, and a round begins anyway. Its `actions` are the faults
-  of each round.
-* A message's *kind* is its *type* with its flags, such as `vote granted=true` for the type `vote`. A
-  broadcast is *new* if it has the most common type, and its sender has not just been broadcasting that. A
-  message is an *onset* if none of its sender's recent messages had its kind.
-* The kind of a fault is its name without a variant, such as `kill` for `kill:leader`.
-* The `Nemesis` injects and heals faults, and an `Injection` is one fault that it has scheduled. The `World`
-  has the nodes, the network, the settings, and the event queue with the run's clock.
 
 The chances and ranges in this module are heuristics. A change of one, or of the order of the draws, changes
 the run of every seed.
@@ -88,7 +74,6 @@ class Rounds:
         self.traffic = Traffic(world.settings.node_names)
         self.calls = [step for step in plan.steps if isinstance(step, CallStep)]
         self.end = self.calls[-1].time
-        """The time of the last call."""
         self.last_cause = self.end - _MIN_LEAD - 1
         """The latest time at which a round can be drawn.
 
@@ -144,8 +129,6 @@ class Rounds:
 
 
 class _RuleRunner:
-    """Draws the rounds of one rule."""
-
     def __init__(self, rounds: Rounds, index: int) -> None:
         self._rounds, self._world, plan = rounds, rounds.world, rounds.plan
         self._rule, self._rng = plan.rules[index], Random(f"{plan.seed} rule {index}")
@@ -164,11 +147,7 @@ class _RuleRunner:
             rounds.schedule(max(plan.start, min(first, rounds.last_cause)), self._handle_deadline, 0)
 
     def handle_message(self, message: Message, novelty: Novelty) -> None:
-        """Perhaps aim a round at the sender, if the message is a cause for this rule.
-
-        A rule with a `sender` reacts only to that node. `novelty.onsets` is 0 unless the message is an onset,
-        and then counts the onsets of its kind so far.
-        """
+        """Perhaps aim a round at the sender, if the message is a cause for this rule."""
         now, rule, rng = self._rounds.now, self._rule, self._rng
         if now < self._earliest_cause or rule.sender not in ("", message.sender):
             return
@@ -246,10 +225,9 @@ class _RuleRunner:
         self._earliest_crash = max(time + _MIN_CRASH_INTERVAL, due)
 
     def _draw_step(self, action: Action, time: int, target: str) -> FaultStep:
-        """Draw one fault of a round. If it is *varied*, it hits other nodes, or one kind of message."""
+        """Draw one fault of a round. A varied one hits other nodes, or one kind of message."""
         is_varied = self._rng.random() < action.variety
         fault = self._draw_partition() if is_varied and action.fault == "partition" else action.fault
-        # `action.nodes`, if set, are nodes that the fault must hit whatever the target is.
         if action.nodes and fault in (*NODE_FAULTS, LINK_PARTITION):  # as for `kill:all`
             nodes = action.nodes
         else:
@@ -283,11 +261,8 @@ class _RuleRunner:
         return replace(step, amount=max(amount, _MIN_AMOUNT_FOR_ONE_KIND), only=only)
 
     def _add_trigger(self, step: FaultStep, action: Action) -> FaultStep:
-        """Perhaps give the step a *trigger*: an event of its first node, for which the fault then waits.
-
-        Examples are sending a message and writing a file. Only events that the node has already had are
-        drawn. A step without one has the trigger "time".
-        """
+        """Perhaps let the fault wait for an event of its first node. Only events that it has already had are
+        drawn."""
         rng, triggers = self._rng, sorted(self._world.nodes[step.nodes[0]].seen_triggers)
         if not triggers or rng.random() >= action.trigger_share:
             return step

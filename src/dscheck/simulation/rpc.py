@@ -8,9 +8,6 @@ A workload calls `NodeSession.request`. For the request `{"type": "read"}`, the 
     {"type": "error", "code": 13}       raises RpcError               the call may still take effect
     nothing, until the timeout          raises RpcError               the call may still take effect
     {"type": "write_ok"}                raises MalformedReplyError    the node has a bug, and the run ends
-
-A *workload* is the code that generates the clients' calls, one *step* at a time, and records them in the
-history. A *run* is one simulation.
 """
 
 from __future__ import annotations
@@ -22,7 +19,6 @@ from typing import Any, Final, NamedTuple
 from dscheck.recording.systems.system import NoEffect, Session
 
 Body = dict[str, Any]
-"""The `body` of a message."""
 
 TIMEOUT: Final = 0
 KEY_DOES_NOT_EXIST: Final = 20
@@ -89,7 +85,6 @@ class NodeSession(Session):
     """A client's session with one node. `exchange` sends a request, and waits for its outcome."""
 
     errors = (RpcError,)
-    """The exceptions after which a call is recorded with an unknown outcome, unless they are a `NoEffect`."""
     is_open = True
 
     def __init__(self, node: str, exchange: Callable[[Body], Reply | RpcError]) -> None:

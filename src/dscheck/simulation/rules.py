@@ -4,12 +4,6 @@
 until the rule fires again" is:
 
     FaultRule((Action("partition"),), interval=2 * SECOND, cause="broadcast", lag=20 * MILLISECOND)
-
-The faults that a rule injects when it fires are a *round*, and the node at which they aim is the round's
-*target*. `styles.py` draws the rules for a seed, and `rounds.py` follows them during the run.
-
-A *plan* is the list of a run's timed steps: the clients' calls, and faults. A *variation* is a run that
-repeats an earlier one up to some time, and then continues with other faults. All times are in nanoseconds.
 """
 
 from __future__ import annotations
@@ -22,8 +16,6 @@ from dscheck.harness.plan import Plan
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    """One of the faults of a rule."""
-
     fault: str
     """Its name, such as `kill` or `partition:ring`."""
     duration: int | None = None
@@ -31,10 +23,7 @@ class Action:
     variety: float = 0
     """The probability that an occurrence is varied: it hits other nodes, or only one kind of message."""
     trigger_share: float = 0
-    """The probability that an occurrence waits for a *trigger*, and begins directly after that.
-
-    A trigger is an event on a node: it replies to a client, sends a message, or changes a file.
-    """
+    """The probability that an occurrence waits for a trigger, and begins directly after that."""
     amounts: tuple[int, ...] = (10, 30, 60, 90)
     """For a fault of messages, the percentages that it may affect; for `disk-error`, those of the calls."""
     nodes: tuple[str, ...] = ()
@@ -43,7 +32,7 @@ class Action:
 
 @dataclass(frozen=True, slots=True)
 class FaultRule:
-    """When to inject a round of faults, which all begin together. Times are in nanoseconds."""
+    """When to inject a round of faults, which all begin together."""
 
     actions: tuple[Action, ...]
     interval: int | None

@@ -1,25 +1,14 @@
-"""Executes a plan, which is a seed with timed calls and faults. The entry point is `execute`.
+"""Executes a plan on node programs.
 
 A run has these phases:
 
-1. The nodes start, and answer their setup requests.
-2. The harness, which `record` uses too, starts the plan's calls and injects its faults. If the plan has fault
-   rules, `Rounds` starts the calls instead, and draws further faults as the run goes.
-3. In the recovery phase, all faults are over. The harness probes the nodes until they work, and reads them.
+  1. The nodes start, and answer their setup requests.
+  2. The harness starts the plan's calls and injects its faults. If the plan has fault rules, `Rounds` starts
+     the calls instead, and draws further faults as the run goes.
+  3. The recovery phase.
 
 A failure of a node, or a limit, ends the run at once by raising `RunEnded`. In either case the result is a
 `Run`, with the history, all messages, and a plan that repeats it.
-
-Terms:
-
-* The `World` has the simulated nodes, the network, the clients and the queue of events. Time is *virtual* if
-  that queue advances it, and otherwise real. A `Host` creates the *machine* that runs each node's program.
-* The harness makes calls through a `Load`, and injects faults through its *nemesis*. An *injection* is the
-  nemesis's record of one fault step; its `fault` is set once the fault has begun.
-* *Fault rules* choose faults while the run goes on. An `OpenPlan` is a plan that has them.
-* An `Account` lists what a run did and assumed. Its field `untested` has the *doubts*, which prevent "holds".
-* `Caveats` are what a program did that the simulation does not cover, such as certain system calls.
-* `seq-kv` is a sequentially consistent store that the simulation offers to the nodes as a service.
 """
 
 from __future__ import annotations
@@ -87,12 +76,8 @@ def execute(
 
 
 def _choose_recovery_rules(world: MaelstromWorld, seed: int) -> RecoveryRules:
-    """Return the rules of phase 3.
-
-    A workload *needs settling* if its replicas converge only eventually. They then get a pause before the
-    final reads, and every node must be read. Half of those runs also read before they probe, because the
-    write of a probe may repair a lost update, and so hide it.
-    """
+    """Half of the runs that need settling also read before they probe, because the write of a probe may
+    repair a lost update, and so hide it."""
     settings, needs_settling = world.settings, world.workload.needs_settling
     return RecoveryRules(
         timeout=settings.recovery_timeout,
@@ -131,7 +116,6 @@ class Execution:
         """What the harness has assumed, or could not confirm, during recovery."""
         self._unrecovered_nodes: list[str] = []
         self._cause: Failure | Limit | None = None
-        """What ended the run early, if anything did."""
 
     def run(self) -> None:
         try:
@@ -238,7 +222,6 @@ class Execution:
         faults = {kind: [injection for injection in begun if injection.step.kind == kind] for kind in kinds}
         exercised = list_exercises(self._outcomes, faults)
         doubts = [self._cause.doubt] if isinstance(self._cause, Limit) else []
-        # VIRTUAL_FAULTS are the kinds of fault that need virtual time.
         if not self._world.events.is_virtual:
             doubts += [
                 Doubt(f"the fault {name} was not injected", "it does not work in real time, so leave it out")
@@ -273,8 +256,7 @@ class _MaelstromExecution(Execution):
             self._recovery_account = Account(assumptions=(_STALE_SERVICE,)) + self._recovery_account
 
     def _build_account(self) -> Account:
-        # `ignored` counts, by node and type, the requests that timed out although the node had answered an
-        # earlier one of that type. A fault or an early end would explain them, so then there is no warning.
+        # A fault or an early end would explain ignored requests, so then there is no warning.
         ignored = {} if self._nemesis.faults or self._cause else self._world.clients.requests.ignored
         warnings = (
             f"{node} let {number:,} {kind} requests time out without any fault; "

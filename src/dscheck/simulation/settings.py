@@ -1,10 +1,6 @@
-"""The settings of a simulated run, and the names of its faults. Times are in nanoseconds.
+"""The settings of a simulated run, and the names of its faults.
 
-A run executes a *plan*: a timed list of *steps*, each a client's call or a fault. To *draw* a plan or a value
-is to choose it at random, from the run's seed. A saved plan stores the fields of `Settings` under their
-names, so those must not change.
-
-A fault's name is a *kind*, such as `kill`, or a *variant* of a kind, such as `kill:leader`.
+A saved plan stores the fields of `Settings` under their names, so those must not change.
 """
 
 from __future__ import annotations
@@ -68,7 +64,7 @@ class Settings:
     """The most calls in progress, spread evenly over the nodes. None means no limit."""
     faults: tuple[str, ...] = ()
     own_steps: tuple[str, ...] = ()
-    """The kinds among `faults` that are methods of the user's system; see `recording/steps.py`."""
+    """The kinds among `faults` that are own steps of the user's system."""
     latency: int | None = None
     """The mean latency of messages between nodes and services (such as `lin-kv`). None: each run draws it."""
     latency_distribution: Distribution | None = None
@@ -108,10 +104,7 @@ class Settings:
     `keys` includes `key_lifetime` and `read_weight`. In the settings of one run, these have been drawn.
     """
     revision: int = REVISION
-    """The version of the rules for executing a plan. A saved plan keeps its own, so that it repeats exactly.
-
-    The files of release 0.3.0 lack this field, and have revision 1.
-    """
+    """The plan revision. The files of release 0.3.0 lack this field, and have revision 1."""
 
     def __post_init__(self) -> None:
         require_range("nodes", self.nodes, 1, MAX_NODES)
@@ -208,10 +201,7 @@ _SETTINGS_SHAPE: Final[Shape] = {
     "drawn?": [str],
     **dict.fromkeys(("late_replies?", "starts_slowly?"), bool),
 }
-"""The types of the stored fields. A tuple lists alternatives, and `[str]` is a list of strings.
-
-A name that ends with `?` may be missing, as in the files of revision 1.
-"""
+"""A name that ends with `?` may be missing, as in the files of revision 1."""
 
 
 def count_needed_nodes(fault: str) -> int:

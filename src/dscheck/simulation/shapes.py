@@ -1,4 +1,4 @@
-"""Draws the *shape* of a run: its length, its number of calls, and how they spread over keys and functions.
+"""Draws the shape of a run: its length, its number of calls, and how they spread over keys and functions.
 
 Some bugs need many calls, as when a log segment must fill up. Others need a quiet system, in which no later
 write repairs the damage. So most runs have roughly the usual number of calls, and a few have many more:
@@ -7,12 +7,8 @@ write repairs the damage. So most runs have roughly the usual number of calls, a
 >>> [draw_shape(usual, seed).calls for seed in (0, 1, 2, 7, 23, 71)]
 [100, 51, 139, 422, 1295, 3164]
 
-Each seed also has a *style*, a pattern of faults such as repeated changes of the leader. It has its own
-factors for the length and the calls, and its own choices for the number of keys. The factors in this file are
-empirical.
-
-A run spreads its calls over `duration` nanoseconds, at `rate` calls per second. Before the final reads, it
-may pause for `settle` plus `backlog`, so that replicas can converge.
+The seed's `Style` has its own factors for the length and the calls, and its own choices for the number of
+keys. The factors in this file are empirical.
 """
 
 from __future__ import annotations
@@ -33,11 +29,7 @@ _MAX_CALLS: Final = 4_000
 
 
 def draw_shape(settings: Settings, seed: int) -> Settings:
-    """Return the settings of one run. Seed 0 keeps the given values.
-
-    `settings.drawn` says which of `duration`, `rate` and `keys` may vary. With `keys`, two factors vary too:
-    `key_lifetime`, for the calls after which a key is replaced, and `read_weight`, for the share of reads.
-    """
+    """Return the settings of one run. Seed 0 keeps the given values."""
     drawn = settings.drawn
     if seed == 0:
         return settings

@@ -1,4 +1,4 @@
-"""The *styles* of runs: eleven combinations of load and fault rules, which the seeds take in turn.
+"""The styles of runs: eleven combinations of load and fault rules, which the seeds take in turn.
 
 A deep bug needs several conditions at once, and one fault may hide the effect of another, as a restart
 repairs a node's state. So runs that draw everything independently find much less. Each style instead aims at
@@ -7,27 +7,7 @@ one class of bugs. For example, `_change_leaders` gives this rule:
     within 100 ms after a node has begun a new broadcast, and at the latest after 3 s, cut that node off
 
 A style is a function that yields rules, and draws their parameters. It uses only faults that the user chose;
-a rule that is left without a fault is dropped. The entry point is `draw_rules`. The numbers are heuristics.
-They are these fields of a rule and of its *actions*, which are the faults that it injects together:
-
-    cause, lag       it fires within `lag` after its cause, and aims at the sender. "broadcast" means that a
-                     node begins to broadcast the most common type of message, as a new leader does. "message"
-                     means a message of a rare type, such as a vote. "risk" means that a power loss would tear
-                     a write or lose data that was sent. Without a cause, only `interval` counts.
-    sender           only this node gives a cause
-    interval         it fires after this time at the latest, again and again
-    calls            so many calls of clients may be made earlier, to reach that node just before the faults,
-                     and as many just after
-    callees          the nodes that each get a call at the same moment, every time that it fires
-    restarts         roughly the most restarts that it causes in a run
-    duration         the longest that an action lasts; by default, until the rule fires again
-    nodes            the nodes that an action always hits, in place of the one at which the rule aims
-    variety          how often an action hits other nodes instead, or only one kind of message
-    trigger_share    how often an action begins directly after a node's message or write, within its handler
-    amounts          the percentages of messages that an action may affect
-
-The *kind* of a fault is its name without a suffix: `partition` for `partition:link`. `CRASHES` are the kinds
-`kill` and `power`, after which the node restarts.
+a rule that is left without a fault is dropped. The numbers are heuristics.
 """
 
 from __future__ import annotations
@@ -306,7 +286,6 @@ def _add_remaining_faults(settings: Settings, rules: Sequence[FaultRule]) -> lis
 
 
 def draw_rules(settings: Settings, seed: int) -> tuple[FaultRule, ...]:
-    """Return the fault rules of a seed."""
     choices, style = _Choices(settings, Random(f"{seed} faults")), choose_style(settings, seed)
     rules = [rule for rule in style.draw_rules(choices) if rule.actions]
     # Seed 0 always has the mixed style. With many faults at once, hardly any call may succeed, but even a

@@ -1,12 +1,6 @@
 """What happened in a run: a `Run`, with its messages and what ended it.
 
-It is plain data, which a worker process can pickle. Times are nanoseconds since the run began.
-
-A *run* executes a *plan*, whose *steps* are the clients' calls and the faults. After the last fault comes the
-*recovery phase*, in which the nodes must work again and their data is read. A *service* is a built-in
-participant, such as a key-value store, that the nodes can send messages to. The *history* has the clients'
-calls and results, and is checked afterwards. A *doubt* is a reason why a run cannot pass although it shows no
-violation.
+It is plain data, which a worker process can pickle. Times count from the beginning of the run.
 """
 
 from __future__ import annotations
@@ -131,7 +125,7 @@ class Run:
     outcomes: Mapping[str, Mapping[str, int]]
     """For each function, how many calls were `ok`, `failed` and `unknown`."""
     account: Account
-    """What the run has exercised and assumed, and its doubts: the reasons why it cannot pass."""
+    """What the run has exercised and assumed, and why it cannot pass."""
     recovery_doubts: Sequence[Doubt] = ()
     """The doubts of the account that say that the nodes did not recover, or were not read at the end."""
     unrecovered_nodes: Sequence[str] = ()
@@ -139,7 +133,6 @@ class Run:
     may_catch_up: bool = False
     """Whether a node may lag in the final reads only because the run did not wait for one of its timers."""
     caveats: Caveats
-    """What the programs did that the simulation does not cover."""
     latency: int
     """The mean latency between nodes."""
     start_time: int
@@ -156,8 +149,5 @@ class Run:
 
 
 def list_struck_kinds(run: Run) -> set[str]:
-    """Return the kinds of the faults that took effect: they hit a message or a running program.
-
-    A step of the user's system may have had an effect before it failed.
-    """
+    """Return the kinds of the faults that struck. An own step may have had an effect before it failed."""
     return {fault.kind for fault in run.faults if fault.has_struck or fault.error}

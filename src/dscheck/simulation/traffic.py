@@ -9,11 +9,11 @@ Novelty(is_new_broadcast=False, onsets=1)
 Novelty(is_new_broadcast=True, onsets=0)
 Novelty(is_new_broadcast=False, onsets=0)
 
-A message's *kind* is its type with its flags, such as `vote granted=true`. A message is an *onset* if none of
-its sender's last 8 messages had its kind. A kind with few onsets is rare, and more likely to begin a phase.
-A *broadcast* is two messages of one type from one sender to different receivers, sent close together. It is
-*new* if no other type has been broadcast more often, and if its sender has just broadcast another type, or
-nothing for a second. Usually that is a leader's first heartbeat, and not a candidate's request for votes.
+A message is an *onset* if none of its sender's last 8 messages had its kind. A kind with few onsets is rare,
+and more likely to begin a phase. A *broadcast* is two messages of one type from one sender to different
+receivers, sent close together. It is new if no other type has been broadcast more often, and if its sender
+has just broadcast another type, or nothing for a second. Usually that is a leader's first heartbeat, and not
+a candidate's request for votes.
 
 Above, the first heartbeat is an onset, the second completes a broadcast, and the third is nothing new.
 """
@@ -35,8 +35,6 @@ _RECENT_MESSAGES: Final = 8
 
 
 class Novelty(NamedTuple):
-    """What is new about one message."""
-
     is_new_broadcast: bool
     onsets: int
     """If it is an onset, the number of onsets of its kind at all nodes, including itself. Otherwise 0."""

@@ -8,11 +8,6 @@ A world creates them, and routes each message that arrives by its `dest`:
     c1, c2, ...    to the workload's clients
 
 That is `MaelstromWorld`. Real servers have another subclass of `World`, in `servers/world.py`.
-
-A run follows a *plan*, a list of timed steps.
-
-Times are simulated nanoseconds. `events.advance(timeout, condition)` runs the simulation until the condition
-holds or the timeout has passed, and returns whether the condition holds.
 """
 
 from __future__ import annotations
@@ -123,8 +118,7 @@ class MaelstromWorld(World):
     def wait_for_setup(self, timeout: int) -> None:
         """Wait until all nodes have answered `init` and `topology`. Raises RunEnded for a hang.
 
-        As in Maelstrom, no node gets `topology` before all are *initialised*, which means that they have
-        answered `init`. A node is *ready* once it has answered all of its setup.
+        As in Maelstrom, no node gets `topology` before all have answered `init`.
         """
         nodes = self.nodes.values()
         self.events.advance(SECOND, lambda: all(node.is_running for node in nodes))
@@ -151,7 +145,6 @@ class MaelstromWorld(World):
         packet.mark_received(now)
         if dest in SERVICE_NAMES:
             if reply := self.services.handle(dest, src, body, now):
-                # This lets the network pair the reply with its request.
                 self.network.expect_reply(packet)
                 self.network.post(dest, src, reply)
         elif dest != SETUP_CLIENT:

@@ -1,4 +1,11 @@
-"""The sequence diagram of a run: its events are listed, reduced to a readable selection, and drawn."""
+"""The sequence diagram of a run.
+
+In reading order:
+
+    events     lists the messages, log lines, faults and phases of the run
+    selection  reduces them to a readable number, and replaces the others by gaps
+    drawing    the entry point, which draws them
+"""
 
 from dscheck.simulation.diagram.drawing import draw_sequence_diagram
 

@@ -1,4 +1,4 @@
-"""Draws a run as an SVG sequence diagram. The entry point is `draw_sequence_diagram`.
+"""Draws a run as an SVG sequence diagram.
 
 Each node has a lane, and each event a row, with its time on the left and its text on the right:
 
@@ -7,13 +7,8 @@ Each node has a lane, and each event a row, with its time on the left and its te
     0.876       │       │───────x │     n0 → n1 gossip (partitioned)
     0.900       ─────────────────────   … 40 messages as above: heartbeat
 
-`events.py` lists the events, and `selection.py` replaces most of them by *gaps*, such as the last row. Faults
-are shaded bands. The *witness*, which is the calls that show the violation, is highlighted. Lengths are in
-pixels, and the small constants in coordinates are margins.
-
-A message has its row at the time of its sending. Its *fate* is what the network did with it, and its event's
-`client` is the client that sent it or is to receive it, if any. A fault has two events: its start and its
-end. A *phase* event marks a stage of the run, or its failure.
+The last row is a gap. Faults are shaded bands, and the witness is highlighted. Lengths are in pixels, and the
+small constants in coordinates are margins.
 """
 
 from __future__ import annotations
@@ -70,8 +65,6 @@ _GAP_REMARKS: Final = {
 
 
 class _Note(NamedTuple):
-    """The texts of a row."""
-
     css_class: str
     text: str
     tooltip: str | None = None
@@ -115,12 +108,8 @@ class _Layout:
 
 
 def draw_sequence_diagram(run: Run, verification: Verification | None) -> str:
-    """Return the diagram as HTML. `verification` is the check of the run's history, which has the witness.
-
-    The enclosing page must supply the style and tooltips of `consistency.reports`.
-    """
+    """Return the diagram as HTML. The page must supply the style and script of `consistency.reports`."""
     events = list_events(run, verification)
-    # An *echo* is a log line that only repeats a message.
     rows = select_rows([event for event in events if not is_echo(event)], run.start_time)
     layout = _Layout(rows, run.settings.node_names)
     names = (render_lane_name(name, x) for name, x in layout.lanes.items())

@@ -1,11 +1,6 @@
-"""The messages, log lines and faults of a run, as one list in the order of time, for its sequence diagram.
+"""The messages, log lines and faults of a run, as one list in the order of time.
 
-The entry point is `list_events`. It also marks the requests and replies of the *witness*: the calls that show
-the first anomaly of the report.
-
-The run is one of `dscheck simulate`, and times are simulated nanoseconds. Each message is a `line` of JSON,
-whose `body` has a `msg_id` in a request, and repeats that as `in_reply_to` in the reply. A run ends with the
-*recovery phase*, in which the faults are healed, unless a `failure` or a `limit` stops it earlier.
+The requests and replies of the report's first witness are marked.
 """
 
 from __future__ import annotations
@@ -88,7 +83,6 @@ class FaultEvent:
         description = f"{self.fault.name}: {self.fault.detail}"
         if self.is_end:
             return f"end of {description}"
-        # A fault has struck if it hit something, such as a message or a running program.
         return description if self.fault.has_struck else f"{description} ({self.fault.error or 'no effect'})"
 
 
@@ -105,7 +99,6 @@ Event = MessageEvent | LogEvent | FaultEvent | PhaseEvent
 
 
 def list_events(run: Run, verification: Verification | None) -> list[Event]:
-    """Return all events of a run. `verification` is the check of its history, if there was one."""
     events: list[Event] = [
         *_list_log_lines(run),
         *_list_messages(run, verification),
@@ -132,10 +125,7 @@ def _is_request(event: Event) -> bool:
 
 
 def _list_log_lines(run: Run) -> Iterator[LogEvent]:
-    """Yield the lines of each node's log, which is stored as the chunks that the node wrote.
-
-    A line that spans several chunks gets the time of the first.
-    """
+    """A line that spans several chunks gets the time of the first."""
     for node, chunks in run.log_chunks.items():
         chunk_ends = list(accumulate(len(chunk.data) for chunk in chunks))
         for line in re.finditer(rb"[^\r\n]+", b"".join(chunk.data for chunk in chunks)):

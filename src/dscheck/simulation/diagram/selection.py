@@ -8,12 +8,8 @@ A run can have millions of messages, and a diagram shows 250 events. `select_row
     similar     events that differ only in their values            append index=3 to 8, of 1 to 9
     distant     the events farthest from the witness, or the end
 
-The last two apply only while too many events remain. Events are compared only between two *landmarks*, which
-are the clients' messages, faults and phases. The *witness* is the calls that show the violation.
-
-An event is a message, a line of a node's log, a fault, or the start of a phase of the run. A message's
-`client` is the client that sends or receives it, or None between two nodes. Its `fate` is what became of it,
-such as "delivered" or "dropped".
+The last two apply only while too many events remain. Events are compared only between two landmarks, which
+are the clients' messages, faults and phases.
 """
 
 from __future__ import annotations

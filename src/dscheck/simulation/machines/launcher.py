@@ -1,7 +1,5 @@
 """A small process that forks one supervisor for each machine.
 
-A *machine* runs one node of a simulation, and its *supervisor* is the process that traces the node's program:
-
     dscheck ── launcher ─┬─ supervisor ── the program of n0
                          └─ supervisor ── the program of n1
 
@@ -11,16 +9,16 @@ also imports this file, for the definitions that both sides share.
 
 Its standard input is a Unix socket, over which it receives one connection per machine. On each connection:
 
-1. The first message is the machine's configuration.
-2. Each further one names a method of the engine's `Supervisor`, `read_files` or `write_files`, with its
-   arguments. The reply is a pair: an error message or None, and the result.
-3. A request for a *turn* runs the program up to some virtual time. These are frequent, so the engine's
-   `serve_turns` answers them itself, in its own format. It returns at the first message of another kind.
+    1. The first message is the machine's configuration.
+    2. Each further one names a method of the engine's `Supervisor`, `read_files` or `write_files`, with its
+       arguments. The reply is a pair: an error message or None, and the result.
+    3. Requests for turns are frequent, so the engine's `serve_turns` answers them itself, in its own format.
+       It returns at the first message of another kind.
 
 Every process here ends when its socket is closed.
 
-An *isolated* machine runs in Linux namespaces of its own, where folders such as /tmp are private and empty.
-The entries of the real folders that the program needs, such as /tmp/raft, are mounted into them.
+An isolated machine runs in Linux namespaces of its own, where folders such as /tmp are private and empty. The
+entries of the real folders that the program needs, such as /tmp/raft, are mounted into them.
 """
 
 from __future__ import annotations
@@ -146,7 +144,6 @@ def write_files(root: str, entries: Mapping[str, tuple[int, bytes]], owner: tupl
 
 
 def _launch_machines(engine: ModuleType) -> None:
-    """Fork a process for each connection that arrives, and at the end wait for all of them."""
     engine.share_code_searches()
     control = socket.socket(fileno=0)
     while descriptors := socket.recv_fds(control, 1, 1)[1]:

@@ -1,7 +1,4 @@
-"""The interface between a run and a *machine*: the processes, clock and disk of one node.
-
-The program runs only in *turns*. In a turn it gets its input, and runs until it waits or reaches a given
-time:
+"""The interface between a run and its machines.
 
     machine = host.create_machine()
     machine.start(seed)
@@ -9,7 +6,7 @@ time:
     turn.output       # what it wrote, with the time of each write
     turn.wake_time    # when its next timer is due
 
-All times are in nanoseconds since the start of the run.
+All times count from the start of the run.
 """
 
 from __future__ import annotations
@@ -90,7 +87,7 @@ class Caveats:
 
 
 class Machine(ABC):
-    """One node's processes, clock and disk. The disk starts empty, and survives restarts."""
+    """The disk starts empty, and survives restarts."""
 
     def __init__(self) -> None:
         self.name = ""

@@ -32,8 +32,6 @@ _SCRIPTS: Final = (".js", ".mjs", ".cjs", ".ts", ".rb", ".clj")
 
 @dataclass(frozen=True, slots=True)
 class Program:
-    """What a simulated node executes."""
-
     command: tuple[str, ...]
     """The first word is the absolute path of the executable."""
     environment: Mapping[str, str]

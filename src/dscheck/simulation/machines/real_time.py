@@ -1,20 +1,10 @@
 """Runs node programs as ordinary processes, on any POSIX system. Such runs do not repeat.
 
-This is the fallback where programs cannot be traced. A *host* creates one *machine* for each node: its
-process and its folders. The simulation drives a machine in *turns*, which are calls of `run`. A traced
-program runs only during its turns. Here a program runs all the time, so a turn only writes its input and
-polls its output, once a millisecond. A pause is SIGSTOP. Times are nanoseconds since the start of the run.
+This is the fallback where programs cannot be traced. A program here runs all the time, so a turn only writes
+its input and polls its output, once a millisecond. A pause is SIGSTOP.
 
-The *supervisor* here is not the engine's tracer, but `recording/supervisor.py`: a small parent process that
-starts the program, reports its exit, and kills it if dscheck dies.
-
-The supervisor reads one line of JSON with the command, and writes these *reports*, one in each line:
-
-    {"pid": 4720}                          the program has started; this is also its process group
-    {"error": [errno, reason, file]}       instead of that, if it cannot be started
-    {"status": 0}                          the program has exited
-
-On SIGTERM, the supervisor kills the program and exits.
+In this file, the supervisor is not the engine's tracer, but `recording/supervisor.py`: a small parent process
+that starts the program, reports its exit, and kills it if dscheck dies.
 """
 
 from __future__ import annotations
@@ -69,8 +59,6 @@ class RealTimeHost(Host):
 
 
 class _RealTimeMachine(Machine):
-    """One node's process and folder."""
-
     def __init__(self, program: Program, parent_folder: str) -> None:
         super().__init__()
         self._program = program
@@ -85,7 +73,7 @@ class _RealTimeMachine(Machine):
         """Our ends of the pipes: the program's three standard streams, and the supervisor's reports."""
 
     def start(self, seed: int) -> None:
-        """Start the program. The seed is unused, because nothing here is deterministic."""
+        """The seed is unused, because nothing here is deterministic."""
         data, temporary = Path(self._folder.name, "data"), Path(self._folder.name, "tmp")
         data.mkdir(exist_ok=True)
         temporary.mkdir(exist_ok=True)
@@ -139,12 +127,7 @@ class _RealTimeMachine(Machine):
         stop_at_output: bool = False,
         stop_at_file_change: bool = False,
     ) -> Turn:
-        """Pass `data` to the program, and return what it has written since the last turn.
-
-        The other parameters limit how far a traced program runs, and have no effect here. The `Turn` has the
-        current time, the time of the next turn, the standard output, the standard error, and the exit status,
-        which is None while the program runs.
-        """
+        """Pass `data` to the program, and return its output since the last turn. The limits are ignored."""
         self._unwritten += data
         if self._unwritten:
             with suppress(BlockingIOError):

@@ -1,12 +1,7 @@
 """A machine in virtual time for real servers, as `record --simulate` runs them.
 
-A *machine* is one simulated computer. Under `simulate`, it runs a single program that exchanges lines on its
-standard streams. A server's machine has a network address, initial files, and one or more programs.
-
-The *supervisor* is the process that traces those programs. The inherited `_request(action, (method,
-arguments))` calls one of its methods, and `action` completes "cannot ..." in an error message. A
-machine gets its address, its files and its programs first. `start` then runs those programs, at first and
-after each crash.
+It gets its network address, its initial files and one or more programs first. `start` then runs those
+programs, at first and after each crash.
 """
 
 from __future__ import annotations
@@ -85,10 +80,6 @@ class ServerMachine(SupervisedMachine):
         return super().lose_power(seed)
 
     def start(self, seed: int) -> None:
-        """Start all programs that were added. `seed` determines their entropy and their schedule.
-
-        The supervisor's `start` takes the first program, and its `add_program` each further one.
-        """
         first, *others = self._programs
         self._execute_as(*first, "start", seed, asdict(self.rules))
         for other in others:
@@ -100,7 +91,6 @@ class ServerMachine(SupervisedMachine):
         return self.run(now, -1, data)
 
     def _execute_as(self, program: Program, user: User | None, method: str, *arguments: object) -> None:
-        """Start a program as a user, by calling this method of the supervisor with these arguments."""
         self._request("choose a node's user", ("set_user", (user,)))
         self._execute(program, method, *arguments)
 

@@ -1,17 +1,9 @@
 """Machines in virtual time: dscheck's side of the connection to each node's supervisor.
 
-A *supervisor* is a process that traces one node's program, and decides its time, entropy and schedule; see
-docs/design/supervisor.md. `SupervisedHost` starts the `launcher`, which forks a supervisor for each
-`SupervisedMachine`. Each method of the machine is then one request and its reply:
+Each method of a machine is one request and its reply; see also docs/design/supervisor.md.
 
     machine.kill()    sends ("kill", ()), encoded by `marshal`
-    machine.run(...)  sends a binary request for a *turn*: the input, and the time up to which to run
-
-If the kernel allows it, a machine is *isolated*: it has its own process ids, network and temporary folders.
-
-The `Host` and `Machine` base classes are the simulator's interface to the nodes' programs. A `Program` is a
-command with its environment. *Caveats* are things that a program did which the simulation does not cover,
-such as an unknown system call.
+    machine.run(...)  sends a binary request for a turn
 """
 
 from __future__ import annotations
@@ -63,13 +55,12 @@ _TURN_REQUEST: Final = Struct("<x???BBqqq")
 _TURN_REPLY: Final = Struct("<xqqq???BH")
 """The tag, the time at the end of the turn, the wake time, the exit status, three flags, two bits and a size.
 
-The *wake time* is when the program needs its next turn, if no input arrives before. The flags are those of
-`Turn`. The size is that of the text `Turn.disk_error`, which precedes the chunks.
+The flags are those of `Turn`. The size is that of the text `Turn.disk_error`, which precedes the chunks.
 """
 _HAS_CAVEATS: Final = 1
 _AWAITS_WALL_CLOCK: Final = 2
 _CHUNK_HEAD: Final = Struct("<?qQ")
-"""The head of a *chunk*, one write of output: whether it went to standard error, its time, and its size."""
+"""Whether a `Chunk` went to standard error, its time, and its size."""
 _NONE: Final = 2**63 - 1
 """Stands for None as the wake time or the exit status."""
 
@@ -175,7 +166,7 @@ class SupervisedHost(Host):
 
 
 class SupervisedMachine(Machine):
-    """One node's supervisor, as seen from dscheck. The reply to the `configuration` is the node's folder."""
+    """The supervisor's reply to the `configuration` is the node's folder."""
 
     aliases: Mapping[str, str]
     """Those of its host, which apply to its commands and their environments."""
@@ -205,7 +196,6 @@ class SupervisedMachine(Machine):
         self._request("log a node's system calls", ("log_calls", ()))
 
     def start(self, seed: int) -> None:
-        """Start the program. `seed` determines its entropy and schedule."""
         self._execute(self._program, "start", seed, asdict(self.rules))
 
     def _execute(self, program: Program, method: str, *arguments: object) -> None:
@@ -237,11 +227,6 @@ class SupervisedMachine(Machine):
         stop_at_output: bool = False,
         stop_at_file_change: bool = False,
     ) -> Turn:
-        """Give the program `data` as input at the virtual time `now`, and run it up to the time `until`.
-
-        The flags end the turn early, at output or at a change of a file. The inherited `clock_offset` is
-        added to the program's wall clock.
-        """
         stops = stop_at_output, stop_at_file_change, self.stops_at_tearable_write
         head = _TURN_REQUEST.pack(*stops, *self.error_rates, now, until, self.clock_offset)
         reply = self._exchange(head + data)

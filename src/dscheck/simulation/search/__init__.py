@@ -1,9 +1,19 @@
 """The search over many runs: their verdict, and the shrinking, storing and replay of a failure.
 
-1. `simulate` is the entry point, and `request` has its options.
-2. `series` decides what each seed runs: a new plan, or a variation of a run that had rare `features`.
-3. `seeds` runs them in parallel, on this computer or on a `cluster`. A `trial` is one run with its check.
-4. `tally` adds up the trials and their `statistics`, up to the first failure.
-5. `shrinking` reduces the plan of that failure.
-6. `result` reports the outcome, `folder` saves a run, and `replay` runs a saved one again.
+In reading order:
+
+    simulate           the entry point
+    request            its options; `maelstrom_options` has advice on those that it lacks
+    trial              executes and checks one plan
+    starting           reports a program that cannot start, and quotes logs
+    failure_doubts     recognises a failure that the simulation itself may have caused
+    series             what each seed runs: a new plan, or a variation of a run with rare `features`
+    seeds              runs them in parallel, here (each on one core, by `affinity`) or on a `cluster`
+    differences        compares two runs of one plan
+    tally              adds up the runs and their `statistics`, up to the first failure
+    shrinking          reduces the plan of that failure, by `blocks` of steps far from its `witness`
+    result             reports the outcome, and `failed_run` explains a failure in it
+    folder, replay     save a run, and run a saved one again
+
+A step here is a plan step. The *parent* of a variation is the run that it repeats.
 """

@@ -1,8 +1,8 @@
-"""Chooses the *block* of steps that shrinking tries to remove next.
+"""Chooses the block of plan steps that shrinking tries to remove next.
 
 Each run is slow, so it should show as much as possible. Every step gets a probability of being needed for the
-failure, which is high for the calls of the *witness* (those that the checker names in the anomaly), and falls
-with the distance from them. The block is as many of the least likely steps as can go with an even chance:
+failure, which is high for the calls of the witness, and falls with the distance from them. The block is as
+many of the least likely steps as can go with an even chance:
 
 >>> choose_block({"a": 0.9, "b": 0.1, "c": 0.3, "d": 0.1}, rejected=[])
 ['b', 'd', 'c']

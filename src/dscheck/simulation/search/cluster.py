@@ -1,13 +1,9 @@
-"""Runs seeds on a cluster. The entry point is `run_on_cluster`.
+"""Runs seeds on a cluster.
 
 The cluster's machines need not have the user's program or workload, so each batch of seeds carries their
 files. For the command `python /project/raft/node.py`, those are `node.py` and all other code below its
 folder. A machine that does not have identical files at the same paths unpacks them into a temporary folder,
 and runs `python /tmp/dscheck-1234/project/raft/node.py`. The interpreter must be installed there.
-
-A *seed* determines one simulated run. `Seeds.take` hands out its `Draft`, which has the run's settings and
-its plan of calls and faults. The `Setup` has what all runs share: the program, and the *workload* that
-generates the calls. A `Runner` executes runs on one machine, and only a `Summary` of each is sent back.
 """
 
 from __future__ import annotations
@@ -140,24 +136,21 @@ def _find_code(folder: Path) -> Iterator[Path]:
 
 @dataclass(frozen=True)
 class _Batch:
-    """The work that is sent to one machine of the cluster."""
-
     setup: Setup
     files: ProgramFiles
     sources: Sources | None
     """The code of a user's workload. The setup then has only the name of its class."""
     formatter: OptionFormatter
-    """It writes the name of an option in a message, as a flag or as a keyword."""
+    """It writes the name of an option as a flag or as a keyword."""
     first_seed: int
     """The first seed of the whole search."""
     drafts: list[Draft]
-    """The settings and the plan of each run."""
     limits: Limits
 
 
 def run_on_cluster(runner: Runner, budget: Budget, cluster: Cluster, seeds: Seeds) -> Summaries:
     """Yield the summary of each seed's run, in any order."""
-    # All machines must use the same kind of time as this one: simulated (*virtual*), or real.
+    # All machines must use the same kind of time as this one, virtual or real.
     setup = replace(runner.setup, real_time=not runner.host.is_virtual)
     workload_class, sources = setup.workload.workload_class, None
     if not workload_class.__module__.startswith("dscheck."):
@@ -183,7 +176,7 @@ def run_on_cluster(runner: Runner, budget: Budget, cluster: Cluster, seeds: Seed
 
 
 def _run_batch(batch: _Batch) -> list[Summary]:
-    """Run a batch, on a machine of the cluster."""
+    """This runs on a machine of the cluster."""
     budget, summaries = Budget(batch.limits), []
     with ExitStack() as stack, use_formatter(batch.formatter):
         setup = replace(batch.setup, program=stack.enter_context(batch.files.unpack()))
@@ -195,7 +188,6 @@ def _run_batch(batch: _Batch) -> list[Summary]:
         # That machine cannot simulate time, so its runs would not be the same as elsewhere.
         if runner.real_time_reason and not setup.real_time:
             raise ClusterError(f"on a machine of the cluster, {runner.real_time_reason}")
-        # In simulated time the nodes take turns, so they stay on one core.
         stack.enter_context(runner.pinned())
         for draft in batch.drafts:
             summaries.append(run_draft(runner, budget, batch.first_seed, draft))

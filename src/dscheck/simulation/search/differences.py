@@ -4,8 +4,8 @@
     first run   thread 2: write(5, 14 bytes "term 81 starts" #1f03b2c4)
     second run  thread 2: write(5, 14 bytes "term 17 starts" #a90c33d1)
 
-A run is viewed as several *streams* of events, such as the system calls of n1, or all messages. Each
-stream is compared by itself, and the earliest difference is reported.
+A run is viewed as several streams of events, such as the system calls of n1, or all messages. Each stream is
+compared by itself, and the earliest difference is reported.
 """
 
 from __future__ import annotations
@@ -42,8 +42,6 @@ _HOST_FILE: Final = b" reads the host's "
 
 @dataclass(frozen=True, kw_only=True)
 class Difference:
-    """The first event in which two runs differ."""
-
     seed: int
     kind: Kind
     node: str
@@ -130,7 +128,6 @@ def _choose_earliest(differences: Iterable[Difference]) -> Difference | None:
 def _compare(
     seed: int, kind: Kind, first: Iterable[_Event], second: Iterable[_Event]
 ) -> Iterator[Difference]:
-    """Yield the first difference of two streams, if there is one."""
     for pair in zip_longest(first, second):
         if pair[0] != pair[1]:
             earlier = min(event for event in pair if event)

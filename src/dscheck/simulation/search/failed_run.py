@@ -1,9 +1,4 @@
-"""The run that failed, and the part of the report that explains a failed or undecided run.
-
-A run fails if one node misbehaves (`run.failure`), for example by exiting, or if the check of its history
-(`verification`) finds a violation. The *witness* is the calls that show that violation. A *step* is a call or
-a fault in the run's plan.
-"""
+"""The run that failed, and the part of the report that explains a failed or undecided run."""
 
 from __future__ import annotations
 
@@ -78,7 +73,6 @@ class FailedRun:
 
 
 def describe_steps(run: Run) -> list[dict[str, Any]]:
-    """Return the steps as JSON, each with a description for readers."""
     pairs = zip(run.plan.steps, run.step_descriptions, strict=True)
     return [{**step.to_json(), "description": description} for step, description in pairs]
 
@@ -118,8 +112,7 @@ def _shows_log(trial: Trial) -> bool:
 def list_fault_facts(failure: FailedRun) -> Iterator[Fact]:
     """Yield which kinds of fault the failure needs, and the late replies that were delivered.
 
-    A fault *struck* if it hit a message or a running program. A reply is late if the node that sent the
-    request has restarted since.
+    A reply is late if the node that sent the request has restarted since.
     """
     needed = failure.needed_faults
     kinds = list_struck_kinds(failure.run)

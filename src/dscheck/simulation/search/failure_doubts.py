@@ -20,11 +20,7 @@ from dscheck.simulation.trace import Run, list_struck_kinds
 
 
 def find_failure_doubt(run: Run, check: RunCheck, host: Host) -> Doubt | None:
-    """Return why a correct program might have failed like this, only because it was simulated.
-
-    `run.caveats` has what the program did that the simulation does not cover. `run.failure` is set if a
-    node itself failed, as by hanging or exiting, and is None if only the history is wrong.
-    """
+    """Return why a correct program might have failed like this, only because it was simulated."""
     caveats = run.caveats
     if caveats.outside_files:
         remedy = "make it write to its working directory"

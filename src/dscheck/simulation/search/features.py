@@ -1,4 +1,4 @@
-"""The *features* of a run: a summary of what its nodes did, by which the search finds rare situations.
+"""The features of a run: a summary of what its nodes did, by which the search finds rare situations.
 
 They need no knowledge of the protocol. A feature is a sequence of up to three events at one node. If a voter
 in Raft is killed directly after its vote, the run has the features
@@ -8,8 +8,6 @@ in Raft is killed directly after its vote, the run has the features
 among others. Routine events, such as further heartbeats, are left out of the sequences. The files that a node
 leaves give features too: `log-7` and `log-8` give `("file", "log-0", "2")`. There "log-0" is their name with
 each number replaced by 0, and "2" is the bit length of the count of such files, as a rough measure of it.
-
-`series.py` repeats a run up to a feature that few runs have, and continues it in another way.
 """
 
 from __future__ import annotations
@@ -39,11 +37,8 @@ class Occurrence(NamedTuple):
 
 
 def find_features(run: Run) -> dict[Feature, Occurrence]:
-    """Return the features of a run, each with its first occurrence.
-
-    Events count from the start of the plan, which has the calls and faults. They do not count in the recovery
-    phase, which follows the last fault.
-    """
+    """Return each feature with its first occurrence. Events before the plan or in the recovery phase do not
+    count."""
     features: dict[Feature, Occurrence] = {}
     recent = {node: deque[str](maxlen=_RECENT_EVENTS) for node in run.settings.node_names}
     sequences: dict[str, Feature] = dict.fromkeys(recent, ())
@@ -79,6 +74,5 @@ def _list_events(run: Run) -> Iterator[tuple[int, str, str]]:
             yield message.sent, message.sender, "refused a call"
     yield from run.disk_events  # "write", "rename", or "lost data" after a power loss
     for fault in run.faults:
-        # A kill or a power loss counts only if it took effect.
         if fault.kind in CRASHES and fault.has_struck:
             yield from ((fault.begin, node, "crash") for node in fault.nodes)

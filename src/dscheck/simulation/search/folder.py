@@ -1,4 +1,4 @@
-"""Writes the folder of a simulated run (`save_run`), and reads it for a replay (`read_run`).
+"""Writes the folder of a simulated run, and reads it for a replay.
 
 lin-kv-17/
     plan.json        the command, the settings and the steps: all that a replay needs
@@ -7,9 +7,6 @@ lin-kv-17/
     n0.log           a node's standard error
     n0/              the files that it left
     page.html        the report, with a sequence diagram
-
-A `Setup` is what all runs of a search share, such as the program and the workload. A `Plan` has the seed,
-the calls and the faults of one run. A `Trial` is an executed run with the result of its check.
 """
 
 from __future__ import annotations
@@ -58,10 +55,7 @@ _SHAPE: Final = {
     "digest": str,
     **PLACE_SHAPE,
 }
-"""The types of the fields of plan.json. A set lists the allowed values, and "*" stands for any key.
-
-`variables` is the part of the program's `environment` that the user gave.
-"""
+"""The types of the fields of plan.json. A set lists the allowed values, and "*" stands for any key."""
 
 
 class SavedRun(NamedTuple):
@@ -70,7 +64,6 @@ class SavedRun(NamedTuple):
     anomalies: Sequence[str]
     """The names of what was wrong with the run; empty if it did not fail."""
     digest: str
-    """The hash of its messages and history, which shows whether a replay repeats it exactly."""
     place: Place
 
 
@@ -90,7 +83,7 @@ def save_run(result: _Result, path: Path | None = None) -> _Result:
 
     Return the result with its folder, or with a warning: a full disk must not lose the finding.
     """
-    if (trial := result._example) is None:  # the result shows no run
+    if (trial := result._example) is None:
         return result
     # The search may have fallen back from virtual to real time, so the mode that it really used is saved.
     setup = replace(result._setup, real_time=bool(result.real_time_reason))
@@ -136,13 +129,13 @@ def _write_run(folder: Path, setup: Setup, trial: Trial) -> None:
         "command": setup.program.command,
         "environment": setup.program.environment,
         "variables": setup.variables,
-        **setup.list_further_fields(),  # for `record --simulate`, which runs real servers
+        **setup.list_further_fields(),
         **describe_place(folder, setup.relocation.working_folder),
         "consistency": setup.consistency,
         "time": "real" if setup.real_time else "virtual",
         "settings": run.settings.to_json(),
         "plan": {**run.plan.to_json(), "steps": describe_steps(run)},
-        "anomalies": sorted(trial.check.signature),  # the names of what the check found wrong
+        "anomalies": sorted(trial.check.signature),
         "digest": run.digest,
     }
     # The plan has the paths that the nodes saw, since the run may depend on them.

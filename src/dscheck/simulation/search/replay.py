@@ -4,11 +4,6 @@ The result says whether the run fails, and whether it is the same run as the sav
 
     run 17 is not linearizable; it repeated exactly
     run 17 no longer fails; it differs from the saved run
-
-The *plan* has a run's seed, calls and faults, and the *setup* has its program, workload and settings. A
-`Trial` is one run with the check of its history. Two runs are the same if they have the same `digest`, a hash
-of their messages and history. The folder also has the names of the saved run's `anomalies`, and a check's
-`signature` has those of the new run.
 """
 
 from __future__ import annotations
@@ -51,7 +46,6 @@ class Replay(Simulation):
 
     def sentence(self) -> str:
         trial, anomalies = self._example, self._saved.anomalies
-        # With a `failure_doubt`, the run failed, but the simulation itself may be the cause.
         if trial.failure_doubt:
             finding = qualify_failure(trial.check.phrase)
         elif trial.has_failed:
@@ -115,7 +109,6 @@ def replay_folder(
         # An exit at the start is an error, unless it is the saved failure.
         if trial.run.digest != saved.digest:
             require_start(trial.run, setup.name)
-    # A result is built from a tally of runs, which here has only one.
     tally.add(Summary.of(trial, setup.workload))
     tally.undecided.clear()  # the sentence has the reason
     result = Replay(**vars(build_result(runner, tally, trial, budget.elapsed())), _saved=saved)

@@ -2,10 +2,6 @@
 
 `SimulationRequest` holds them in the user's units. `build_settings` converts those that decide a single run;
 the others, such as `runs` and `shrink`, control the search.
-
-An `Option` takes the section of the help, the kind of value, and the help text. Its `no_effect` lists the
-values of other options with which it is ignored. A run *draws* a setting if it chooses that at random, from
-its seed. A run ends with a *recovery*, in which the faults have stopped and the system must work again.
 """
 
 from __future__ import annotations
@@ -121,7 +117,6 @@ class SimulationRequest:
     runs: Annotated[int | None, _RUNS] = None
     seed: Annotated[int, _SEED] = 0
     consistency: Annotated[Sequence[str], _CONSISTENCY] = ()
-    # With `allow_vacuous`, a run that tested nothing may hold. With `strict`, any warning makes it undecided.
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
     strict: Annotated[bool, STRICT] = False
     time: Annotated[float | None, _TIME] = None
@@ -132,7 +127,6 @@ class SimulationRequest:
     max_messages: Annotated[int | None, _MAX_MESSAGES] = None
     max_output: Annotated[int | None, _MAX_OUTPUT] = None
     workers: Annotated[int | None, WORKERS] = None
-    # The machines among which the runs are distributed.
     cluster: Annotated[str | Cluster | None, CLUSTER] = None
 
     def __post_init__(self) -> None:

@@ -1,15 +1,12 @@
 """The result of `simulate`, and its report as text, HTML, JSON and JUnit XML.
 
-`build_result` makes a `Simulation` from the tally of all runs. Its report has five parts:
+The report has five parts:
 
 1. a sentence, such as "run 17 is not linearizable; 103 steps shrunk to 2, and it repeats exactly";
 2. the reason: the doubts, the anomaly, or the log of a node;
 3. the steps of the run that failed, or the faults of one that is undecided;
 4. facts: the faults that the failure needs, and the account. With `verbose`, statistics and limits follow;
 5. what to do next, such as the command for a replay. The page also has a sequence diagram.
-
-"Run 17" is the run with seed 17, and a `Trial` is a run together with its check. A *doubt* is an entry of the
-account that makes the verdict undecided. In a `strict` account, each warning is a doubt too.
 """
 
 from __future__ import annotations
@@ -84,7 +81,6 @@ class Simulation(Outcome):
     folder: Path | None = None
     """Where a run was saved."""
     _setup: Setup
-    """What all runs share: the program, the workload and the settings."""
     _example: Trial | None
     """The run that the page and the folder show."""
     _undecided_doubt: Doubt | None = None
@@ -92,7 +88,6 @@ class Simulation(Outcome):
 
     @property
     def verdict(self) -> Verdict:
-        """Violated if a run failed, unless the simulation itself may have caused that."""
         if self.failure:
             return Verdict.UNDECIDED if self.account.doubts else Verdict.VIOLATED
         return self.account.verdict(complete=self.runs > 0 and not self.stop)
@@ -225,7 +220,7 @@ class Simulation(Outcome):
             content = "logs and files" if any(run.files.values()) else "logs"
             yield Fact("saved", f"run {run.plan.seed} with its {content}; see {self.folder / 'page.html'}")
             yield Fact("replay", f"dscheck replay {shlex.quote(str(self.folder))}")
-        elif self._example and not self and not self.stop:  # `not self`: the verdict is not "holds"
+        elif self._example and not self and not self.stop:
             yield Fact(
                 "logs", f"to save the run with its logs, use {format_option('into', 'FOLDER')}", "note"
             )

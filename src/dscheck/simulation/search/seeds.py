@@ -1,23 +1,10 @@
 """Runs a range of seeds in parallel, with the same result for any number of workers.
 
-`search_seeds` is the entry point. Runs end in any order, but are counted in the order of their seeds. If seed
-5 fails while seed 3 is still running, no higher seed is started, and the search waits: 3 may fail too, and is
-then the failure that is reported.
+Runs end in any order, but are counted in the order of their seeds. If seed 5 fails while seed 3 is still
+running, no higher seed is started, and the search waits: 3 may fail too, and is then the failure that is
+reported.
 
-A worker gets a `Draft`, which is the settings and the plan of one seed, and returns a `Summary` of its run.
-The *plan* has the run's calls and faults. A `Runner` executes it and checks the history, which gives a
-*trial*. The `Tally` adds up the summaries for the verdict.
-
-Some seeds draw no new plan, but vary an earlier run, their *parent*. So `Seeds`, which hands out the drafts,
-must learn of each run that ends:
-
-1. `run_locally` gets a draft from `seeds.take`. The result is None if no seed can run at present.
-   `seeds.is_waiting` is then true if some seed still waits for its possible parents.
-2. `search_seeds` passes each summary's `parent` to `seeds.add`, which may make a waiting seed ready.
-3. After a failure, `seeds.stop_at` withholds the higher seeds.
-
-If the range begins at 12, `take` may also hand out the seeds 0 to 9, as possible parents. They are not
-counted.
+Seeds before the range may run too, as possible parents of variations. They are not counted.
 """
 
 from __future__ import annotations
@@ -127,7 +114,7 @@ def search_seeds(
                     seeds.stop_at(0)  # the time has ended, so no further seed starts
                     if summary.simulated_time:
                         tally.unfinished[summary.seed] = summary.simulated_time
-                elif summary.seed >= first:  # a lower one was run only because a later seed varies it
+                elif summary.seed >= first:
                     waiting[summary.seed] = summary
                     if summary.ends_search:
                         seeds.stop_at(summary.seed)

@@ -1,8 +1,7 @@
-"""Decides what each seed runs: a new plan, or a *variation* of an earlier run that reached something rare.
+"""Decides what each seed runs: a new plan, or a variation of an earlier run that reached something rare.
 
-A *plan* has the timed calls of a run, and the rules by which it injects faults. A *feature* is a short
-sequence of events at one node, such as "sent a vote, then crashed". A variation repeats its *parent* run up
-to a feature that few runs have, and then draws other calls and faults.
+A variation repeats its parent up to a feature that few runs have, such as "sent a vote, then crashed", and
+then draws other calls and faults.
 
 A seed must be the same run for any number of workers, and wherever the search began. So each seed has a fixed
 set of possible parents. Seeds come in independent *series* of 50, with *generations* of 10:
@@ -14,7 +13,7 @@ set of possible parents. Seeds come in independent *series* of 50, with *generat
     ...
     50 to 59    none, since a new series begins
 
-A search that begins at seed 12 thus runs 0 to 9 first, without counting them. `Seeds` hands out the work.
+A search that begins at seed 12 thus runs 0 to 9 first, without counting them.
 """
 
 from __future__ import annotations
@@ -54,7 +53,6 @@ class Parent(NamedTuple):
     plan: OpenPlan
     """Its fault rules, and all steps that they led to."""
     features: Mapping[Feature, Occurrence]
-    """For each feature of the run, the time and the node of its first occurrence."""
 
     @classmethod
     def of(cls, draft: Draft, run: Run) -> Parent:
@@ -158,7 +156,7 @@ class Seeds:
         parents = (self._ended[seed // SERIES][other] for other in self._list_possible_parents(seed))
         if draft := _vary([parent for parent in parents if parent], seed):
             return draft
-        settings = draw_shape(self._settings, seed)  # the run's size: its duration, rate and keys
+        settings = draw_shape(self._settings, seed)
         return Draft(settings, draw_plan(settings, seed))
 
 

@@ -1,6 +1,6 @@
 """Shrinks the plan of a failure, and tests which faults it needs and whether it repeats.
 
-A plan is a list of timed calls and faults. A failed one may have a hundred, of which two matter:
+A failed plan may have a hundred steps, of which two matter:
 
     0.842 s  partition n2 from n0 and n1 for 38 ms
     0.875 s  n2: broadcast message=180
@@ -14,11 +14,6 @@ these attempts until none succeeds:
 
 Failure is not monotone: a plan may pass although a part of it fails. So a candidate replaces the best
 plan only after its own run has shown the same anomaly.
-
-A `Trial` is one run of a plan, with the check of its history. Its status is "failed", "passed", "undecided",
-or "vacuous" if it had too few calls to test anything. If a plan has faults, its run ends with a *recovery
-phase*, which makes calls of its own to see whether the nodes work again. Two runs are identical if they have
-the same `digest`, a hash of their messages and history.
 """
 
 from __future__ import annotations
@@ -156,7 +151,7 @@ class Shrinker:
         # A failure that the simulation itself may have caused is worth less than a certain one.
         is_less_certain = trial.failure_doubt and not self.best.failure_doubt
         # A plan with only faults may still fail, through the calls of the recovery phase. It is rejected if
-        # its run recorded calls (`outcomes`), since the plan would not show the calls that matter.
+        # its run recorded calls, since the plan would not show the calls that matter.
         has_only_faults = bool(steps) and all(isinstance(step, FaultStep) for step in steps)
         hides_calls = has_only_faults and trial.run.outcomes
         is_same = trial.has_failed and self.original.check.is_same_violation(trial.check)
@@ -206,7 +201,6 @@ class Shrinker:
             self._try(step for step in self._steps if isinstance(step, CallStep))
 
     def _remove_kinds(self) -> None:
-        """Try the plan without any fault, and then without each kind of fault."""
         self._remove_faults()
         for kind in self._list_kinds():
             self._remove_kind(kind)
@@ -225,11 +219,7 @@ class Shrinker:
 
 
 def _list_simpler(step: Step) -> Iterator[FaultStep]:
-    """Yield milder forms of a fault: no loss of data, fewer targets, no trigger, a shorter time.
-
-    `power` kills a node and loses its unsynced data, while `kill` keeps the data. A `trigger` other than
-    "time" makes the fault wait for an event. A fault such as `kill:leader` has the kind `kill`.
-    """
+    """Yield milder forms of a fault: no loss of data, fewer targets, no trigger, a shorter time."""
     if isinstance(step, CallStep):
         return
     if step.kind == "power":

@@ -1,15 +1,6 @@
 """The entry point of simulation: search the seeds, shrink the first failure, and save it.
 
-`simulate` turns its arguments into a `SimulationRequest`, which controls the search, and a `Setup`, which has
-all that decides a single run except its plan. `search` then does the work, also for `record --simulate`:
-
-1. It runs one seed after another, each with its own plan of calls and faults, and adds them to a `Tally`.
-2. If one fails, a `Shrinker` removes steps from its plan.
-3. It builds the `Simulation`, and saves one run if a folder was named.
-
-A *seed* is the number of a run, and determines its random choices. A `Run` is the record of what happened,
-and a `Trial` is a run with the verdict on it. The `Runner` executes and checks runs. Time is simulated if
-`runner.host.is_virtual`. Otherwise the nodes run in real time, where a run cannot be repeated exactly, so a
+`search` does the work, also for `record --simulate`. A run in real time cannot be repeated exactly, so its
 failure is not shrunk.
 """
 
@@ -123,7 +114,7 @@ def simulate(
         DscheckError: the program cannot start, the workload is invalid, or `into` exists.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
-    # The request takes its fields from the arguments of the same names. `shrink=True` means the default.
+    # `shrink=True` means the default.
     request = from_arguments(
         SimulationRequest, locals(), shrink=SimulationRequest.shrink if shrink is True else shrink
     )
@@ -179,9 +170,8 @@ def _build_setup(
 class _Search:
     """The runs of one simulation, and their results so far.
 
-    `_tally.example` is the run that the report shows: the failure, or else the first undecided run, or else
-    the first run. `_stop` is "time" or "interrupted" if that ended the work early, and otherwise empty.
-    `_shrink_error` is the message of an error that ended the shrinking.
+    `_stop` is "time" or "interrupted" if that ended the work early, and otherwise empty. `_shrink_error` is
+    the message of an error that ended the shrinking.
     """
 
     def __init__(self, request: SimulationRequest, runner: Runner, progress: Progress | None) -> None:
@@ -215,9 +205,8 @@ class _Search:
         else:
             run = partial(run_on_cluster, runner, self._budget, cluster)
         settings, first = runner.setup.settings, request.seed
-        # In simulated time, each run draws the settings that `drawn` names, such as its duration. Some seeds
-        # are also variations (`varies`): they repeat the beginning of an earlier seed's run, and then differ.
-        # Real time has neither, because runs take long, and their beginning cannot be repeated.
+        # Real time has neither drawn sizes nor variations, because its runs take long, and their beginning
+        # cannot be repeated.
         if not runner.host.is_virtual:
             settings = replace(settings, drawn=())
         elif runs == sys.maxsize:  # only the time limit ends the search, so any seeds will do
@@ -235,7 +224,6 @@ class _Search:
             attempt = partial(self._attempt, run.settings)
             self._shrinker = Shrinker(self._check_again(run), attempt, self._budget)
             try:
-                # The nodes take turns anyway, so the process stays on one core.
                 with self._runner.pinned():
                     self._shrinker.run(self._request.shrink)
                     if self._shrinker.difference:
@@ -258,7 +246,6 @@ class _Search:
         return self._runner.check(run, 2 * CHECK_SECONDS if self._tally.has_failure else 1.0)
 
     def _attempt(self, settings: Settings, plan: Plan) -> Trial:
-        """Run and check a smaller plan that the shrinker proposes."""
         self._report_progress()
         return self._runner.with_settings(settings).attempt(plan, self._budget)
 
@@ -270,7 +257,6 @@ class _Search:
             self._progress(counters)
 
     def conclude(self) -> Simulation:
-        """Return the result of the work so far."""
         tally, shrinker, example = self._tally, self._shrinker, None
         if shrinker:
             example = shrinker.best

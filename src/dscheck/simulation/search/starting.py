@@ -79,7 +79,6 @@ def require_start(run: Run, name: str) -> None:
 
 
 def quote_log(run: Run, node: str) -> list[str]:
-    """Return an excerpt of a node's log, indented."""
     return quote_lines(run.logs.get(node, b""))
 
 

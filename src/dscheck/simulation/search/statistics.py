@@ -1,12 +1,6 @@
 """The counts of calls, faults, messages and latencies in a report.
 
-`Statistics.measure` takes them from one run, and `update` adds those of another. Latencies are kept as
-histograms, so that their quantiles can be computed over all runs.
-
-The runs are those of `dscheck simulate`. A `Trial` is one run with the check of its history. In the history,
-times are in nanoseconds, and arguments and results are integer codes, which `history.values` decodes. An
-`Exercise` is a report's count with its parts, such as "9 read calls: 7 ok, 2 failed", and a `Fact` is a
-labelled row of text.
+Latencies are kept as histograms, so that their quantiles can be computed over all runs.
 """
 
 from __future__ import annotations
@@ -46,13 +40,13 @@ class Statistics:
     injected: Counter[str] = field(default_factory=Counter)
     """The faults by the names that the user chose.
 
-    A fault `kill:leader` has the *kind* `kill`. It counts under each of these two names that the user chose,
-    and under its kind if the user chose neither.
+    A fault `kill:leader` counts as that and as `kill`, if the user chose these, and as `kill` if the user
+    chose neither.
     """
     struck: Counter[str] = field(default_factory=Counter)
-    """Those of them that took effect: they hit a message or a running program."""
+    """Those of them that struck."""
     errors: dict[str, str] = field(default_factory=dict)
-    """The last error of each step of the user's system."""
+    """The last error of each own step of the user's system."""
     messages: Counter[str] = field(default_factory=lambda: Counter(all=0, servers=0))
     """Under `all`, every message. Under `servers`, those among nodes and built-in services, as in Maelstrom.
 
@@ -84,7 +78,6 @@ class Statistics:
             counts.operations = len(history)
             latencies = (history.return_time - history.invoke_time)[history.outcome == OK]
             counts.reply_latencies = _count_milliseconds(latencies.tolist())
-            # `source` is the name of a built-in workload.
             if workload.source == "lin-kv":
                 results = map(history.values.value, history.result[history.calls("cas")].tolist())
                 counts.mismatches = sum(result is False for result in results)
@@ -110,7 +103,6 @@ class Statistics:
         self.stable_latencies.update(other.stable_latencies)
 
     def list_exercises(self) -> Iterator[Exercise]:
-        """Yield the report's counts for each function and each fault."""
         for name, parts in sorted(self.outcomes.items()):
             mismatches = self.mismatches if name == "cas" else 0  # they are shown apart from `ok`
             # This moves the mismatches out of `ok`. Adding counters also drops the counts of zero.
@@ -133,7 +125,6 @@ class Statistics:
         return Fact("rate", text, "note")
 
     def list_facts(self) -> Iterator[Fact]:
-        """Yield the rows on messages and latency."""
         if self.operations:
             counts = {"in all": self.messages["all"], "between servers": self.messages["servers"]}
             parts = (f"{n:,} {name}, {n / self.operations:.2f} per operation" for name, n in counts.items())
@@ -177,9 +168,9 @@ def _find_quantiles(counts: Counter[float]) -> dict[str, float]:
 def _measure_stable_latencies(history: History, starts: list[int], ends: list[int]) -> Iterator[int]:
     """Yield, for each element of a set's last read, the time that it took to become visible in all reads.
 
-    An element is *known* once its add, or a read with it, has returned. Its latency runs from then to the
-    start of the last read that lacks it, as in Jepsen. If the add of 7 returned at 10 ms, and the last read
-    without 7 began at 40 ms, that is 30 ms. If no later read lacks it, the latency is 0.
+    An element is known once its add, or a read with it, has returned. Its latency runs from then to the start
+    of the last read that lacks it, as in Jepsen. If the add of 7 returned at 10 ms, and the last read without
+    7 began at 40 ms, that is 30 ms. If no later read lacks it, the latency is 0.
 
     `starts` and `ends` have the times of each operation.
     """

@@ -2,21 +2,10 @@
 
 Take 100 runs with `--fault kill`, of which none failed. The verdict is still undecided if:
 
-* one run was undecided, since a system that does not recover may have a bug;
-* no run passed, as when all were *vacuous*: their calls were too few to test anything;
-* some function, such as `cas`, never succeeded in a run that passed;
-* `kill` never took effect in a run that passed.
-
-Each of these is a *doubt* in the result's *account*, which `Tally.build_account` makes. The account also
-lists what was assumed, and the runs that were left out without harm.
-
-Each run is identified by its *seed*. The search makes a `Summary` of each `Trial`, which is a run together
-with its check, and passes it to `Tally.add`. The `Runner` has the user's options, in `setup`, and the `host`
-that executes the nodes. *Caveats* are the things that a program did and the simulation does not cover, such
-as an unknown system call.
-
-A fault is *injected* when the simulation applies it. It has *struck*, or taken effect, only if it then hit
-something, such as a message or a running program.
+    * one run was undecided, since a system that does not recover may have a bug;
+    * no run passed, as when all were vacuous;
+    * some function, such as `cas`, never succeeded in a run that passed;
+    * `kill` never struck in a run that passed.
 """
 
 from __future__ import annotations
@@ -65,12 +54,10 @@ class Summary:
     repeats: bool | None = None
     """Whether a second run of this seed was identical; None if the seed was run only once."""
     difference: Difference | None = None
-    """Where the second run began to differ, if it did."""
     run: Run | None = None
     """It is large, so it is None unless the report may show it."""
     error: DscheckError | None = None
     parent: Parent | None = None
-    """What the search needs in order to derive the plan of a later seed from this run."""
 
     @property
     def ends_search(self) -> bool:
@@ -127,7 +114,6 @@ class Tally:
         harmless.
         """
         self._uncounted = Statistics()
-        """The statistics of all other runs."""
         self._assumptions: dict[str, None] = {}
         self._warnings: dict[int, tuple[str, ...]] = {}
         """The warnings from the checks of the runs that passed."""
@@ -218,8 +204,7 @@ class Tally:
         if self.undecided:  # even one run that does not recover may show a bug
             seed, first = next(iter(self.undecided.items()))
             yield Doubt(f"in run {seed}, {first.reason}", first.remedy)
-        # `outcomes` counts the calls of each function by outcome. Every function that any run called must
-        # have succeeded in a run that counts.
+        # Every function that any run called must have succeeded in a run that counts.
         for name in sorted({*self._counted.outcomes, *self._uncounted.outcomes}):
             if not self._counted.outcomes.get(name, {"ok": 0})["ok"]:
                 yield Doubt(f"no {name} succeeded in a run that passed", "see the nodes' logs")
@@ -248,7 +233,6 @@ class Tally:
         return Doubt(f"the fault {name} never took effect", remedy)
 
     def _list_warnings(self, runner: Runner) -> Iterator[str]:
-        # The runs fell back to real time, although the user did not choose it.
         if runner.real_time_reason and not runner.setup.real_time:
             yield f"the runs were in real time, and do not repeat: {runner.real_time_reason}"
         if self.differing:
@@ -262,8 +246,7 @@ class Tally:
             return
         yield from warn_of_few_writes(self._counted.outcomes)
         workload = runner.setup.workload
-        # `WORKLOADS` are the built-in ones. The warning advises adding a final read, which only a user's own
-        # workload can do.
+        # The warning advises adding a final read, which only a user's own workload can do.
         if runner.setup.settings.faults and not workload.has_final_read and workload.source not in WORKLOADS:
             yield NO_FINAL_READ
         if self._warnings:
@@ -278,7 +261,7 @@ def _name_runs(seeds: list[int]) -> str:
 
 
 def _list_assumptions(runner: Runner, caveats: Caveats) -> Iterator[str]:
-    if runner.host.is_virtual:  # time is simulated
+    if runner.host.is_virtual:
         yield "threads switch only at system calls"
         if "power" in map(get_fault_kind, runner.setup.settings.faults):
             if not runner.setup.settings.rules.journals_names:
@@ -308,7 +291,6 @@ def _list_name_servers() -> list[str]:
 
 
 def _describe_caveats(caveats: Caveats, runner: Runner) -> Iterator[str]:
-    """Yield a warning for each thing that the program did and the simulation does not cover."""
     if caveats.system_calls:
         yield f"these system calls are not simulated: {', '.join(sorted(caveats.system_calls))}"
     if caveats.syncs:

@@ -1,15 +1,8 @@
-"""A *trial*: one plan that is executed and checked. The search, shrinking and replay all consist of these.
+"""Executes and checks one plan. The search, shrinking and replay all consist of such trials.
 
-    with open_runner(setup) as runner:
-        trial = runner.attempt(plan, budget)
-    trial.status    # "passed", "failed", "vacuous" or "undecided"
-
-The plan has a seed and the timed calls and faults. The `Setup` has all else: the program, the workload and
-the settings. A `Runner` adds the host, which creates a machine for each node.
-
-Time is simulated (*virtual*) if the nodes run under the *supervisor*, which intercepts their system calls.
-Otherwise they run in real time. Times in settings, plans and runs are in nanoseconds. A `Doubt` is a reason
-why there is no verdict, with a remedy.
+with open_runner(setup) as runner:
+    trial = runner.attempt(plan, budget)
+trial.status    # "passed", "failed", "vacuous" or "undecided"
 """
 
 from __future__ import annotations
@@ -121,11 +114,7 @@ class RunCutOff(LimitReached):
 
 @dataclass(frozen=True)
 class Trial:
-    """The record of a run, and the verdict on it.
-
-    `run.limit` is the limit that ended the run early, if any. `run.account.doubts` are all the reasons why it
-    cannot pass, and `run.recovery_doubts` those that say that its nodes did not recover.
-    """
+    """The record of a run, and the verdict on it."""
 
     run: Run
     check: RunCheck

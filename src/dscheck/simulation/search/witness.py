@@ -1,4 +1,4 @@
-"""Find the witness of a trial's violation, as rows of its history, for its report and for shrinking."""
+"""Finds the witness of a trial's violation, for its report and for shrinking."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from dscheck.simulation.search.trial import Trial
 
 
 def list_witness_rows(verification: Verification) -> list[int]:
-    """Return the witness of the report's first anomaly, which violates a requested level."""
+    """Return the history rows of the report's first anomaly, which violates a requested level."""
     groups = group_anomalies(verification.level_results, verification.requested_levels)
     return list(groups[0].operations) if groups else []
 

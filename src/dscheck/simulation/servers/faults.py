@@ -1,12 +1,7 @@
 """The servers of a run, in the form that the nemesis needs to inject faults and to wait for recovery.
 
-This is for `record --simulate`, which runs real servers in simulated time. The *nemesis* is the part of a run
-that injects faults. A `FaultStep` is a fault as planned, and a `Fault` is its record for the report. The
-*world* has the simulated network, clock and tasks.
-
-The base class, `SimulatedNodes`, kills, pauses and partitions nodes. `SystemNodes` adds what only the
-`System`, the driver of a database such as Redis, knows: whether its nodes are healthy, and how to promote a
-replica. The driver's code blocks, so it runs as *tasks*, which proceed only while simulated time advances.
+`SimulatedNodes` kills, pauses and partitions nodes. `SystemNodes` adds what only the `System` knows: whether
+its nodes are healthy, and how to promote a replica. That code blocks, so it runs as tasks.
 
 The fault `failover` is a partition that isolates the primary. Just before it is healed, the first replica
 that it has cut off is promoted, so writes that only the old primary has may be lost.
@@ -74,7 +69,6 @@ class SystemNodes(SimulatedNodes):
         return is_own_step
 
     def prepare(self, step: FaultStep, time: int, fault: Fault) -> AbstractContextManager[None]:
-        """Return the context in which a fault is active."""
         effect = super().prepare(step, time, fault)
         return self._fail_over(effect, fault) if self._promotes and step.kind == "partition" else effect
 
@@ -135,5 +129,5 @@ class SystemNodes(SimulatedNodes):
         return [self.names[node] for node in silent] if has_ended else present
 
     def _start(self, function: Callable[[], None]) -> Task:
-        """Run the driver's code as a task, on the client that sets up the nodes."""
+        """Run the system's code as a task, on the client that sets up the nodes."""
         return self._world.tasks.start(SETUP_CLIENT, locate_errors("system")(function))

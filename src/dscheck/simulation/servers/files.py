@@ -1,9 +1,8 @@
 """The files that are prepared for simulated servers, such as configurations and data folders.
 
-A *system* is the Python code that sets up one kind of server, such as PostgreSQL. It writes the files to a
-real folder, and the simulated machine of each node gets a copy. The real folder has another path in each run,
-which would make runs differ. So on the machines the folder always has the same path, which replaces the real
-one in commands and in text files:
+A system writes them to a real folder, and the machine of each node gets a copy. The real folder has another
+path in each run, which would make runs differ. So on the machines the folder always has the same path, which
+replaces the real one in commands and in text files:
 
 >>> folder = SystemFolder(Path("/tmp/run-123"), "/tmp/dscheck-node", results={})
 >>> folder.translate("dir /tmp/run-123/data")

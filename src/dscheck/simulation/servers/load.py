@@ -1,19 +1,11 @@
 """The clients of a run of servers, behind the interface `Load` that the harness drives.
 
-Each call in the plan is a *step*: one `act` of a workload of `recording`. For step 7 on n1, `ServerLoad`
+Each call in the plan is a workload step. For step 7 on n1, `ServerLoad`
 
-1. waits until the limit on concurrency allows another step on n1;
-2. takes an idle client of n1, or creates one, which opens a session;
-3. runs `act` as a task, which waits for the server's replies in simulated time;
-4. repeats the step on another node, if n1 has replied that it is not the leader.
-
-After the faults, the harness probes the nodes with further steps, and reads all data from each node.
-`SessionLoad`, which real runs use too, decides from that whether the system has recovered.
-
-The *plan* is the list of calls and faults of a run, and the `ServerWorld` is the simulation that executes it.
-`events.advance(duration, condition)` runs the simulation for that time, or until the condition holds. A
-*task* is the code of one client, which is suspended while it waits. A *process* is the name under which the
-history records calls.
+    1. waits until the limit on concurrency allows another step on n1;
+    2. takes an idle client of n1, or creates one, which opens a session;
+    3. runs `act` as a task, which waits for the server's replies in simulated time;
+    4. repeats the step on another node, if n1 has replied that it is not the leader.
 """
 
 from __future__ import annotations
@@ -79,11 +71,8 @@ class _DescribingRecorder(SimulatedRecorder):
 
 
 class ServerLoad(SessionLoad):
-    """Runs the steps of a plan as clients of simulated servers.
-
-    `header` is the first line of the history. `numbers` yields the step numbers for the probes after the
-    faults.
-    """
+    """`header` is the first line of the history. `numbers` yields the step numbers for the probes after the
+    faults."""
 
     recorder: _DescribingRecorder
 
@@ -109,7 +98,6 @@ class ServerLoad(SessionLoad):
         """The idle clients of each node."""
         self._readers: dict[str, _Caller] = {}
         """The client that makes the final read of each node."""
-        # Final reads are numbered from FIRST_FINAL_STEP, above the steps of any plan.
         self._caller_numbers, self._final_numbers = count(1), count(FIRST_FINAL_STEP)
         # The number of tasks in progress, and the number of the step that left the queue last.
         self._running = self._last_number = 0

@@ -1,7 +1,7 @@
 """A node whose programs are real servers.
 
-Its input and output are segments, not JSON lines, and it gets no setup requests. Like any `Node`, it runs in
-turns. Its kernel works even while its programs do not:
+Its input and output are segments, not JSON lines, and it gets no setup requests. Its kernel works even while
+its programs do not:
 
     the node is    its connections                                      a new connection
     paused         take data until their buffers are full               is accepted until the queue is full

@@ -1,22 +1,9 @@
-"""Executes a plan of calls and faults on real servers. The entry point is `execute_on_servers`.
+"""Executes a plan of calls and faults on real servers.
 
-1. The system's own code starts its servers, and the workload prepares its data. That code is the same as in
-   `dscheck record`, but runs as a task in simulated time.
+1. The system's own code starts its servers, and the workload prepares its data. That code is the same as
+   in `dscheck record`, but runs as a task in simulated time.
 2. All disks are synced, so that no power loss takes what the setup has written.
-3. The base class `Execution` runs the plan. Then it heals the faults, waits for the system to recover, and
-   makes a *final read* of the data on each node.
-
-The result is a `Run`, whose history has not been checked yet.
-
-The parts of a run:
-
-* The `System` is the Python class that starts the servers, and `target` says which one and with what options.
-  The `Workload` makes the clients' calls. The `ServerHost` creates a simulated machine for each node.
-* The `world` has the nodes, their network, the queue of timed events, and the *tasks*: threads that run one
-  at a time, and wait in simulated time.
-* The `runtime` gives the system's code simulated processes, ports and time. A *refusal* is the error that the
-  system does something which cannot be simulated. The system's code may catch that error, so
-  `runtime.refusals` keeps it, and `raise_first` raises it again.
+3. The base class `Execution` runs the plan and the recovery phase.
 """
 
 from __future__ import annotations
@@ -76,7 +63,7 @@ class _Started(NamedTuple):
 
     system: System
     primary: int | None
-    """Its leader's index, if it has one and supports `failover`, the fault that promotes a replica."""
+    """Its leader's index, if it has one and supports `failover`."""
     session_errors: tuple[type[BaseException], ...]
     header: dict[str, Any]
     """The first line of the history."""
@@ -172,7 +159,7 @@ def _set_up(
         world.create_absent_nodes()
     if len(world.nodes) < world.settings.nodes:
         runtime.refusals.refuse("does not start a `Server` on each of its hosts")
-    if target.promotes and results[0].primary is None:  # `promotes`: the run has the fault `failover`
+    if target.promotes and results[0].primary is None:
         runtime.refusals.refuse("has no leader after its start, so failover has none to replace")
     runtime.is_set_up = True
     for node in world.servers.values():
@@ -183,8 +170,7 @@ def _set_up(
 def _wait_for_setup(world: ServerWorld, name: str, has_ended: Callable[[], bool]) -> None:
     """Advance simulated time until `has_ended()`, or raise an error that says why the setup did not end.
 
-    The cause of a `RunEnded` is the `Failure` of a node, or else a limit. The limit "time" is the real-time
-    deadline of the whole simulation, which is no fault of the system.
+    The limit "time" is the real-time deadline of the whole simulation, which is no fault of the system.
     """
     try:
         if not world.events.advance(_MAX_STARTS * world.settings.init_timeout, has_ended):
@@ -211,8 +197,6 @@ def _prepare(system: System, workload: Workload) -> tuple[type[BaseException], .
 
 
 class _ServerExecution(Execution):
-    """An `Execution` whose clients (`load`) and nodes use the system's own code."""
-
     def __init__(
         self,
         runtime: SimulatedRuntime,
@@ -239,7 +223,6 @@ class _ServerExecution(Execution):
         super().__init__(world, plan, nodes, load, rules)
 
     def _build_account(self) -> Account:
-        """Return what the run covered and assumed, for its report."""
         assumptions = list(self._client_assumptions)
         if len(self._world.nodes) > 1:
             assumptions.append(_SEPARATE_DISKS)

@@ -11,17 +11,11 @@ A system's code takes these from `recording/runtime.py`, so the same code runs f
 A socket or a process that the code creates itself would bypass the simulation, and is refused. The caller can
 then use the client program instead.
 
-A `System` is the class that sets up and starts the servers of one database. It runs as a *task*, which the
-simulation suspends and resumes. The *world* has the simulated network and machines, and `world.nodes` has the
-servers that have started so far. A run has three phases:
+A run has three phases:
 
-1. Before the first server starts, the system may run real commands such as `initdb`, in a real folder.
-2. It starts one `Server` on each host. The machine gets a copy of that folder, under a path that is the same
-in every run. `folder.translate` replaces the real path in a text by that one.
-3. The caller sets `is_set_up`, and the workload begins. No further server may be started.
-
-`refusals.refuse` raises "cannot simulate NAME: it ..." with the given reason, and `refusals.note` only
-records that error for the caller to raise.
+    1. Before the first server starts, the system may run real commands such as `initdb`, in a real folder.
+    2. It starts one `Server` on each host. The machine gets a copy of that folder.
+    3. The caller sets `is_set_up`, and the workload begins. Only an own step may then start a server.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
-"""*Segments*: the units in which simulated servers and their clients exchange TCP and UDP traffic.
+"""The segments in which simulated servers and their clients exchange TCP and UDP traffic.
 
-A segment is one event of a connection (its opening, one write, or its end), or one datagram. The supervisor,
-which traces a server, takes and returns them in the format of `Segment.encode`. A *notice* has the same
-format, but passes only between a supervisor and the transport, and never crosses the network.
+A supervisor takes and returns them, and notices too, in the format of `Segment.encode`.
 
 >>> write = Segment(Kind.DATA, Address(host=254, port=32768), Address(host=1, port=6379), b"GET x")
 >>> list(decode_segments(write.encode())) == [write]

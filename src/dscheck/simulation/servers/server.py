@@ -35,10 +35,10 @@ class _Simulation(Protocol):
 
 
 class SimulatedServer(Server):
-    """A server on a simulated machine. After the setup, only faults and steps stop and start it.
+    """A server on a simulated machine. After the setup, only faults and own steps stop and start it.
 
-    If it fails, the run ends, so the system's code never sees it as ended (`_has_ended`). Of the inherited
-    fields, `_settings` has additional environment variables, and `_should_run` is not changed by faults.
+    If it fails, the run ends, so the system's code never sees it as ended. Faults do not change
+    `_should_run`.
     """
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
@@ -84,10 +84,8 @@ class SimulatedServer(Server):
         return program
 
     def run(self, seconds: float) -> int | None:
-        """Run a setup command in real time, and return its exit status.
-
-        If an earlier run has executed the same commands, `run_once` only repeats their changes to the folder.
-        """
+        """Run a setup command in real time, or repeat its cached changes to the folder. Return its exit
+        status."""
         if self._runtime.world.nodes:
             self._runtime.refusals.refuse(LATE_COMMAND, is_bypass=True)
         with use_runtime(REAL):
@@ -95,11 +93,8 @@ class SimulatedServer(Server):
             return self._runtime.folder.run_once(self._command, lambda: real.run(seconds))
 
     def wait_until(self, is_ready: Callable[[], bool], goal: str = "it to respond") -> None:
-        """Wait until `is_ready`. `goal` describes that condition for the error message.
-
-        A system counts its nodes from 1, but a simulation's reports name them from n0. So "node 1" in `goal`
-        is replaced by "n0". A goal that names no node gets the name.
-        """
+        """A system counts its nodes from 1, but a simulation's reports name them from n0. So "node 1" in
+        `goal` is replaced by "n0", and a goal that names no node gets the name."""
         if self._number:
             goal, is_named = re.subn(rf"\bnode {self._number}\b|^it\b", self._node_name, goal)
             goal = goal if is_named else f"{goal} (on {self._node_name})"

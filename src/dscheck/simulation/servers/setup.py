@@ -1,13 +1,6 @@
 """The setup of `record --simulate`: the system, the workload, and how a run is executed and checked.
 
-The search, the shrinker and the replay know a program only through `Setup`, which has all that decides a run
-except its plan. `ServerSetup` overrides its methods for real servers. A saved plan.json has two further
-fields for it, `system` and `load`.
-
-The *plan* has a run's seed, and its timed calls and faults. The *system* is the class that starts the
-servers, such as etcd's, and the *workload* generates the clients' calls. Each has an `origin`, which is a
-class or its `source`: a built-in name, or `file.py:Class`. A `Host` creates the machines that the nodes run
-on. The *final reads* are taken at the end of a run, after the faults.
+A saved plan.json has two further fields for it, `system` and `load`.
 """
 
 from __future__ import annotations
@@ -47,7 +40,7 @@ from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WorkloadFactory, locate_errors
 
 SERVERS_SHAPE: Final = {"system": SYSTEM_SHAPE, "load": {"keys": int, "skew": float, "longest": int}}
-"""The further fields of a saved plan, with their types. `load` has the workload's options."""
+"""`load` has the workload's options."""
 _FILE: Final = re.compile(r".*\.py(:\w*)?", re.DOTALL)
 """The source of a class in a user's file."""
 
@@ -89,7 +82,6 @@ class SystemWorkloadFactory(WorkloadFactory):
 
     @property
     def needs_settling(self) -> bool:
-        """Whether replicas get time to converge before the final reads."""
         return True
 
 
@@ -217,7 +209,6 @@ class ServerSetup(Setup):
 
     def execute(self, host: Host, plan: Plan, deadline: float) -> Run:
         assert isinstance(host, ServerHost)
-        # If the user's files import `time`, they get the simulated clock instead.
         with substitute_clocks([self.system.system_class, self.workload.workload_class]):
             return execute_with_timers(
                 lambda half_open: execute_on_servers(
@@ -229,8 +220,8 @@ class ServerSetup(Setup):
     def check(self, run: Run, seconds: float | None) -> RunCheck:
         """Check a run as `record --verify` does, within `seconds`.
 
-        A run is *unsettled* if it was cut off at a limit, or its nodes did not recover from the faults. Its
-        final reads may then be missing or stale. So a violation of a level that depends on them is undecided.
+        If it was cut off at a limit, or its nodes did not recover from the faults, its final reads may be
+        missing or stale. A violation of a level that depends on them is then undecided.
         """
         if not run.outcomes:  # no call was recorded
             return conclude_check(run, None)

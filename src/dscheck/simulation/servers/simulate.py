@@ -2,10 +2,6 @@
 
 `simulate_system` translates the options of `record` into a request and a setup. The search over seeds, the
 shrinking and the result are then those of `dscheck simulate`.
-
-The *system* is the class that starts the servers, such as etcd's, and the *workload* generates the clients'
-calls. The *request* has the options that `dscheck simulate` has too, such as the faults and the number of
-runs. The *setup* has what executes and checks one run: the system, the workload and their settings.
 """
 
 from __future__ import annotations
@@ -116,8 +112,7 @@ def simulate_system(
     own = (
         [] if isinstance(faults, str) else select_steps(target.system_class, faults, (*FAULTS, *REAL_FAULTS))
     )
-    # The request takes each field from the argument of that name, except for the fields listed here. `sizes`
-    # is the range of the numbers of nodes that the system supports, so the default is the smallest.
+    # The default is the smallest number of nodes that the system supports.
     request = from_arguments(
         SimulationRequest,
         given,

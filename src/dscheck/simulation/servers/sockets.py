@@ -1,16 +1,12 @@
 """The clients' ends of connections to simulated servers. They look like blocking sockets.
 
-Clients are Python code in dscheck's process, and no real socket is involved. Each call exchanges *segments*
+Clients are Python code in dscheck's process, and no real socket is involved. Each call exchanges segments
 with the simulated network, and suspends the client's task where a real socket would block:
 
     connect    sends CONNECT, and waits for ACCEPT or RESET
     send       sends DATA, and never waits
     recv       waits for DATA, CLOSE or RESET, or for its timeout in simulated time
     close      sends CLOSE
-
-A *task* is a client's code, running as a coroutine. Only one task or event runs at a time. `tasks.wait`
-suspends the current task until its timeout, or until an arriving segment calls `tasks.wake`. `events` is the
-simulation's event queue, whose time is in nanoseconds.
 """
 
 from __future__ import annotations
@@ -71,7 +67,7 @@ class ClientHost:
     def receive(self, segment: Segment) -> None:
         if connection := self._sockets.get(segment.destination):
             connection.receive(segment)
-        elif reply := segment.refuse():  # a closed port replies to CONNECT and DATA with RESET
+        elif reply := segment.refuse():
             self._send(reply)
 
 

@@ -1,4 +1,5 @@
-"""Runs the steps of a user's system (see `recording/steps.py`) as tasks, while other faults may be active.
+"""Runs the own steps of a user's system (see `recording/steps.py`) as tasks, while other faults may be
+active.
 
 To the nemesis, a step is a fault that lasts until its method returns. Like an operator, a run performs one
 step at a time: a step that is due during another is skipped.

@@ -1,8 +1,4 @@
-"""Which system `record --simulate` runs, and with which options. The file of a saved run stores this.
-
-A `System` of `recording` knows how to start a database's servers and to connect to them. `SimulatedSystem`
-names one, checks that it can be simulated, and starts it for each run.
-"""
+"""Which system `record --simulate` runs, and with which options. The file of a saved run stores this."""
 
 from __future__ import annotations
 
@@ -29,7 +25,6 @@ SYSTEM_SHAPE: Final = {
     "settings": {"*": str},
     "promotes": bool,
 }
-"""The types of the fields of `to_json`. A tuple lists alternatives, and "*" stands for any key."""
 
 
 @dataclass(frozen=True)

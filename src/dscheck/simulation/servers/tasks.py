@@ -1,15 +1,10 @@
 """Runs the blocking code of systems and workloads in simulated time, one task at a time.
 
-A task is a function in a thread of its own, which runs only while the event queue waits for it. For a client
-that reads from a socket:
+For a client that reads from a socket:
 
-1. `start` schedules the task, and it runs until `recv` finds no data and calls `wait`.
-2. The event queue goes on, and simulated time passes.
-3. The reply arrives, and the socket calls `wake`. The task runs until it waits again, or ends.
-
-A `Coroutine` is such a thread. Its `start` and `resume` block until the function calls `suspend` or ends.
-Within a task, the `Runtime` supplies the simulated clock, ports and random names. `Refusals.refuse` raises
-the error for user code that would bypass the simulation.
+    1. `start` schedules the task, and it runs until `recv` finds no data and calls `wait`.
+    2. The event queue goes on, and simulated time passes.
+    3. The reply arrives, and the socket calls `wake`. The task runs until it waits again, or ends.
 """
 
 from __future__ import annotations
@@ -57,7 +52,7 @@ class Tasks:
     def start(
         self, client: str, function: Callable[[], None], on_resume: Callable[[], None] | None = None
     ) -> Task:
-        """Start a task as the next event. `on_resume` is called whenever it is about to run."""
+        """Start a task as the next event."""
         formatter = current_formatter()  # how errors spell options; a new thread would not inherit it
 
         def run() -> None:

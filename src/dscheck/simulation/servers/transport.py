@@ -10,8 +10,7 @@ Acknowledgements and keep-alive probes are no messages. The transport sees both 
 lets them take effect at once unless their link is cut. A RESET is a message, but is sent only once. So is a
 datagram, which is delivered as often as it arrives.
 
-An end that was reset, timed out or lost its power is *gone*, and its host answers its segments with RESET.
-Until the other end learns that, the connection is *half-open*.
+The host of an end that is gone answers segments for it with RESET.
 
 The buffers are in each node's supervisor, which exchanges notices with the transport; see `Kind`.
 """

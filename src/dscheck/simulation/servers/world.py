@@ -1,20 +1,12 @@
 """The participants of a run of servers: their nodes, the clients' sockets, and the transport between them.
 
-A world routes *segments*, each of which is one write to a socket, or the opening or end of a connection:
+A segment takes this way:
 
     a node or a client's socket -> Transport.send -> Network, with its faults
         -> Transport.receive, which restores the order -> the node or socket with the destination's address
 
-Hosts are numbered by the last byte of their address: n0 is host 1, n1 is host 2, and the clients share one.
-A `SupervisedHost` is no such host: it creates each node's *machine*, the processes and disk that run in
-simulated time. A `Packet` is a segment on its way through the network.
-
-The *system* is the Python class that starts the servers. It prepares their files, such as configurations, in
-a real folder, and each machine gets a copy of that folder. The code of the system and of the clients runs in
-*tasks*: threads that run one at a time, and wait in simulated time.
-
-The base class `World` has the `network`, the `nodes` by name, and their `surroundings`: what all nodes share,
-such as the settings and the event queue.
+Hosts are numbered by the last byte of their address: n0 is host 1, n1 is host 2, and the clients share one. A
+`SupervisedHost` is no such host: it creates the machines.
 """
 
 from __future__ import annotations
@@ -59,7 +51,7 @@ class ServerWorld(World):
         self._first_programs: dict[str, Program] = {}
         """The program for which each node's machine was created."""
         self.running_step: Fault | None = None
-        """The step of the user's system that is in progress. Only a step may stop servers."""
+        """The own step of the user's system that is in progress. Only such a step may stop servers."""
         self.transport = (
             Transport(self.network, events, self._deliver_in_order, self._notify)
             if settings.rules.has_tcp_states
@@ -90,7 +82,7 @@ class ServerWorld(World):
             node.bring_up()
         else:
             node.machine.add_program(program, user)
-            node.request_turn()  # a machine runs only in its turns, so the new program starts in the next one
+            node.request_turn()
 
     def copy_files(self, name: str, files: Entries, user: User | None) -> None:
         """Give a node what is new in the system's folder. If a step does so, no power loss takes it."""

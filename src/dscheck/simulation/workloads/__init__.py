@@ -1,8 +1,16 @@
 """Maelstrom's workloads, and the lookup of a workload by name, file or class.
 
-A workload defines what clients do. Its method `act` is one step of a run, and `finish` is the *final read* of
-a node's data, after all faults have ended. The base class `Workload` is shared with `dscheck record`, which
-tests databases. The built-in workloads of this package derive from its subclass `NodeWorkload`.
+The base class `Workload` is shared with `dscheck record`. Its `act` is one workload step, and its `finish` is
+the final read of a node. In reading order:
+
+    workload      `NodeWorkload`, the base class of the built-in workloads
+    objects       echo, unique-ids and lin-kv
+    replicated    g-set, broadcast, g-counter and pn-counter
+    transactions  txn-rw-register and txn-list-append
+    kafka         logs with offsets
+
+A workload fails a run at once with `session.require` if a reply is malformed, and with `_require_result` if
+it is well-formed but wrong.
 
 A workload has state, so `find_workload` returns a factory that creates one for each run:
 
@@ -51,7 +59,7 @@ class WorkloadFactory:
     origin: str | type[Workload]
     """A built-in name, `file.py:Class` with an absolute path, or a class."""
     settings: Settings = NodeWorkload.run_settings
-    """The options of the run, such as its number of keys. The default is the settings of a new workload."""
+    """The default is the settings of a new workload."""
 
     def __call__(self) -> Workload:
         workload = self.workload_class(self.settings.keys)
@@ -62,9 +70,8 @@ class WorkloadFactory:
     def configure(self, settings: Settings) -> WorkloadFactory:
         """Return the factory for a run with these settings.
 
-        A user's workload chooses its keys and functions itself, so it gets the default settings. Only
-        `revision` is passed on: the version of the simulator's rules, which a saved run needs to repeat
-        exactly.
+        A user's workload chooses its keys and functions itself, so it gets the default settings. Only the
+        plan revision is passed on, which a saved run needs to repeat exactly.
         """
         if self.origin not in WORKLOADS:
             settings = Settings(revision=settings.revision)
@@ -110,7 +117,6 @@ class WorkloadFactory:
 
     @property
     def needs_settling(self) -> bool:
-        """Whether replicas get time to converge before the final reads."""
         return self.has_final_read and getattr(self.workload_class, "needs_settling", True)
 
 

@@ -9,11 +9,6 @@ Each key is a log. A client's step is one of three, and the history records thes
 
 The history's checker finds lost, duplicated and reordered messages. The committed offsets that a node lists
 are not in the history, so they are checked here.
-
-Each client repeats `act` during the run, and calls `finish` at the end, which makes its *final read*.
-`client.call` records a block as one operation of the history, and `session.request` sends one request to the
-client's node. `session.require` fails the run for a malformed reply, and `_require_result` for a well-formed
-reply that is wrong.
 """
 
 from __future__ import annotations
@@ -33,16 +28,12 @@ _MAX_STALE_REPLIES: Final = 20
 
 
 class Kafka(NodeWorkload):
-    """Sends, polls that are followed by a commit, and restarts of a consumer at the committed offsets.
+    """A client's memory maps each key to the next offset that it polls."""
 
-    A client's memory maps each key to the next offset that it polls.
-    """
-
-    # The header of the history. The hint declares that each final read polls every log from start to end, so
-    # that the checker can report a record that they all lack as lost.
+    # The hint declares that each final read polls every log from start to end, so that the checker can report
+    # a record that they all lack as lost.
     header: ClassVar = {"datatype": "log", "hints": {"whole_final_polls": True}}
     verify_level = "at-least-once,at-most-once,session-ordered"
-    # The replicas get time to converge before the final reads.
     needs_settling = True
 
     def prepare(self, session: Session) -> None:
@@ -57,8 +48,6 @@ class Kafka(NodeWorkload):
         """The keys whose committed offset may be 0. That means the same as none, so a node may omit them."""
 
     def act(self, client: Client) -> None:
-        # `self.key` draws one of the `self.keys` active keys, and a new key replaces the oldest after every
-        # 32 steps. `read_weight` is a factor, 1 by default, for how often this run reads.
         keys = list(dict.fromkeys(str(self.key(client, uses=32)) for _ in range(self.keys)))
         reads = self.run_settings.read_weight
         match client.random.choices(["send", "poll", "assign"], [5, 4 * reads, reads]):

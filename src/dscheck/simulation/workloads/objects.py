@@ -1,9 +1,4 @@
-"""The workloads that are checked for linearizability: `echo`, `unique-ids` and `lin-kv`.
-
-They follow Maelstrom's protocol. The simulation calls `act` for each *step* of a client, and `finish` at the
-end of the run. Each `client.call` block records one operation in the history, and `client.next()` is a number
-that is unique in the run. A `DefiniteError` is a reply which states that the request had no effect.
-"""
+"""The workloads that are checked for linearizability: `echo`, `unique-ids` and `lin-kv`."""
 
 from __future__ import annotations
 
@@ -87,7 +82,7 @@ class LinKv(NodeWorkload):
     expose bugs with zero and with repeated values.
 
     An error may state whether the key exists, but a register's `cas` can only return true or false. So such a
-    call is *restated*: recorded as another call, which makes the same claim.
+    call is restated: recorded as another call, which makes the same claim.
 
         the node's error                 recorded as
         the key does not exist           read -> nil
@@ -107,7 +102,7 @@ class LinKv(NodeWorkload):
         """For each key and value, the updates that were sent and have not failed."""
 
     def act(self, client: Client) -> None:
-        key = self.key(client, uses=50)  # a new key replaces the oldest active one after every 50 steps
+        key = self.key(client, uses=50)
         guess = client.random.choice(_SMALL_VALUES)
         new = client.random.choice(_SMALL_VALUES) if key % 2 else client.next()
         weights = [8 * self.run_settings.read_weight, 7, 1, 4]

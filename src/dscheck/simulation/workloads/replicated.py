@@ -4,11 +4,7 @@ During a run, a read may be stale, but must not invent anything, such as an elem
 That is checked here, at once. After the faults and a pause, `finish` reads each node, and the history's
 checker requires those final reads to have all acknowledged updates.
 
-A workload's `act` makes one call of a client. Its `finish` is a read, so `act` uses that for ordinary reads
-too; `client.is_final` distinguishes the two. `client.call` records an operation in the history, and
-`session.request` sends its message to the node. `session.require` reports a malformed reply, and
-`_require_result` a wrong result. `header` and `verify_level` say how the history is checked, and
-`needs_settling` asks for the pause before the final reads.
+`finish` is a read, so `act` uses it for ordinary reads too; `client.is_final` distinguishes the two.
 """
 
 from __future__ import annotations
@@ -33,7 +29,7 @@ class GSet(NodeWorkload):
         self._sent: set[int] = set()
 
     def act(self, client: Client) -> None:
-        element = client.next()  # unique in the run
+        element = client.next()
         # The element 0 is never skipped for a read, because some programs wrongly take it for "nothing".
         if element and self._draw_is_read(client):
             self.finish(client)
@@ -85,7 +81,6 @@ class GCounter(NodeWorkload):
             get_session(client).request({"type": "add", "delta": delta})
 
     def finish(self, client: Client) -> None:
-        """Read the counter."""
         session = get_session(client)
         with client.call("read") as call:
             value = session.request({"type": "read"}, "value")["value"]

@@ -5,10 +5,6 @@ reads filled in:
 
     request    {"type": "txn", "txn": [["r", 1, null], ["append", 1, 71]]}
     reply      {"type": "txn_ok", "txn": [["r", 1, [31]], ["append", 1, 71]]}
-
-The simulator calls a workload's `act` for each planned call, and its `finish` at the end of the run. Both
-record their transactions in a history, which begins with the fields in `header`. That history is then checked
-for the consistency level `verify_level`.
 """
 
 from __future__ import annotations
@@ -34,11 +30,6 @@ class RwRegister(NodeWorkload):
     _write = "w"
 
     def act(self, client: Client) -> None:
-        """Send one random transaction.
-
-        `steps` draws 1 to `longest` micro-operations. `key` draws from a small window of keys, which moves on
-        by one key after every `uses` calls of `act`. `client.next()` counts from 0, across all clients.
-        """
         operations = []
         for is_read in self.steps(client):
             key = self.key(client, uses=12)
@@ -57,12 +48,6 @@ class RwRegister(NodeWorkload):
             self._execute(client, [_MicroOperation("r", key) for key in keys])
 
     def _execute(self, client: Client, operations: list[_MicroOperation]) -> None:
-        """Send a transaction to the client's node, and record it.
-
-        `session.request` returns the body of the reply, which must have the field "txn". `session.require`
-        reports a breach of the protocol unless its condition holds. `canonicalize` makes JSON values
-        comparable.
-        """
         session = get_session(client)
         only_reads = all(operation.function == "r" for operation in operations)
         with client.transaction(only_reads=only_reads) as transaction:

@@ -1,11 +1,9 @@
 """The base class of the built-in workloads, and their checks of JSON values.
 
-A workload generates the calls of a simulated run. A *step* is one turn of any client, and
-`client.progress.done` counts the completed ones. `NodeWorkload` chooses keys and the share of reads by the
-run's settings, which each seed draws.
+`NodeWorkload` chooses keys and the share of reads by the run's settings, which each seed draws.
 
-`self.keys` keys are in use at a time. With 3 keys and `uses=50`, steps 0 to 49 of a run use the keys 0 to 2,
-steps 50 to 99 the keys 1 to 3, and so on. That keeps the history of each key short enough to check.
+`self.keys` keys are in use at a time. With 3 keys and `uses=50`, workload steps 0 to 49 of a run use the keys
+0 to 2, steps 50 to 99 the keys 1 to 3, and so on. That keeps the history of each key short enough to check.
 """
 
 from __future__ import annotations
@@ -26,7 +24,7 @@ class NodeWorkload(Workload):
     """A workload whose clients send requests to nodes. An instance serves one run."""
 
     needs_settling: ClassVar[bool] = False
-    """Whether the replicas get time to converge before they are read at the end."""
+    """Whether the replicas get time to converge before the final reads."""
     run_settings = Settings()
     """Its `key_lifetime` is a factor for `uses`, and its `read_weight` is the ratio of reads to writes."""
 
@@ -55,7 +53,7 @@ class NodeWorkload(Workload):
         require(condition, problem)
 
     def _resume_used_keys(self, client: Client, batch: int = 1) -> Iterator[list[int]]:
-        """Yield the keys that steps have used, in batches, for the read of all data at the end of a run.
+        """Yield the keys that steps have used, in batches, for the final read.
 
         That read runs again after an error. The client's memory then makes this resume at the failed batch.
         """

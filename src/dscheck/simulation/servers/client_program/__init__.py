@@ -7,9 +7,13 @@ like a server's. The workload and the harness stay in dscheck's process, and use
     workload: session.read(0)     call ->   the session, and its library   <-> simulated network
     `SimulatedServer.start`       <- call   system: server.start()
 
-1. `choice` decides whether a class needs the program.
-2. `remote` is dscheck's side, with the program's `node`. `main` is the program.
-3. `proxies` passes calls, results and exceptions between the two.
+In reading order:
+
+    choice   decides whether a class needs the program
+    remote   dscheck's side
+    node     the program's machine
+    main     the program
+    proxies  passes calls, results and exceptions between the two sides
 
 A *channel* joins one task of dscheck with one thread of the program. Each may call the other while it waits
 for a result. All channels share the *control connection*, which bypasses the simulated network.
