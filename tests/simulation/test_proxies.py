@@ -11,6 +11,7 @@ import pytest
 
 from dscheck.common.user_frames import last_user_frame
 from dscheck.recording import NotLeader
+from dscheck.recording.processes import NotReadyError
 from dscheck.simulation.servers.client_program.proxies import Channel, Peer, encode_frame, take_frames
 
 
@@ -98,6 +99,14 @@ def test_exception_keeps_class_text_fields_cause_and_line(pair):
     assert (error.leader, last_user_frame(error).line) == (2, "raise self.error")
     assert (isinstance(cause, HTTPError), cause.code, str(cause)) == (True, 503, "HTTP Error 503: busy")
     assert (isinstance(cause.__context__, TimeoutError), cause.__context__.errno) == (True, 110)
+
+
+def test_timeout_of_a_server_keeps_its_parts(pair):
+    store, proxy = pair
+    store.error = NotReadyError("node was not ready", "starting", "wait longer")
+    with pytest.raises(NotReadyError, match=r"^node was not ready: starting; wait longer$") as raised:
+        proxy.fail()
+    assert (raised.value.problem, raised.value.advice) == ("node was not ready: starting", "wait longer")
 
 
 def test_exception_of_a_class_without_a_name_matches_that_class(pair):

@@ -41,7 +41,6 @@ _TIMEOUT_SECONDS: Final = 60.0
 _start_timeout: Final[ContextVar[float | None]] = ContextVar("start_timeout", default=None)
 _in_step: Final = ContextVar("in_step", default=False)
 """Whether the calling thread runs an own step."""
-_WAIT_LONGER: Final = "; to wait longer, use "
 _POLL_SECONDS: Final = 0.02
 _HAS_PROC: Final = sys.platform == "linux"
 """Whether the descendants of a process can be listed."""
@@ -51,10 +50,17 @@ TERMINATION_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 class NotReadyError(DscheckError):
     """A server is still running, but what `Server.wait_until` waits for has not happened in time."""
 
+    def __init__(self, summary: str, log_line: str, advice: str) -> None:
+        super().__init__(summary, log_line, advice)
+        self.summary, self.log_line, self.advice = summary, log_line, advice
+
     @property
     def problem(self) -> str:
         """The message without its advice."""
-        return str(self).partition(_WAIT_LONGER)[0]
+        return f"{self.summary}: {self.log_line}"
+
+    def __str__(self) -> str:
+        return f"{self.problem}; {self.advice}"
 
 
 class Server:
@@ -178,22 +184,22 @@ class Server:
         seconds = get_start_timeout()
         if wait_until(lambda: self._has_ended or is_ready(), seconds) and not self._has_ended:
             return
-        error_type: type[DscheckError]
-        if self._has_ended:
-            error_type, problem, advice = DscheckError, self._describe_exit(), ""
-        else:
-            error_type, problem = NotReadyError, f"was not ready after waiting {seconds:g} s for {goal}"
-            advice = f"{_WAIT_LONGER}{format_option('start_timeout', 'T')}"
+        has_ended = self._has_ended
+        timeout = f"was not ready after waiting {seconds:g} s for {goal}"
+        problem = self._describe_exit() if has_ended else timeout
         # A step may wait for anything, so there a timeout shows no failure of the server.
-        if not _in_step.get() or (error_type is DscheckError and self._should_run):
+        if not _in_step.get() or (has_ended and self._should_run):
             self._should_run, self._start_failure = False, problem
             self.kill()
         name = Path(self._command[0]).name
         log = self.read_log()
         first, quote = find_error_line(log), find_error_line(log, last=True)
-        if error_type is DscheckError and first != quote:  # the last error may only say that it exits
+        if not has_ended:
+            advice = f"to wait longer, use {format_option('start_timeout', 'T')}"
+            raise NotReadyError(f"{name} {problem}", quote, advice)
+        if first != quote:  # the last error may only say that it exits
             quote += f" (its first error: {first})"
-        raise error_type(f"{name} {problem}: {quote}{advice}")
+        raise DscheckError(f"{name} {problem}: {quote}")
 
     def read_log(self) -> str:
         """Return the server's output so far."""

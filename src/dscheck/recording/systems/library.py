@@ -10,6 +10,7 @@ from itertools import repeat
 from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.recording.processes import NotReadyError
 from dscheck.recording.runtime import sleep
 from dscheck.recording.systems.command_system import CommandSystem
 from dscheck.recording.systems.interfaces import INTERFACES
@@ -236,10 +237,10 @@ class LibrarySystem(CommandSystem):
                 raise
             last = "; ".join(f"{problem:.500}" for problem in distinct)
             # If the server is still running, the line of its log may be old and harmless, so it comes last.
-            problem, timeout, log_line = str(error).partition(f" for {goal}: ")
             message = (
-                f"{problem} for {goal}. The client's last error: {last}. From the log: {log_line}"
-                if timeout
+                f"{error.summary}. The client's last error: {last}. "
+                f"From the log: {error.log_line}; {error.advice}"
+                if isinstance(error, NotReadyError)
                 else f"{error}. The client's last error: {last}"
             )
             raise DscheckError(message) from error
