@@ -90,7 +90,6 @@ def _with_recorded_results(interpretation: Interpretation) -> list[Interpretatio
 
 
 def _list_calls_with_hidden_results(history: History, specification: Specification) -> list[Call]:
-    """Return the first calls whose results `step` does not get, with those results."""
     result_kinds = list_result_kinds(specification)
     names = [name for name, kind in result_kinds.items() if kind is ResultKind.ACKNOWLEDGEMENT]
     is_hidden = history.calls(*names) & (history.outcome == OK) & (history.result != NIL)

@@ -160,7 +160,6 @@ class HistoryChecks:
             ]
 
     def _check_weaker_sessions(self, *, is_settled: bool) -> list[LevelResult]:
-        """Check the session levels unrequested, which get little time if the verdict is settled."""
         if not is_settled or self._abort_reason:
             return self._check_or_abort(Family.SESSIONS, sessions.DEFAULT_LEVELS)
         if len(self.history) > _MAX_UNREQUESTED_OPERATIONS:
@@ -284,7 +283,6 @@ class HistoryChecks:
         return [self._warn_of_unread_keys(result) for result in results]
 
     def _warn_of_unread_keys(self, result: LevelResult) -> LevelResult:
-        """Name the keys about whose final values a level of convergence says nothing."""
         is_about_the_end = result.level.partition(":")[0] in ("convergent", "eventual", "cosmos-eventual")
         if not is_about_the_end or result.verdict is not Verdict.HOLDS or result.vacuous:
             return result

@@ -129,7 +129,6 @@ class FamilyChecks:
         return sorted(results, key=lambda result: names.index(result.level))
 
     def _require_guarantee(self, family: Family, history: History, level: str) -> None:
-        """Raise DscheckError if the level does not apply to the history."""
         has_transactions = family is Family.REPLICATION and history.micro is not None
         if level in self._data_type.guarantees and not has_transactions:
             return

@@ -241,6 +241,5 @@ def describe_abort(error: KeyboardInterrupt | MemoryError) -> str:
 
 
 def append_undecided_reasons(covered: str, undecided_reasons: Iterable[str]) -> str:
-    """Append to a coverage text the reasons, if any, why it is not enough for a verdict."""
     reasons = " and ".join(dict.fromkeys(undecided_reasons))
     return f"{covered}; {_UNDECIDED_BECAUSE}{reasons}" if reasons else covered

@@ -146,7 +146,6 @@ def split_levels(texts: str | Iterable[str]) -> tuple[str, ...]:
 
 
 def list_implied(level: str) -> set[str]:
-    """Return all other levels that follow from this one."""
     return collect_implied(level, IMPLICATIONS) - {level}
 
 

@@ -57,12 +57,10 @@ def format_location(history: History, row: int) -> str:
 
 
 def format_dependency(history: History, earlier: int, later: int, reason: str) -> str:
-    """Format one step of an explanation: `line 3 before line 8: ...`."""
     return f"{format_location(history, earlier)} before {format_location(history, later)}: {reason}"
 
 
 def format_transaction(history: History, row: int) -> str:
-    """Identify a transaction by its process and location: `process 3 (line 91)`."""
     return (
         f"{format_process(history.values.value(int(history.process[row])))} ({format_location(history, row)})"
     )
@@ -175,7 +173,6 @@ def find_spans(text: str, words: Container[str]) -> list[Span]:
 
 
 def find_first_difference(text: str, other: str) -> Span:
-    """Return the span of the first word of `text` that differs from `other`."""
     for word, other_word in zip_longest(re.finditer(r"\w+", text), re.finditer(r"\w+", other)):
         if word is None or other_word is None or word[0] != other_word[0]:
             return word.span() if word else (len(text), len(text))

@@ -121,7 +121,6 @@ class Verification(Outcome):
                 self._set(name, tuple(dict.fromkeys((*getattr(self, name), violated.level))))
 
     def _complete_account(self) -> None:
-        """Count the operations, unless the caller has done so, and add each level's account and warnings."""
         account = self.account
         if not account.exercised and not self.abort_reason:
             account = build_account(self.history, Decisions(datatype=self.datatype)) + account
@@ -176,7 +175,6 @@ class Verification(Outcome):
 
     @property
     def _question(self) -> str:
-        """The ambiguity of the input that left an apparent violation undecided; empty if there is none."""
         return next((result.question for result in self._requested if result.question), "")
 
     def _list_undecided(self) -> list[str]:

@@ -52,7 +52,6 @@ def parse_name(level: str) -> str:
 
 
 def parse(level: str) -> BoundedLevel:
-    """Parse a level. Raise DscheckError for invalid bounds."""
     syntax = re.fullmatch(r"([\w-]+)(?::(.*)|\((.*)\))?", level.strip())
     if not syntax:
         raise DscheckError(
@@ -88,7 +87,6 @@ def parse(level: str) -> BoundedLevel:
 
 
 def _format_exact(nanoseconds: int) -> str:
-    """Format a duration with `format_span` if that is exact, and otherwise in nanoseconds."""
     short = format_span(nanoseconds)
     parsed = re.fullmatch(r"(\d+(?:\.\d+)?)([a-z]+)", short)
     is_exact = parsed is not None and Fraction(parsed[1]) * _UNITS[parsed[2]] == nanoseconds

@@ -192,7 +192,6 @@ _ALIASES: Final = {
 
 
 def list_names() -> Iterator[str]:
-    """Yield every level of every database, in the form `database:level`."""
     return (f"{prefix}:{level}" for prefix, database in DATABASES.items() for level in database.levels)
 
 

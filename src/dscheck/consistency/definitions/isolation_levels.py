@@ -158,7 +158,6 @@ class Level:
 
 
 def get_level_name(base: str, order: Order) -> str:
-    """Return the usual name of the variant of a base level that respects this order."""
     if base == "serializable" and order is Order.REAL_TIME:
         return "strict-serializable"
     if base in BASES_WITH_SESSIONS and order is Order.SESSION:

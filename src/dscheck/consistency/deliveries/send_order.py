@@ -101,7 +101,6 @@ class SendOrder:
         return problem and explain_equal_values(problem)
 
     def _describe_early_poll(self, copies: Mapping[LogRecord, LogRecord]) -> str | None:
-        """Describe a send whose guessed copy was polled before it began; None if there is none."""
         log = self._log
         for send, copy in copies.items():
             if send not in self._certain_copies and (

@@ -37,7 +37,6 @@ class Dependency(NamedTuple):
 
 
 def list_write_reads(senders: Mapping[LogRecord, LogRecord], polled: Iterable[LogRecord]) -> list[Dependency]:
-    """Return the write-read dependencies; `senders` maps polls to the sends of their records."""
     pairs = ((senders.get(poll), poll) for poll in polled)
     return [Dependency("wr", send, poll) for send, poll in pairs if send is not None and send.row != poll.row]
 

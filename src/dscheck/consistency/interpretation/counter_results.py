@@ -121,7 +121,6 @@ def may_be_revisions(history: History) -> bool:
 
 
 def drop_update_results(history: History) -> History:
-    """Return the history without the results of updates, and record the omission in its account."""
     changes = mark_updates_with_results(history)
     doubt = Omission(
         "results of changes",

@@ -214,7 +214,6 @@ def _disambiguate(history: History, name: str, used: set[str]) -> str:
 
 
 def _adds_numbers(history: History) -> bool:
-    """Whether every argument of `add` is a number."""
     codes = np.unique(history.argument[history.calls("add")])
     return all(is_number(history.values.value(code)) for code in codes.tolist())
 

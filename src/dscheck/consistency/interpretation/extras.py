@@ -103,7 +103,6 @@ def _restore_method_names(history: History, specified: Sequence[str]) -> History
 
 
 def _starts_empty(history: History, model: str | Specification | None) -> bool:
-    """Whether neither the history nor the data type gives the keys an initial value."""
     if history.metadata.initial is not None:
         return False
     if not isinstance(model, Specification):

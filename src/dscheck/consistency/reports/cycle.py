@@ -168,7 +168,6 @@ def _render_arrow(source: _Box, target: _Box, kind: str, sentence: str, number: 
 
 
 def _intersect_border(box: _Box, x: float, y: float) -> tuple[float, float]:
-    """Return where the line from the centre of a box to a point crosses the box's border."""
     dx, dy = x - box.x, y - box.y
     # The fraction of the way to the point at which the line first leaves the box, enlarged by 3 pixels.
     scale = min(

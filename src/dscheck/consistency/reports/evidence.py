@@ -86,7 +86,6 @@ def split_repeats(groups: Sequence[AnomalyGroup]) -> tuple[list[AnomalyGroup], l
 
 
 def _summarise_repeats(repeats: Sequence[AnomalyGroup]) -> str:
-    """Return `2 more of the same kind`, with the keys if each key is checked separately."""
     first = repeats[0].primary
     is_reported_by_key = _is_named_after_level(first.name) and first.key is not None
     if not is_reported_by_key:

@@ -73,7 +73,6 @@ def list_warnings(results: Sequence[LevelResult]) -> list[str]:
 
 
 def summarise_others(satisfied: Sequence[str], violated: Sequence[str]) -> Iterator[Line]:
-    """Name the strongest satisfied and the weakest violated of the levels that were not requested."""
     parts = []
     if satisfied:
         parts.append(f"{_name_levels(satisfied)} {'holds' if len(satisfied) == 1 else 'hold'}")

@@ -38,7 +38,6 @@ MAX_SHOWN_OPERATIONS: Final = 60
 
 
 def select_rows(history: History, witness: Witness, max_rows: int = MAX_SHOWN_OPERATIONS) -> tuple[int, ...]:
-    """Return the rows to show: the witness, the end of its linearizable prefix, and nearby operations."""
     witness_rows = witness.operations
     if len(witness_rows) > max_rows:  # keep both ends
         witness_rows = (*witness_rows[: max_rows // 2], *witness_rows[-max_rows // 2 :])
@@ -53,7 +52,6 @@ def select_rows(history: History, witness: Witness, max_rows: int = MAX_SHOWN_OP
 
 
 def _find_neighbours(history: History, rows: list[int], max_rows: int) -> list[int]:
-    """Return the operations on the same keys that are nearest in time to any of `rows`."""
     same_key = np.isin(history.key, np.unique(history.key[rows])) & (history.outcome != FAIL)
     same_key[rows] = False
     candidates = np.flatnonzero(same_key)

@@ -125,7 +125,6 @@ class WitnessFormatter:
         return relevant or steps[:_MAX_MICRO_OPERATIONS]
 
     def _collect_words(self, row: int) -> set[str]:
-        """Return the words of all sentences about an operation."""
         witness = self.witness
         texts = (witness.sentence, *witness.details, *(edge.sentence for edge in self._find_edges(row)))
         return _split_words(_PARENTHESES.sub("", " ".join(texts)))

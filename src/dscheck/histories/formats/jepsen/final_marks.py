@@ -23,7 +23,6 @@ _MARK: Final = re.compile(
 
 
 def find_marked_lines(path: Path) -> list[int]:
-    """Return the numbers of the lines that end with a mark."""
     marked, line, rest = [], 1, b""  # `rest` is the incomplete last line of the previous chunk
     for chunk in read_chunks(path):
         text, newline, rest = (rest + chunk).rpartition(b"\n")

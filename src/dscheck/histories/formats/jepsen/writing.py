@@ -101,7 +101,6 @@ def _encode_micro(history: History, row: int, phase: str, encode: Encode, keywor
 
 
 def _get_separator(keyword: Encode) -> str:
-    """Return the item separator: a space in EDN, a comma in JSON."""
     return " " if keyword("r") == ":r" else ","
 
 
