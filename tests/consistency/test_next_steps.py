@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import ast
+from types import SimpleNamespace
+from unittest.mock import patch
 
 import pytest
 
 from consistency.test_reports import build_sequential
 from dscheck import Verdict, verify
 from dscheck.consistency.level_result import TIME_LIMIT_REASON, LevelResult
+from dscheck.consistency.linearizability.sequential import HistorySearch
 from dscheck.consistency.reports.next_steps import REMEDIES, find_remedy
 from dscheck.consistency.verification import build_aborted
 from source_tree import PACKAGE, parse_file
@@ -23,6 +26,15 @@ def test_the_headline_names_only_the_undecided_levels_and_their_reason() -> None
     assert str(result).count(reason) == 1
     assert "\n  next      stop the producers" in str(result)
     assert "<th>next<td>stop the producers" in result.to_html()
+
+
+def test_a_search_for_a_sequential_order_names_its_limit() -> None:
+    history = build_sequential(("a", "write", 1, None), ("a", "write", 2, None), ("b", "read", None, 1))
+    report = SimpleNamespace(stop="memory", order=())
+    with patch.object(HistorySearch, "find_sequential_order", return_value=report):
+        result = verify(history, consistency=["sequentially-consistent"])
+    assert "is undecided: the memory limit was reached" in result.sentence()
+    assert "next      verify the history with a larger memory" in str(result)
 
 
 def test_a_limit_before_the_check_has_a_next_step() -> None:

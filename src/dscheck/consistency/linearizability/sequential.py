@@ -22,7 +22,7 @@ import numpy as np
 
 from dscheck._engine import SequentialReport
 from dscheck.common.formatting import plural
-from dscheck.common.limits import Budget, Limits
+from dscheck.common.limits import STOP_REASONS, Budget, Limits
 from dscheck.common.minimization import minimize
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import ABORT_EXCEPTIONS, Anomaly, LevelResult, Witness
@@ -86,12 +86,14 @@ def check(history: History, table: TransitionTable, level: str, limits: Limits) 
     # all searches finished. After an interrupt, no further search may start.
     if level == "coherent" or len(objects) == 1 or stop == "interrupted":
         if undecided:
-            progress = f"{stop_reason}: {len(undecided)} of {plural(len(objects), 'key')} undecided"
+            reason = STOP_REASONS.get(stop_reason, stop_reason)
+            progress = f"{reason}: {len(undecided)} of {plural(len(objects), 'key')} undecided"
             return _build_result(level, Verdict.UNDECIDED, history, budget, algorithm, progress)
         return _build_result(level, Verdict.HOLDS, history, budget, algorithm)
     report = search.find_sequential_order(budget.remaining())
     if report.stop != "done":
-        progress = f"the longest order found has {plural(len(report.order), 'operation')} ({report.stop})"
+        reason = STOP_REASONS.get(report.stop, report.stop)
+        progress = f"{reason}: the longest order found has {plural(len(report.order), 'operation')}"
         return _build_result(level, Verdict.UNDECIDED, history, budget, _SEARCH, progress)
     if report.possible:
         return _build_result(level, Verdict.HOLDS, history, budget, _SEARCH)

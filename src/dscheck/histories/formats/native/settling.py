@@ -18,13 +18,15 @@ import numpy as np
 
 from dscheck.common.account import Omission
 from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.encoding import format_json
 from dscheck.histories.history import INFO, NEVER, OUTCOMES, Alternative, History
 from dscheck.histories.stored_readings import VALUE_FIELDS, Lines
 
 SETTLING_HINT: Final = "settled_by"
 """A stored key; do not rename."""
 _MAX_CHANGED: Final = 50_000
-"""More operations could exceed the size limit of a header."""
+_MAX_CHARS: Final = 5_000_000
+"""These two limits on a reading keep the header below its size limit."""
 
 
 class _Operation(NamedTuple):
@@ -118,7 +120,8 @@ def _list_changed(history: History, alternative: Alternative, lines: Lines) -> l
         )
         for row in np.flatnonzero(differs)
     ]
-    return operations if all(map(_is_operation, operations)) else None
+    fits = all(map(_is_operation, operations)) and len(format_json(operations)) <= _MAX_CHARS
+    return operations if fits else None
 
 
 def _have_same_invocations(history: History, other: History) -> bool:
