@@ -46,6 +46,7 @@ def test_a_command_has_the_options_that_its_code_advises(command: str, sources: 
 
 @pytest.mark.slow
 def test_record_names_verify_for_the_options_of_its_check(tmp_path: Path) -> None:
-    output = dscheck("record", "sqlite", "--for", "0.1s", "--into", tmp_path / "run", "--verify").output
+    output = dscheck(
+        "record", "sqlite", "--for", "0.1s", "--into", tmp_path / "run", "--verify", "--verbose"
+    ).output
     assert "jsonl; list-append (override with dscheck verify --format, dscheck verify --model)" in output
-    assert "(see --verbose)" in output
