@@ -225,8 +225,8 @@ def test_rejects_a_mapping_without_the_abstract_model() -> None:
 @pytest.mark.parametrize(
     ("make_argument", "problem", "name"),
     [
-        (lambda: Base, "@refines takes a function", "Base"),
-        (lambda: Base(), "@refines takes a function", "Base"),
+        (lambda: Base, "@refines takes a function of the model", "Base"),
+        (lambda: Base(), "@refines takes a function of the model", "Base"),
         (lambda: lambda self: Base, "the function of @refines must return an instance of a model", "Base"),
         (lambda: lambda self: None, "the function of @refines must return an instance of a model", "TheSpec"),
     ],

@@ -94,6 +94,23 @@ def test_a_guard_shows_the_values_at_its_line_and_none_after_a_side_effect() -> 
     }
 
 
+def test_the_step_that_got_furthest_comes_first() -> None:
+    class Phases(Model):
+        phase: str = var("waiting")
+        is_free: bool = var(False)
+
+        @action
+        def begin(self) -> None:
+            require(self.phase == "idle")
+
+        @action
+        def enter(self) -> None:
+            require(self.phase == "waiting")
+            require(self.is_free)
+
+    assert list(list_guards(Phases())) == ["enter()", "begin()"]
+
+
 def test_a_deadlock_names_a_node_that_is_down() -> None:
     class Down(Model):
         crashes: int = budget("crash", 2)

@@ -54,7 +54,7 @@ def _explain_deadlock(system: System, state: State) -> Finding:
         if not system.run(tree, observe_state(state), ()).result:
             ends = explain_state(system, system.instances[tree], state)
             suffix = f" for {ends.arguments_text}" if ends.arguments else ""
-            reasons += (Reason(f"{ends.name} is false{suffix}:"), *ends.reasons)
+            reasons += (Reason(f"{ends.name} is false{suffix}{':' if ends.reasons else ''}"), *ends.reasons)
             location = location or ends.location
     disabled = list_disabled_steps(system, state)
     return Finding("deadlock", "deadlock", reasons=tuple(reasons), location=location, disabled=disabled)

@@ -165,7 +165,7 @@ class Explainer:
             case ast.Constant():
                 if reasons := list(explainer.explain_branch(spanning)):
                     yield from reasons
-                elif not value:
+                elif not value and _count_returns(function) > 1:
                     yield Reason(f"the result in line {returned.lineno}", explainer._list_locals(function))
             case _:
                 yield from explainer.explain(returned, value)
@@ -287,6 +287,10 @@ def _limit(values: dict[str, str]) -> Bindings:
 
 def _negate(node: ast.expr) -> ast.expr:
     return ast.UnaryOp(op=ast.Not(), operand=node)
+
+
+def _count_returns(function: ast.AST) -> int:
+    return sum(isinstance(node, ast.Return) for node in ast.walk(function))
 
 
 def _is_early_exit(node: ast.stmt) -> bool:

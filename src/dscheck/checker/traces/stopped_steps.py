@@ -7,6 +7,7 @@ failing line, after whatever the step has assigned before it.
 from __future__ import annotations
 
 import linecache
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from types import FrameType, TracebackType
@@ -37,24 +38,23 @@ _MAX_CHOICES: Final = 16
 def list_disabled_steps(system: System, state: State) -> tuple[DisabledStep, ...]:
     """Return the actions and the handlers of waiting messages, if none of them is enabled.
 
-    Handlers come first. Of one method, the instances that got furthest come first.
+    The steps of one method are adjacent, and handlers come first. Otherwise, the more a step has read, the
+    earlier it comes: one that fails only its last guard explains more than one that fails its first.
     """
-    ranked: dict[DisabledStep, tuple[bool, int, int]] = {}
-    methods: dict[str, int] = {}
+    reads: dict[str, dict[DisabledStep, int]] = {}
+    handlers = {method.name for method in system.model.declared("receive")}
     for tree in system.trees("action", "receive"):
-        instance = system.instances[tree]
-        if instance.repeats_steps:
+        if system.instances[tree].repeats_steps:
             continue
-        rank = methods.setdefault(instance.name, len(methods))
         for number, footprint in enumerate(system.runs(tree, state)):
             if footprint.leaf != DISABLED:
                 return ()
             if number < _MAX_CHOICES and (
-                found := _rerun(system, tree, state, footprint.run.picks, _describe)
+                step := _rerun(system, tree, state, footprint.run.picks, _describe)
             ):
-                step, line = found
-                ranked.setdefault(step, (instance.kind == "action", rank, -line))
-    return tuple(sorted(ranked, key=ranked.__getitem__))
+                reads.setdefault(step.name, {})[step] = len(footprint.path)
+    names = sorted(reads, key=lambda name: (name not in handlers, -max(reads[name].values())))
+    return tuple(step for name in names for step, _ in Counter(reads[name]).most_common())
 
 
 def explain_raising(
@@ -99,20 +99,20 @@ def _rerun(
     return None
 
 
-def _describe(instance: Instance, run: TrackedRun, raised: BaseException) -> tuple[DisabledStep, int] | None:
-    """Return a disabled step and the line that it has reached; None for a handler without a message."""
+def _describe(instance: Instance, run: TrackedRun, raised: BaseException) -> DisabledStep | None:
+    """Return None for a handler without a message."""
     own = [entry for entry in _walk(raised) if not is_dscheck(entry.tb_frame.f_code.co_filename)]
     label = instance.label(run.delivered)
     if run.chosen and instance.kind == "action":
         label += f" with {', '.join(map(format_value, run.chosen))} chosen"
     if not own:
         obstacle = _find_fault(instance, run)
-        return (DisabledStep(label, instance.name, (Reason(obstacle),)), 0) if obstacle else None
+        return DisabledStep(label, instance.name, (Reason(obstacle),)) if obstacle else None
     frame, line = own[-1].tb_frame, own[-1].tb_lineno
     reasons = _explain_requirement(frame, line) or explain_empty_choice(frame, line)
     source = linecache.getline(frame.f_code.co_filename, line).strip()
     guard = Reason(f"the guard in line {line}" + (f": {source}" if source else ""))
-    return DisabledStep(label, instance.name, reasons or (guard,)), own[0].tb_lineno
+    return DisabledStep(label, instance.name, reasons or (guard,))
 
 
 def _explain_requirement(frame: FrameType, line: int) -> tuple[Reason, ...]:
