@@ -366,3 +366,14 @@ def test_a_zadd_with_xx_adds_no_member_that_could_be_lost(
 ) -> None:
     story = [call("zadd", ["a", 0, *options]), KILL, final(None, "zscore", "a")]
     assert summarize(check(write_story(tmp_path, "sorted-set", story), "coherent")) == expected
+
+
+def test_a_lost_write_is_the_evidence_against_linearizability(tmp_path: Path) -> None:
+    before = [call("add", 1), call("read", None, [1])]
+    after = [call("add", 2), call("read", None, [2]), WAIT, final([2])]
+    result = verify(write_story(tmp_path, "set", [*before, KILL, *after]))
+    assert result.requested_levels == ("linearizable",)
+    headline, _, evidence, *_ = str(result).splitlines()
+    assert headline.endswith("is not linearizable")
+    assert "final read" in evidence
+    assert str(result).count("  line 2 ") == 1

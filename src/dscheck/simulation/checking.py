@@ -113,7 +113,7 @@ def _build_violated(verification: Verification) -> RunCheck:
     violation = get_data_type(verification.datatype).violation
     if violation and failed == requested[:1] == ("linearizable",):
         phrase = f"has {violation}"
-    required = set(requested).union(*map(list_implied, requested))
+    required = {DURABLE, *requested}.union(*map(list_implied, requested))
     forbidden = {one.name for result in violated if result.level in required for one in result.anomalies}
     allowed = frozenset(names - forbidden if forbidden else ())
     return RunCheck(Verdict.VIOLATED, phrase, verification, frozenset(names or {phrase}), allowed=allowed)

@@ -140,13 +140,17 @@ class QueueChecker:
         """Return a doubt if a queue with acks still owes the redelivery of an element.
 
         An ack that timed out may have settled its element. An ack without a key applies to every queue, and
-        one without an argument to any one element.
+        one without an argument to any one element. If some argument is no element, all are taken for delivery
+        tags, and count as absent.
         """
         history = self._history
         if not select_settlements(history.functions):
             return None
         acks = np.flatnonzero(history.calls(*select_acks(history.functions)) & (history.outcome != FAIL))
-        unused = Counter(zip(history.key[acks].tolist(), history.argument[acks].tolist(), strict=True))
+        named = history.argument[acks]
+        if not np.isin(named[named != NIL], history.argument[self._puts]).all():
+            named = np.full_like(named, NIL)
+        unused = Counter(zip(history.key[acks].tolist(), named.tolist(), strict=True))
         # Of the deliveries of an element, only as many need an ack as there were puts.
         surplus = self._select_unmatched(self._taken, np.maximum(self._count(self._puts), 1))
         unsettled = []

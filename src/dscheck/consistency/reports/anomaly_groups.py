@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 
 from dscheck.consistency.level_result import Anomaly, LevelResult
-from dscheck.consistency.levels import list_implied, select_weakest
+from dscheck.consistency.levels import DURABLE, list_implied, select_weakest
 
 
 @dataclass(slots=True)
@@ -62,9 +62,9 @@ class AnomalyGroup:
 def group_anomalies(results: Sequence[LevelResult], requested: Collection[str] = ()) -> list[AnomalyGroup]:
     """Group the anomalies of `results`, which are ordered strongest first.
 
-    The groups that a `requested` level found itself come first, then the others that violate one. Among
-    these, the groups that violate a new level come first, then those with short explanations, then those of
-    weak levels.
+    A lost write comes first, since it usually causes the other anomalies. The groups that a `requested` level
+    found itself follow, and then the others that violate one. Among these, the groups that violate a new
+    level come first, then those with short explanations, then those of weak levels.
     """
     groups: list[AnomalyGroup] = []
     violated: set[str] = set()
@@ -81,9 +81,10 @@ def group_anomalies(results: Sequence[LevelResult], requested: Collection[str] =
         group.anomalies.append(anomaly)
         group.levels = [result.level for result in results if result.level in {*group.levels, *levels}]
 
-    def rank(group: AnomalyGroup) -> tuple[bool, bool, bool]:
+    def rank(group: AnomalyGroup) -> tuple[bool, ...]:
         is_allowed = not any(_are_implied_violations([level], group.levels) for level in requested)
-        return is_allowed, set(requested).isdisjoint(group.levels), not group.breaks_new_level
+        is_unrequested = set(requested).isdisjoint(group.levels)
+        return DURABLE not in group.levels, is_allowed, is_unrequested, not group.breaks_new_level
 
     return sorted(groups, key=rank)
 
@@ -93,9 +94,11 @@ def select_evidence(groups: Sequence[AnomalyGroup], requested: Collection[str]) 
     evidence: list[AnomalyGroup] = []
     explained: set[str] = set()
     for group in groups:
-        if not _are_implied_violations(set(requested).intersection(group.levels), explained):
+        if not _are_implied_violations({*requested, DURABLE}.intersection(group.levels), explained):
             evidence.append(group)
             explained.update(group.levels)
+            if DURABLE in group.levels:
+                explained.add("linearizable")
     return evidence
 
 
