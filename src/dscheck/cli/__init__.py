@@ -1,8 +1,22 @@
 """The command-line interface, which is built with click.
 
-`main` in group.py imports the module of the requested command from commands/, and turns errors into exit
-codes. A command declares its options with options/, calls the Python function that does the work, and prints
-or writes the result with output/. loading.py finds the model that a command line names.
+A command parses its options, calls the Python function that does the work, and prints or writes the result.
+
+    group.py           the `dscheck` program: loads the requested command, and turns errors into exit codes
+    commands/          one module for each command
+    options/           the options that several commands share: their parsing, help and shell completion
+    output/            the terminal, the progress line, and output files
+    loading.py         finds the model, mutant and properties that a command line names
+    model_errors.py    reports an exception of user code at the user's line
+    memory.py          turns a failed allocation into the verdict "undecided"
+    import_guard.py    Ctrl-C during imports
+    size_advice.py     advice on a model's size, for `explore` and `mutate`
+    model_search.py    `models --search`
+    run_level.py       a remark of `verify` on the level that a recorded run requested
+
+A *model reference* is the text that names a model: `raft`, `./mine.py` or `./mine.py:Mine`.
+
+Start-up time matters, so what few runs need is imported in the function that uses it.
 """
 
 from dscheck.cli.import_guard import default_sigint

@@ -68,7 +68,6 @@ _COMMANDS_BY_TASK: Final = {
 }
 """The headings of the help, and under each the commands with their summaries."""
 _COMMANDS: Final = dict(sorted(item for commands in _COMMANDS_BY_TASK.values() for item in commands.items()))
-"""The summary of each command, by name."""
 
 
 class LazyGroup(click.Group):
@@ -107,7 +106,6 @@ class LazyGroup(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """Resolve a command name despite variations in case, and suggest a fix for an unknown one."""
         typed, *rest = args
         name = resolve_name(typed, _COMMANDS)
         # `resilient_parsing` is set during tab completion, which must not fail.
@@ -139,7 +137,6 @@ class LazyGroup(click.Group):
 
     def invoke(self, ctx: click.Context) -> Any:
         ctx.color = _get_colour_setting()
-        # While the command runs, messages spell options as flags, and SIGTERM acts like Ctrl-C.
         # `_report_errors` encloses the guards of memory and interrupts, so that it also reports what they
         # raise.
         with (
@@ -154,8 +151,6 @@ class LazyGroup(click.Group):
     def _format_option(self, ctx: click.Context, name: str, value: str) -> str:
         """Spell an option for a message as the user must type it in the running command.
 
-        Usually that is a flag such as `--depth 5`. The parameters of a model are flags too. So if the model
-        has a parameter `depth`, dscheck's own option is `--dscheck-depth 5`, which `qualify_flag` returns.
         `record` also checks its history, but lacks some options of `verify`, so for those the text names that
         command.
         """
@@ -164,16 +159,16 @@ class LazyGroup(click.Group):
         flag, text = format_flag(name, ""), format_flag(name, value)
         if qualify_flag(flag) in flags:  # a parameter of the model has taken the flag
             return qualify_flag(text)
-        if ctx.invoked_subcommand == "record" and flag not in flags:  # an option of `verify` only
+        if ctx.invoked_subcommand == "record" and flag not in flags:
             return f"dscheck verify {text}"
         return text
 
 
 def _suggest_command(typed: str) -> str:
     """Suggest a fix for an unknown command, which may really be a model or a history file."""
-    from dscheck.cli.loading import is_reference  # imported lazily, to keep start-up fast
+    from dscheck.cli.loading import is_reference
 
-    if is_reference(typed):  # it names a model
+    if is_reference(typed):
         return f"To check a model, run dscheck explore {typed}"
     if Path(typed).exists():
         return f"To check a history, run dscheck verify {typed}"
@@ -182,7 +177,6 @@ def _suggest_command(typed: str) -> str:
 
 @contextmanager
 def _report_errors(ctx: click.Context) -> Iterator[None]:
-    """Print errors and exit with their codes. Click would often exit with 1, which means "violated"."""
     try:
         yield
     except click.exceptions.Exit:
@@ -209,8 +203,7 @@ def _report_errors(ctx: click.Context) -> Iterator[None]:
 
 
 def _redact(ctx: click.Context, text: str) -> str:
-    """Mask the passwords in the text of an error."""
-    from dscheck.common.redaction import redact  # imported lazily, to keep start-up fast
+    from dscheck.common.redaction import redact
 
     return redact(text, (*ctx.meta.get(_ARGUMENTS, ()), *sys.argv[1:]))
 
@@ -232,12 +225,12 @@ def _format_usage_error(error: click.ClickException) -> str:
 
 
 def _get_colour_setting() -> bool | None:
-    """Return False if NO_COLOR is set (see no-color.org), and otherwise None for auto-detection."""
+    """None leaves the decision to click. For NO_COLOR, see no-color.org."""
     return False if os.environ.get("NO_COLOR") else None
 
 
 def _report_bug(ctx: click.Context) -> None:
-    import platform  # imported lazily, to keep start-up fast
+    import platform
 
     write_stream(escape_lines(_redact(ctx, traceback.format_exc())), err=True)
     python = f"Python {platform.python_version()}, {platform.platform()}"

@@ -1,8 +1,7 @@
 """Resolving the model, mutant and properties that a command line names, and deciding which code to trust.
 
-A *reference* is the text that names a model: `raft`, `./mine.py` or `./mine.py:Mine`. Names of mutants and
-properties are matched regardless of case and separators. Those of the catalogue also match by the names that
-they had in earlier releases. A *mutant* is a subclass of a model with a deliberate bug.
+Names of mutants and properties are matched regardless of case and separators. Those of the catalogue also
+match by the names that they had in earlier releases.
 """
 
 from __future__ import annotations
@@ -24,7 +23,6 @@ from dscheck.common.spelling import resolve_name, suggest
 
 
 def is_reference(text: str) -> bool:
-    """Return whether the text is a catalogue name or the path of a Python file."""
     return is_in_catalogue(text) or ".py" in text
 
 
@@ -33,7 +31,6 @@ def is_in_catalogue(text: str) -> bool:
 
 
 def load(reference: str) -> type[Model]:
-    """Return the model class for a catalogue name or a file. Raises BadParameter for an unknown name."""
     try:
         return model_class(reference)
     except UnknownModel as error:
@@ -58,7 +55,6 @@ def is_trusted(file: Path) -> bool:
 
 
 def mutant_of(model: type[Model], name: str) -> type[Model]:
-    """Return the model's mutant of this name. Raises BadParameter if there is none."""
     mutants = {mutant.__name__: mutant for mutant in model.mutants}
     # The last of a class's names is its former one, if it was renamed.
     by_former_name = {list_class_names(mutant)[-1]: mutant for mutant in model.mutants}
@@ -77,12 +73,10 @@ def resolve_properties(model: type[Model], names: Iterable[str]) -> tuple[str, .
 
 
 def list_properties(model: type[Model]) -> list[str]:
-    """Return the names of the properties that `--property` can select."""
     return [str(method.name) for method in declared_in(model) if method.kind in SELECTABLE]
 
 
 def _resolve(model: type[Model], kind: str, typed: str, names: Collection[str]) -> str:
-    """Return the exact name of a mutant or property. Raises BadParameter with suggestions."""
     renamed = map_method_names(model) if kind == "property" else {}
     former_names = [former for former, current in renamed.items() if current in names]
     name = resolve_name(typed, names) or resolve_name(typed, former_names)

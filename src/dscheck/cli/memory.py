@@ -1,12 +1,8 @@
 """Out-of-memory handling: the command exits as undecided, with the reason and a fix.
 
-Searches and checks watch their own memory, and stop with a result. `memory_guard` surrounds the whole
-command, for an allocation that fails anywhere else. Without it, a MemoryError would be reported as a bug of
-dscheck.
-
-An allocation fails mainly under `ulimit -v` or `ulimit -d`, which limit the process's address space.
-`address_space_left` returns None if neither is set, and `address_space_ran_out` says whether a memory check
-has failed because of them.
+Searches and checks watch their own memory, and stop with a result. This is for an allocation that fails
+anywhere else, mainly under `ulimit -v` or `ulimit -d`. Its MemoryError would otherwise be reported as a bug
+of dscheck.
 """
 
 from __future__ import annotations
@@ -29,7 +25,6 @@ _ULIMIT_HINT: Final = f"ulimit -v or ulimit -d limits this process: raise that l
 
 @contextmanager
 def memory_guard() -> Iterator[None]:
-    """Handle the failed allocations that no search or check has turned into a result."""
     is_limited = address_space_left() is not None
     message = f"undecided: the memory limit was reached; {_ULIMIT_HINT if is_limited else _GENERAL_HINT}"
     # A failed allocation in the engine cannot become an exception. It exits with this text and code.

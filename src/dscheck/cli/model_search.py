@@ -3,9 +3,6 @@
 This is `dscheck models --search`. A model's score is a sum over the words of the query, each reduced to its
 stem. A word counts for more if few models have it, and if it stands in a prominent position. So for "fencing
 tokens", `lease_lock` comes first: few models have these words, and it has both in its title.
-
-A *mutant* is a variant of a model with a deliberate bug, and `breaks` names the property that it violates. A
-*member* is an action or a property.
 """
 
 from __future__ import annotations
@@ -26,9 +23,8 @@ _PART_OF_WORD: Final = re.compile(r"[A-Z]?[^\W\d_A-Z]+\d*|[A-Z]+\d*(?![a-z])")
 _SUFFIX: Final = re.compile(r"(?<=...)(ies|ie|ing|ed|es|s|y|e)$")
 """Removed for stemming, so that `retries` matches `retry`, and `cache` matches `caching`."""
 _NAME_WEIGHT, _TITLE_WEIGHT, _DOC_WEIGHT, _MEMBER_WEIGHT = 4, 3, 2, 1
-"""The weight of a word by its position: in the model's name; in the first line of its class's or module's
-docstring; in the rest of those; in the name or docstring of a member or mutant.
-"""
+"""The weight of a word by where it stands: in the model's name; in the first line of its class's or module's
+docstring; in the rest of those; in the name or docstring of a method or mutant."""
 _MIN_RELATIVE_SCORE: Final = 0.5
 """Matches that score less than this fraction of the best one are dropped."""
 _MAX_MATCHES: Final = 7
@@ -84,8 +80,6 @@ def search_models(query: str) -> list[Match]:
 
 
 def _contains_phrase(name: str, model: type[Model], query: str) -> bool:
-    """Return whether a query of several words occurs in one of a model's texts, apart from punctuation."""
-
     def normalise(text: str) -> str:
         return " " + " ".join(re.findall(r"[^\W_]+", text.lower()))
 

@@ -25,9 +25,8 @@ from dscheck.simulation.recorded_check import find_consistency_name
 def remark_on_run_level(result: Verification, folder: Path) -> Verification:
     """Return the result with the remark, unless the run's level is among those that decided the verdict.
 
-    `dscheck record` has stored the run's settings in `run.json`. Its `level` is the name that the user gave,
-    and its `consistency`, if present, is that level as `--consistency` accepts it. If the file is missing or
-    damaged, there is no remark.
+    In `run.json`, `level` is the name that the user gave, and `consistency`, if present, is that level as
+    `--consistency` accepts it. If the file is missing or damaged, there is no remark.
     """
     try:
         run = RUN.read(folder / "run.json", {"system": str, "level": str}, "record again")

@@ -1,1 +1,14 @@
-"""The commands. Each module defines the click command of its own name."""
+"""The commands. Each module defines the click command of its own name, whose docstring is its help.
+
+    Check a design                    models, new, explore, resume, replay, graph, sweep, prove, mutate
+    Check a history                   verify, stats, convert
+    Test a real database              record, matrix
+    Test a distributed program        simulate
+    Compare a program with a model    follow, conform
+
+A new command must also be listed in cli/group.py, which has the summary of each.
+
+A typical command, such as prove.py, gets its parsed options in `options`. It removes the model's parameters
+(`pop_model_params`) and the output files (`Outputs.pop_files`), and passes the rest to the function that does
+the work. It then shows the result, writes the files, and exits with the verdict's code.
+"""

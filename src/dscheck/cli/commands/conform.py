@@ -1,9 +1,8 @@
 """The `conform` command: model-based testing of a program.
 
-It builds a *cover*, a set of runs that together take every action, path or transition of the model. The
-user's *adapter* performs each step of those runs on the implementation, and reports the state, which must
-match the model's. Random runs follow. With `--itf`, the cover is written to files instead, for another test
-driver.
+The user's adapter performs runs that together take every action, path or transition of the model, and reports
+the implementation's state, which must match the model's. Random walks follow. With `--itf`, the covering runs
+are written to files instead, for another test driver.
 """
 
 from __future__ import annotations
@@ -57,12 +56,6 @@ _outputs = Outputs(
 
 @dataclass(frozen=True, kw_only=True)
 class ConformRequest:
-    """The options of `conform`.
-
-    Each `Option` has the section of `--help`, the type of the value, and the help text. `no_effect` and
-    `disables` declare the combinations in which an option would have no effect.
-    """
-
     cover: Annotated[
         CoverKind,
         Option("Runs", "choice", "Take every action, every path through each method, or every transition."),
@@ -168,7 +161,6 @@ def conform(ctx: click.Context, /, **options: Any) -> None:
     strictness = Account(allow_vacuous=request.allow_vacuous, strict=request.strict)
 
     def check(instance: Model) -> Conformance:
-        # The walker produces runs of the model, and the driver performs them through the adapter.
         if itf is not None:  # no implementation is compared, so the runs themselves must be Python's
             instance = with_precision(instance, Precision(keeps_all_orders=True))
         walker = ModelWalker(instance, request.faults)
@@ -213,11 +205,7 @@ def _check_folder(folder: Path) -> None:
 def _search_mismatch(
     walker: ModelWalker, steps: int, compare: Compare, *, count: int, random: Random
 ) -> Mismatch | None:
-    """Compare `count` random walks of at most `steps` steps, and return the first mismatch, or None.
-
-    `compare` performs a walk's steps on the implementation, and returns the first difference from the model.
-    Each walk begins in a random initial state.
-    """
+    """Compare `count` random walks of at most `steps` steps, and return the first mismatch, or None."""
     for _ in range(count):
         # Each number selects one of the steps that are enabled at that point of the walk.
         numbers = [random.getrandbits(16) for _ in range(steps)]

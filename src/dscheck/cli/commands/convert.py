@@ -85,10 +85,7 @@ def convert(
 
 
 def _back_up_target(target: Path, replacement: Path) -> None:
-    """Back up the target before the newly written file `replacement` takes its place.
-
-    A target that looks like an earlier conversion may be an original history, which must not be lost.
-    """
+    """A target that looks like an earlier conversion may be an original history, which must not be lost."""
     if backup := back_up(target, replacement):
         show([Line("warning", f"{target} exists: its old content is kept in the backup {backup}")], err=True)
 

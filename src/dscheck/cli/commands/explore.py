@@ -50,8 +50,8 @@ class _ExploreCommand(ModelCommand):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Give a `--walks` without a number the value for an unlimited number of random walks.
 
-        In `--walks raft`, click would otherwise take the model's name for the number. `is_reference`
-        recognises the name or file of a model. The added "--" covers a `--walks` at the end.
+        In `--walks raft`, click would otherwise take the model's name for the number. The added "--" covers a
+        `--walks` at the end.
         """
         completed = list(args)
         for position, (arg, following) in enumerate(pairwise([*args, "--"])):
@@ -77,8 +77,6 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
     MODEL is a name from the catalogue, such as raft, or a file, such as ./mine.py or ./mine.py:Mine. If a
     property is violated, a counterexample is printed; for an invariant it is a shortest one.
     """
-    # `ModelCommand` has loaded the model's class, and added a flag for each of its parameters. Their values
-    # arrive in `options`, as do the output files. Both are removed, which leaves the options of the search.
     model, params = get_model(ctx), pop_model_params(options)
     options["properties"] = resolve_properties(model, options["properties"])
     output_files = _outputs.pop_files(options)
@@ -86,11 +84,8 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
     warn_if_too_large("explore", model, params, options)
     with (
         usage_errors(),
-        # These two serve `--checkpoint`, a folder from which `dscheck resume` continues a search. The folder
-        # stores the command's arguments, so that `resume` can run this command again.
         offer_new_search(ctx, options["checkpoint"]),
         store_command(options["checkpoint"], ctx.meta[ARGUMENTS]),
-        # This reports an error in the model's code with its place in the user's file.
         located_errors(model),
         progress_line(progress) as on_progress,
     ):
@@ -123,7 +118,6 @@ def _check_options(model: type[Model], options: dict[str, Any]) -> None:
 
 @contextmanager
 def usage_errors() -> Iterator[None]:
-    """Report the options that a search refuses as usage errors."""
     try:
         yield
     except OptionError as error:

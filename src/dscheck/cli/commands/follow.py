@@ -1,9 +1,4 @@
-"""The `follow` command: check that a log is a run of a model (trace validation).
-
-A *mapping* is the user's function that translates each record of the log into a step of the model. *Hidden*
-steps are those that the log does not show. A *story* is a sequence of steps that the user writes instead of a
-log.
-"""
+"""The `follow` command: check that a log is a run of a model (trace validation)."""
 
 from __future__ import annotations
 
@@ -37,8 +32,6 @@ from dscheck.trace_validation.inputs.events import find_mapping
 from dscheck.trace_validation.request import FollowOptions
 from dscheck.trace_validation.result import Validation
 
-# The options for output files, such as `--json`. A string "module:function" names the function that renders
-# the result.
 _outputs = Outputs(
     Output(shared_options.JSON, JSON),
     Output(shared_options.HTML, HTML),
@@ -51,8 +44,7 @@ class _FollowCommand(ModelCommand):
     def resolve_options(self, ctx: click.Context) -> Mapping[str, Any]:
         """Count a mapping in the model's own file as a given `--mapping`, for the warnings on options.
 
-        The base class warns of options that have no effect, given the values that this method returns. A
-        mapping may declare hidden steps, so with one, the options on hidden steps may have an effect.
+        A mapping may declare hidden steps, so with one, the options on hidden steps may have an effect.
         """
         has_neither = ctx.params["mapping"] is None and ctx.params["story"] is None
         return {**ctx.params, "mapping": find_mapping(get_model(ctx))} if has_neither else ctx.params
@@ -97,7 +89,6 @@ def follow(ctx: click.Context, /, logs: tuple[Path, ...], progress: bool | None,
         result = follow_model(
             instance, *logs, keep_run="itf" in output_files, progress=on_progress, **options
         )
-    # The result names the model as the user typed it, and its time includes the model's setup.
     result = name_as_typed(ctx, replace(result, seconds=setup_seconds + result.seconds))
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     _outputs.write(result, output_files)
@@ -105,7 +96,6 @@ def follow(ctx: click.Context, /, logs: tuple[Path, ...], progress: bool | None,
 
 
 def _load_mapping(reference: str) -> Callable[..., Any]:
-    """Import the mapping that `--mapping` names. Raises BadParameter unless it is in a Python file."""
     if split_reference(reference)[0].suffix != ".py":
         raise click.BadParameter(
             f"{reference} is not a Python file, such as ./mapping.py", param_hint="--mapping"
@@ -118,7 +108,6 @@ def _format_progress(counters: Mapping[str, float]) -> str:
         return format_search_progress(counters)
     parts = [f"{counters['events']:,.0f} events", f"{counters['steps']:,.0f} steps tried"]
     parts.append(format_duration(counters["seconds"]))
-    # If running the model in Python takes most of the time, the counters also name its slowest methods.
     if slowest := getattr(counters, "slowest", ""):
         parts.insert(1, f"slow: {slowest}")  # early, since a terminal cuts off the line's end
     return "  ".join(parts)

@@ -25,7 +25,6 @@ from dscheck.common.options import Option
 from dscheck.common.shared_options import DEPTH, STATES
 from dscheck.common.text import Line
 
-# The options for output files, such as `--svg`. Each names its rendering function as "module:function".
 _outputs: Final = Outputs(
     Output(shared_options.SVG, "dscheck.checker.search.pictures.svg:svg"),
     Output(shared_options.DOT, "dscheck.checker.search.pictures.dot:render_dot"),

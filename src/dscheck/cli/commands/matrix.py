@@ -1,15 +1,13 @@
 """The `matrix` command: a table of the anomalies that each isolation level of a database permits.
 
-Each row is a database at one level. Each column is a *schedule*: a fixed interleaving of transactions that
-provokes one anomaly, such as a lost update. `recording/matrix/` runs them on real databases.
+Each row is a database at one level, and each column a schedule that provokes one anomaly.
 
-`--models` adds rows for the catalogue's model `isolation`, which are computed here. That model has a *mutant*
-for each of several anomalies: a variant in which the anomaly occurs. The mutant's `breaks` is the property
-that the anomaly violates, and its `caught` has the parameters of a known counterexample. A cell checks that
-property with those parameters, but at the row's level.
+`--models` adds rows for the catalogue's model `isolation`, which are computed here. That model has a mutant
+for each of several anomalies. A cell checks the property that the mutant breaks, with the parameters of its
+known counterexample, but at the row's level.
 
-Each cell has an `Account` of what was tested and what is in doubt. The exit code comes from the sum of these
-accounts, so an anomaly that a level permits is not a failure of the command.
+The exit code comes from the sum of the cells' accounts, so an anomaly that a level permits is not a failure
+of the command.
 """
 
 from __future__ import annotations
@@ -91,7 +89,6 @@ def matrix(
         raise click.UsageError("--program needs exactly one SYSTEM")
     output_files = _outputs.pop_files(options)
     use_stderr = _outputs.uses_stdout(output_files)
-    # Each is a class of systems, with its URL if any. `identify` finds which product runs at a URL.
     databases = [(database.identify(url), url) for database, url in map(resolve_database, systems)]
     for (database, _), level in product(databases, levels):
         database(Path(), level)  # rejects an unsupported level before any test runs
@@ -118,7 +115,6 @@ def _show_rows(rows: Iterator[Row], *, err: bool) -> list[Row]:
 
 
 def compute_model_rows(levels: Sequence[str] = ()) -> Iterator[Row]:
-    """Yield the rows of `--models`: the anomalies that the model `isolation` permits at each level."""
     schedules = [schedule for schedule in SCHEDULES if schedule.mutant]
     for level in levels or LEVELS:
         yield Row(
@@ -127,11 +123,10 @@ def compute_model_rows(levels: Sequence[str] = ()) -> Iterator[Row]:
 
 
 def _compute_cell(schedule: Schedule, level: str) -> Cell:
-    """Search the model at this level for the schedule's anomaly."""
     mutant = _MUTANTS[schedule.mutant]
     assert mutant.caught is not None
     assert mutant.breaks is not None
-    params = mutant(**mutant.caught.params).params  # those with which the mutant shows the anomaly
+    params = mutant(**mutant.caught.params).params
     model = Isolation(**{**params, "level": level})
     result = explore(model, properties=[mutant.breaks])
     steps = len(result.trace.steps) if result.trace else None

@@ -1,9 +1,4 @@
-"""The `models` command: list the catalogue, search it, or describe a model from its docstrings.
-
-The *catalogue* is the built-in models. A *mutant* is a variant of a model with a deliberate bug, and `breaks`
-names the property that it violates. A model's `pinned` counts are its known numbers of states for some
-parameters. The `kind` of a method comes from its decorator, such as @action. A `Line` is a style and a text.
-"""
+"""The `models` command: list the catalogue, search it, or describe a model from its docstrings."""
 
 from __future__ import annotations
 
@@ -54,7 +49,6 @@ def _format_catalogue() -> Iterator[Line]:
 
 
 def _format_matches(query: str) -> Iterator[Line]:
-    """Yield the matching models, each with its best-matching mutant."""
     matches = search_models(query)
     if not matches:
         message = (
@@ -127,14 +121,12 @@ def _format_rows(margin: str, rows: list[tuple[str, str]]) -> Iterator[Line]:
 
 
 def _describe_method(declared: Declared) -> tuple[str, str]:
-    """Return the table row of a method: its signature without `self`, and its summary."""
     _, *parameters = inspect.signature(declared.function).parameters
     text = inspect.getdoc(declared.function) or ""
     return f"{declared.name}({', '.join(parameters)})", text.partition("\n\n")[0].replace("\n", " ")
 
 
 def _describe_count(count: Count) -> tuple[str, str]:
-    """Return the table row of a state count that the model declares: the parameters, and the number."""
     params = " ".join(f"{name} {value}" for name, value in count.params.items())
     depth_limit = f", up to depth {count.depth}" if count.depth else ""
     return params or "defaults", f"{count.states:,}{depth_limit}"
@@ -146,5 +138,4 @@ def _get_doc(model: type[Model]) -> str:
 
 
 def _get_summary(model: type[Model]) -> str:
-    """Return the first paragraph of the model's docstring."""
     return _get_doc(model).partition("\n\n")[0].replace("\n", " ")

@@ -67,21 +67,17 @@ def mutate(
     and no file is changed. The exit code is 1 if a mutant survives, unless its line has a comment
     `# survives: REASON`.
     """
-    # `params` are the model's own parameters, such as `--nodes`. They and the output files are removed from
-    # `options`, so that the rest are arguments of `mutate_model`.
     model, params = get_model(ctx), pop_model_params(options)
     options["properties"] = resolve_properties(model, options["properties"])
     output_files = _outputs.pop_files(options)
     warn_if_too_large("mutate", model, params, options)
     # A class or method of the catalogue may have been renamed. So each text also matches with its former
-    # names replaced. It is searched in a mutation's `key`, such as "Lock.write: without `s.done = True`".
+    # names replaced.
     only += tuple(translate_words(model, text) for text in only)
     select = (lambda mutation: any(text in mutation.key for text in only)) if only else None
-    # The first two contexts report invalid options as usage errors, and errors of the model at its line.
     with usage_errors(), located_errors(model), progress_line(progress, _format_progress) as on_progress:
         instance, setup_seconds = instantiate_model(ctx, model, params, dict(options))
         report = mutate_model(instance, select=select, progress=on_progress, **options)
-    # If the user typed a former name of the model, the report keeps that name.
     report = name_as_typed(ctx, replace(report, seconds=setup_seconds + report.seconds))
     show(report.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
     _outputs.write(report, output_files)

@@ -54,8 +54,7 @@ def new(file: Path, source: str) -> None:
     if name != original.__name__ and hasattr(module(source), name):
         raise click.BadParameter(f"{source} already has a class {name}; choose a file name other than {file}")
     write_text(file, _rename(text_of(source), original.__name__, name))
-    # `pinned` lists the searches whose numbers of states the tests check. Such a search has a depth if the
-    # model is too large for a complete one.
+    # A pinned search has a depth if the model is too large for a complete one.
     depth = original.pinned[-1].depth
     limit = f" --depth {depth}" if depth else ""
     hint = f"check it with dscheck explore {format_path(file)}{limit}"

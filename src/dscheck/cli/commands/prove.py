@@ -61,11 +61,6 @@ def prove(ctx: click.Context, /, progress: bool | None, verbose: bool, **options
 
 
 def _format_proof_progress(counters: Mapping[str, float]) -> str:
-    """Format the progress of a proof.
-
-    A proof first collects *footprints*, the records of what each method reads and writes. It then checks the
-    transition rules that it derives from them with Z3.
-    """
     parts = [
         f"{counters['footprints']:,.0f} footprints",
         f"{counters['checked']:,.0f} of {counters['rules']:,.0f} rules",

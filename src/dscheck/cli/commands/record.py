@@ -3,10 +3,6 @@
 It has two modes. By default there is one run in real time, which `--verify` then checks. With `--simulate`,
 the same servers run many times in simulated time, and every run is checked. Some options belong to one mode
 only.
-
-`no_effect` on an option lists the cases in which it is ignored with a warning. A case is a condition on other
-options: True means that one is given, False that it is not, and a tuple that it has one of these values. So
-`[{"fault_commands": False}]` means "without `--fault-command`".
 """
 
 from __future__ import annotations
@@ -71,7 +67,6 @@ from dscheck.simulation.settings import FAULTS as SIMULATED_FAULTS
 if TYPE_CHECKING:
     from dscheck.consistency.verification import Verification
 
-# Each of these declares an option in one section of `--help`.
 _system_option: Final = partial(option, "System")
 _fault_option: Final = partial(option, "Faults by commands", show_default=True)
 _workload_option: Final = partial(option, "Workload", show_default=True)
@@ -93,7 +88,7 @@ _UNCHECKED: Final = dict.fromkeys(("verify", "consistency", "strict", "output_js
 
 
 class _FaultChoice(click.Choice):  # type: ignore[type-arg]
-    """Offers the built-in faults for completion. Any other name may be a step, and is checked later."""
+    """Offers the built-in faults for completion. Any other name may be a system's `@step`, checked later."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         return value
@@ -325,7 +320,6 @@ def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any
         Run, options, database=system, url=url, workload=workload, faults=faults, nodes=options["nodes"] or 0
     )
     files = _outputs.pop_files(options, inputs=filter(None, map(parse_file_path, (target, workload_name))))
-    # `files` has the path of each requested report, such as that of --junit, which needs a verdict.
     needs_check = options["verify"] or options["consistency"] or options["strict"] or files
     check = _prepare_check(run, options) if needs_check else None
     with errors_located_in(parse_file_path(target)), errors_located_in(parse_file_path(workload_name)):
@@ -339,10 +333,7 @@ def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any
 
 
 def _refuse_other_mode(ctx: click.Context, given: Collection[str], options: Mapping[str, Any]) -> None:
-    """Raise UsageError for an option or a fault that needs --simulate, or cannot have it.
-
-    `given` has the names of the options on the command line.
-    """
+    """`given` has the names of the options on the command line."""
     flags = {param.name: param.opts[0] for param in ctx.command.params} | {"workers": "--workers or --jobs"}
     if options["simulate"]:
         if wrong := [flags[name] for name in _ONLY_REAL_OPTIONS if name in given]:
@@ -388,7 +379,6 @@ def _add_endpoint(url: str, endpoint: str) -> str:
 
 
 def _build_command_faults(options: dict[str, Any]) -> list[CommandFault]:
-    """Return the faults that `--fault-command` defines."""
     commands, names = options["fault_commands"], options["node_names"]
     seconds, timeout = options["fault_duration"], options["command_timeout"]
     if names is not None and not commands:
@@ -426,11 +416,7 @@ def _report_run(
     *,
     verbose: bool,
 ) -> int:
-    """Report on a recorded run, and return the exit status.
-
-    With `check`, show the verdict and write the reports. Otherwise show only the run's account: what was
-    exercised, assumed and left out.
-    """
+    """Report on a recorded run, and return the exit status. Without `check`, show only its account."""
     fields = {"level": str, "account": dict, "last_error": str}
     run_info = RUN.read(history.with_name("run.json"), fields, "record again")
     errors = [Line("note", f"last error: {run_info['last_error']}")] if run_info["last_error"] else []

@@ -1,7 +1,7 @@
 """The `replay` command: repeat a saved failure. What it does depends on FILE.
 
 * A result of `explore --json`: the steps of its counterexample are run again on the model.
-* The folder of a simulated run: its *plan*, the seed and the timed calls and faults, is simulated again.
+* The folder of a simulated run: its plan is simulated again.
 * The folder of a real run: `record` is called again with the same faults.
 """
 
@@ -45,11 +45,10 @@ from dscheck.harness.plan import PLAN_FILE
 from dscheck.harness.relocation import keep_class_name
 
 _outputs: Final = Outputs(*DIAGRAMS)
-"""The options that write the trace to a file, such as `--html`, whose parameter is `output_html`."""
 _ORIGIN_SHAPE: Final = {
     "model": {"name": str, "module": str, "file": (str, None), "params": dict, "revision?": (int, None)}
 }
-"""The fields of a saved result that identify its model. A key that ends in `?` is optional."""
+"""The fields of a saved result that identify its model."""
 _KEYS: Final = {
     **dict.fromkeys(("", "\r", "\n", " ", "n", "\x1b[C", "\x1b[B"), 1),
     **dict.fromkeys(("b", "p", "\x7f", "\x1b[D", "\x1b[A"), -1),
@@ -173,7 +172,6 @@ def _record_again(
     system = keep_class_name(command[0], saved.system) if command else saved.system
     arguments = ["URL" if saved.has_url else system, "--plan", str(folder), "--verify"]
     arguments += ["--workload", workload] if workload else []
-    # `commands` names the user's own faults, each of which was given as a pair of shell commands.
     if saved.has_url or saved.commands:
         arguments += [word for name in saved.commands for word in ("--fault-command", name, "INJECT", "HEAL")]
         raise DscheckError(
@@ -197,7 +195,6 @@ def _record_again(
 def _replay_simulation(
     folder: Path, output_files: dict[str, Path], options: dict[str, Any], *, verbose: bool
 ) -> int:
-    """Replay the folder of a simulated run, and return the exit status."""
     from dscheck.simulation.search.replay import replay_folder  # lazily: the history checker loads slowly
 
     if folder.is_file():
@@ -211,7 +208,6 @@ def _replay_simulation(
 
 
 def _print_test(saved: dict[str, Any], outcome: Replay, revision: int | None) -> None:
-    """Print a regression test. Raises DscheckError if the violation no longer occurs."""
     if outcome.finding is None:
         raise DscheckError(f"there is nothing to test: {outcome.sentence()}")
     sentence = str(saved.get("sentence"))
@@ -219,11 +215,7 @@ def _print_test(saved: dict[str, Any], outcome: Replay, revision: int | None) ->
 
 
 def _load_saved_model(saved: Path, origin: dict[str, Any]) -> type[Model]:
-    """Load the class that the saved result names, if it is in the catalogue or in a trusted file.
-
-    `origin` is the result's field `model`. Loading a file runs its code, and the result may come from someone
-    else. So only a file in or below the working directory can be trusted; any other needs `--model`.
-    """
+    """Load the saved result's model, unless its file is untrusted. `origin` is its field `model`."""
     package, _, module = origin["module"].rpartition(".")
     if package.startswith("dscheck.models."):
         return load(f"{module}:{origin['name']}")
@@ -239,10 +231,7 @@ def _load_saved_model(saved: Path, origin: dict[str, Any]) -> type[Model]:
 
 
 def _load_class(reference: str, name: str) -> type[Model]:
-    """Load the model that `--model` names, as in `raft` or `./mine.py:Mine`.
-
-    If the reference has no `:Class` part, the class is `name`, the one in the saved result.
-    """
+    """Load the model that `--model` names. Without a `:Class` part, the class is `name`, the saved one."""
     has_class_name = ":" in reference and not reference.endswith(".py")
     return load(reference if has_class_name else f"{reference}:{name}")
 
@@ -292,7 +281,6 @@ def _format_end(outcome: Replay) -> Iterator[Line]:
 
 
 def _format_state(trace: Trace, position: int) -> Iterator[Line]:
-    """Yield the variables and the messages in flight after `position` steps."""
     state = list(trace.states())[position]
     rows = [Row([name, str(value)]) for name, value in state.items()]
     yield from format_table(Table((), rows), _STATE_MARGIN)

@@ -41,8 +41,7 @@ def resume(ctx: click.Context, /, folder: Path, options: tuple[str, ...]) -> Non
         fix = f"change to the model's folder and run dscheck explore MODEL --checkpoint {checkpoint}"
         raise click.UsageError(f"{working_directory}, where the search was started, no longer exists; {fix}")
     os.chdir(working_directory)
-    # A model's parameters are options of `explore` too, and can hide its own. `qualify_flag` gives the
-    # spelling `--dscheck-checkpoint`, which works even if the model has a parameter `checkpoint`.
+    # The qualified flag works even if the model has a parameter `checkpoint`.
     added = [qualify_flag("--checkpoint"), checkpoint, *options]
     try:
         explore_context = explore.make_context("explore", [*arguments, *added], ctx.parent)

@@ -194,19 +194,15 @@ def run_simulation(
     progress: bool | None,
     verbose: bool,
 ) -> int:
-    """Call `start` with `options` as keywords, report its result, and return the exit status.
-
-    `files` has the path of each requested report, by its option, such as "html". `progress` is the option
-    that turns the progress line on or off.
-    """
+    """Call `start` with `options` as keywords, report its result, and return the exit status."""
     try:
         with saving_failed_start(None), progress_line(progress, _format_progress) as on_progress:
             result = start(progress=on_progress, **options)
     except OptionError as error:
         raise click.UsageError(str(error)) from None
-    # A result is true if it holds. Otherwise a run is saved for the user to inspect, with one exception: the
-    # time limit or Ctrl-C ended the search (`stop`), and no run has failed or is undecided. With `--into`,
-    # the simulation has saved a run already.
+    # Unless the result holds, a run is saved for the user to inspect, with one exception: the time limit or
+    # Ctrl-C ended the search, and no run has failed or is undecided. With `--into`, the simulation has saved
+    # a run already.
     needs_logs = not result and (result.failure or result.undecided or not result.stop)
     if needs_logs and options["into"] is None:
         result = save_run(result)

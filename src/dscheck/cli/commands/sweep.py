@@ -1,7 +1,7 @@
 """The `sweep` command: check models with every combination of some parameter values.
 
 Each parameter of the named models becomes an option that takes a list. So `--nodes 3,5 --terms 1..3` makes
-six searches, each of which is a *cell* of the resulting table.
+six searches, each of which is a cell of the resulting table.
 """
 
 from __future__ import annotations
@@ -36,9 +36,8 @@ _outputs: Final = Outputs(Output(shared_options.JSON, JSON))
 class SweepCommand(SectionedCommand):
     """A command with the parameters of all models that its arguments name; each takes several values.
 
-    The options depend on the models, so `parse_args` loads those before click parses the arguments. A
-    *reference* is a word that names a catalogue model or a Python file. During shell completion
-    (`resilient_parsing`), no model is loaded.
+    The options depend on the models, so those are loaded before click parses the arguments, except during
+    shell completion.
     """
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
@@ -111,7 +110,6 @@ def sweep(ctx: click.Context, /, names: tuple[str, ...], **options: Any) -> None
     for name in names:
         if name not in classes:
             load(name)  # raises the error for this name
-    # The options for model parameters have PREFIX in their names, which keeps them apart from the others.
     param_keys = [name for name in options if name.startswith(PREFIX)]
     params = {name.removeprefix(PREFIX): options.pop(name) for name in param_keys}
     value_lists = {name: _as_list(values) for name, values in params.items() if values is not None}
@@ -132,5 +130,5 @@ def sweep(ctx: click.Context, /, names: tuple[str, ...], **options: Any) -> None
 
 
 def _as_list(value: Any) -> list[Any]:
-    """Return the values of an option. A flag has a single value, and any other option a list."""
+    """A switch has a single value, and any other option a list."""
     return value if isinstance(value, list) else [value]

@@ -1,9 +1,7 @@
 """The `verify` command: check a history against consistency levels.
 
-`consistency.verify.run` does the work. This module rejects misspelt names before the history is read, and
-adds advice after the report. If the log is a table, whose columns may have been misread, the advice is to
-draft a *mapping*: a Python function that states what each record means. If memory ran out, the advice is
-`--disk`, which checks the history *out of core*: in partitions of a few keys, one at a time.
+It rejects misspelt names before the history is read, and adds advice after the report: to draft a mapping if
+a table may have been misread, and to use `--disk` if memory ran out.
 """
 
 from __future__ import annotations
@@ -57,7 +55,6 @@ _outputs: Final = Outputs(
 
 
 def _list_levels(ctx: click.Context, _: click.Parameter, is_requested: bool) -> None:
-    """For `--levels`: print the levels by family, and each database's own names for them, and exit."""
     if not is_requested:
         return
     for family, names in NAMES.items():
@@ -132,7 +129,6 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
     def on_read(history: History) -> None:
         nonlocal draft_advice
         show_warnings(history)
-        # A *foreign* history comes from a table or from a mapping. A user who has a mapping needs no draft.
         if history.is_foreign and "mapping" not in request.reader_options:
             draft_advice = draft_advice or f"If the log was misread, {advise_draft()}."
 
@@ -143,8 +139,7 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
             if draft_advice and not specification_files:
                 raise DscheckError(f"{str(error).removesuffix('.')}. {draft_advice}") from error
             raise
-    # `run.json` marks a folder of `dscheck record`. If that run asked for a level that did not decide the
-    # verdict here, the report gets a remark on it.
+    # `run.json` marks a folder of `dscheck record`.
     if not request.consistency and len(paths) == 1 and (paths[0] / "run.json").is_file():
         from dscheck.cli.run_level import remark_on_run_level  # lazily: it loads the systems
 
@@ -175,8 +170,7 @@ def _may_succeed_out_of_core(result: Verification) -> bool:
     is_out_of_memory = result.abort_cause == MEMORY_LIMIT_REASON or any(
         level.out_of_memory for level in result.filter_by_verdict(Verdict.UNDECIDED)
     )
-    # Only linearizability, which is `LEVEL`, can be checked in partitions, and only without transactions.
-    # `history.micro` has the steps of the transactions, and is None if there are none.
+    # Only linearizability can be checked in partitions, and only without transactions.
     can_be_partitioned = set(result.requested_levels) <= {LEVEL} and result.history.micro is None
     return can_be_partitioned and result.verdict is Verdict.UNDECIDED and is_out_of_memory
 
@@ -198,7 +192,6 @@ def _build_request(options: dict[str, Any]) -> Request:
 
 
 def _split_levels(texts: Sequence[str]) -> tuple[str, ...]:
-    """Reject an unknown level before the history is read."""
     try:
         return split_levels(texts)
     except DscheckError as error:
@@ -206,7 +199,7 @@ def _split_levels(texts: Sequence[str]) -> tuple[str, ...]:
 
 
 def _check_model(name: str) -> None:
-    """Reject an unknown data type before the history is read. A user's `.py` file is not checked here."""
+    """A user's `.py` file is not checked here."""
     normalised = name.partition(":")[0].strip().lower().replace("_", "-")
     if ".py" in name or normalised in {*SPECIFICATIONS, *ALIASES, *TRANSACTIONS}:
         return

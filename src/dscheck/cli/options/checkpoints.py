@@ -60,7 +60,6 @@ def store_command(folder: Path | None, arguments: Sequence[str]) -> Iterator[Non
 
 
 def is_resumed(ctx: click.Context) -> bool:
-    """Return whether `dscheck resume` has invoked the command."""
     return ctx.parent is not None and ctx.parent.invoked_subcommand == "resume"
 
 
@@ -87,7 +86,6 @@ def _replace_checkpoint(ctx: click.Context, folder: Path) -> list[str]:
     """Return the command's arguments with `folder` as the checkpoint, and without overridden options.
 
     `raft --depth 30 --checkpoint saved --depth 40` becomes `raft --depth 40 --checkpoint FOLDER`.
-    `ctx.meta[ARGUMENTS]` has the unparsed words, and `SectionedOption` is the class of dscheck's options.
     """
     options = [param for param in ctx.command.get_params(ctx) if isinstance(param, SectionedOption)]
     single_valued = {

@@ -1,13 +1,10 @@
 """Click options that are derived from the fields of a request, and the parsers of their values.
 
-A *request* is the dataclass that holds the options of one command. `request_options` turns its field
+`request_options` turns the field
 
     time: Annotated[float | None, Option("Limits", "duration", "Time limit.")] = None
 
 into the option `--time T`, which the help lists under "Limits", and which parses `5m` as 300 seconds.
-
-The `Option` is the field's *declaration*. `option` is like `click.option`, but takes the section of the help
-first, and `stack` combines several decorators into one.
 """
 
 from __future__ import annotations
@@ -35,10 +32,7 @@ class OppositeFlagsError(click.UsageError):
 
 
 def request_options(request_type: type, **attributes: Mapping[str, Any]) -> Decorator:
-    """Return a decorator that adds a click option for each field that is annotated with an `Option`.
-
-    `attributes` has further arguments of `click.option`, such as a callback, by field name.
-    """
+    """Add an option for each annotated field. `attributes` has further arguments of `click.option`, by field."""
     hints = get_type_hints(request_type, include_extras=True)
     options = []
     for field in fields(request_type):
@@ -105,11 +99,6 @@ def _refuse_opposite_flags(ctx: click.Context, _: click.Parameter, is_set: bool)
 
 
 def strictness_options(section: str) -> Decorator:
-    """Return a decorator that adds `--allow-vacuous` and its opposite, `--strict`.
-
-    With the first, a check that tested nothing may still report "holds". With the second, any warning turns
-    "holds" into "undecided".
-    """
     return stack(
         derive_option("allow_vacuous", ALLOW_VACUOUS.adapt(section=section), default=False),
         derive_option("strict", STRICT.adapt(section=section), default=False),
@@ -117,7 +106,6 @@ def strictness_options(section: str) -> Decorator:
 
 
 def integer_parser(minimum: int | None = None, maximum: int | None = None) -> Callable[[str | int], int]:
-    """Return a parser of integers within the inclusive bounds."""
     minimum = -_MAX_INTEGER if minimum is None else minimum
     maximum = _MAX_INTEGER if maximum is None else maximum
 
@@ -145,20 +133,18 @@ def parse_positive(text: str | float) -> float:
 
 
 def parse_seconds(text: str) -> float:
-    """Parse a duration such as 90, 90s, 5m or 2h."""
     units = {"": 1, "s": 1, "m": 60, "min": 60, "h": 3600}
     return _parse_quantity(text, units, "a time such as 90, 90s, 5m or 2h", _MAX_SECONDS)
 
 
 def parse_size(text: str) -> int:
-    """Parse a number of bytes such as 500M or 2G."""
     prefixes = {prefix: 1024**power for power, prefix in enumerate(["", "k", "m", "g", "t"])}
     units = {f"{prefix}{unit}": factor for prefix, factor in prefixes.items() for unit in ("", "b", "ib")}
     return max(1, int(_parse_quantity(text, units, "a size such as 500M or 2G", _MAX_INTEGER // 2)))
 
 
 def _parse_quantity(text: str, units: dict[str, int], expected: str, maximum: int) -> float:
-    """Return a positive number times the factor of its unit. `expected` describes it in errors."""
+    """`units` has the factor of each unit, and `expected` describes a valid value in errors."""
     match = re.fullmatch(r"(?P<number>\d+(?:\.\d+)?)\s*(?P<unit>[a-z]*)", text.strip().lower())
     if match is None or match["unit"] not in units or float(match["number"]) == 0:
         raise click.BadParameter(f"{text!r} is not valid; use {expected}")
@@ -169,7 +155,6 @@ def _parse_quantity(text: str, units: dict[str, int], expected: str, maximum: in
 
 
 def text_options(section: str) -> Decorator:
-    """Return a decorator that adds the options for decompressing a file and splitting it into lines."""
     size_help = "Maximum decompressed size of a file.  [default: the larger of 1G and 100 times its size]"
     return stack(
         option(section, "--truncated", is_flag=True, default=None, help="Ignore an incomplete last line."),

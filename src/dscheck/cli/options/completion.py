@@ -1,9 +1,6 @@
 """Shell completion of the names of models, mutants, properties and parameters.
 
 Completion never runs user code: a model file is parsed, not imported.
-
-A *mutant* is a variant of a model with a deliberate bug: a class marked `@mutant`. A property is a method
-whose decorator is in SELECTABLE, such as `@always`. A parameter is a field declared with `param` or `budget`.
 """
 
 from __future__ import annotations
@@ -30,8 +27,6 @@ Completions = list[CompletionItem[str]]
 
 
 class Outline(NamedTuple):
-    """The names in a model that can be completed."""
-
     mutants: list[str]
     properties: list[str]
     parameters: list[str]
@@ -66,7 +61,6 @@ def complete_parameters(ctx: click.Context, prefix: str) -> Completions:
 
 
 def _get_outline(ctx: click.Context) -> Outline:
-    """Return the outline of the model that the arguments name."""
     if model := ctx.meta.get(MODEL):
         return Outline(
             [mutant.__name__ for mutant in model.mutants], list_properties(model), [*model.parameters()]
@@ -81,7 +75,6 @@ def _filter_by_prefix(prefix: str, candidates: Iterable[str]) -> Iterator[str]:
 
 
 def _complete_files(prefix: str) -> Iterator[str]:
-    """Yield the Python files and the folders that start with the prefix."""
     for path in sorted(iglob(f"{escape(prefix)}*")):
         if Path(path).is_dir() and not path.endswith("__"):  # not __pycache__
             yield f"{path}/"
@@ -90,7 +83,7 @@ def _complete_files(prefix: str) -> Iterator[str]:
 
 
 def _parse_outline(file: Path) -> Outline:
-    """Extract the names from the syntax tree of a file. The outline is empty if the file cannot be parsed."""
+    """The outline is empty if the file cannot be parsed."""
     outline = Outline([], [], [])
     try:
         classes = [node for node in ast.parse(file.read_bytes()).body if isinstance(node, ast.ClassDef)]

@@ -1,10 +1,7 @@
 """Options, reading and error messages shared by `verify`, `stats` and `convert`, which read a history.
 
-`reading_options` adds the options of the section "Input", and `read_history` reads with them.
-
-A *mapping* is the user's Python function that translates the records of a log into operations. With the
-option `--draft-mapping`, the command does not do its usual work. It writes a *draft*, a first version of a
-mapping, from guesses about the log:
+With `--draft-mapping`, the command does not do its usual work. It writes a first version of a mapping, from
+guesses about the log:
 
     dscheck verify app.log --draft-mapping app_mapping.py      # writes the draft, and checks nothing
     dscheck verify app.log --mapping app_mapping.py
@@ -223,7 +220,6 @@ def _format_flags(options: Mapping[str, Any], names: Sequence[str]) -> list[str]
 
 
 def _write_draft(paths: Sequence[Path], target: Path, options: Mapping[str, Any]) -> None:
-    """Draft a mapping for the logs, write it to `target`, and print its open questions."""
     # slow to import
     from dscheck.consistency.interpretation.passes import interpret
     from dscheck.consistency.request import Request
@@ -245,11 +241,7 @@ def _write_draft(paths: Sequence[Path], target: Path, options: Mapping[str, Any]
     datatype = name if name in SPECIFICATIONS else None
 
     def prepare(history: History) -> History:
-        """Decide the data type and the functions of a history, as `verify` would.
-
-        `draft_mapping` tries its draft on the log, and passes the resulting history here. `recorded` is the
-        interpreted history with the keys, arguments and results as the log has them.
-        """
+        """Decide the data type and the functions of the history that the draft yields, as `verify` would."""
         if model and not datatype:  # the user's own class, which is not loaded for a draft
             return history
         return interpret(history, Request(model=model or None)).recorded
@@ -273,7 +265,6 @@ def _iter_summary(target: Path, draft: Draft, command: str) -> Iterator[Line]:
     """Yield the open questions: first those that prevent a verdict, and then the mere guesses."""
     questions = plural(len(draft.questions), "open question")
     yield Line("plain", f"{target}: a draft with {questions}; nothing was checked")
-    # `draft.obstacles` is the number of leading questions that prevent a verdict.
     obstacles, guesses = draft.questions[: draft.obstacles], draft.questions[draft.obstacles :]
     if obstacles:
         yield Line("plain", "Settle these in the draft, and remove its unanswered= if it has one:")

@@ -1,8 +1,6 @@
 """Warnings about options that have no effect, such as `--length` without `--walks`.
 
-An option declares the *cases* in which it has no effect. A case is a condition on other options, by name:
-True means that the option is given, False that it is not, and a tuple that it has one of those values. So if
-`--length` declares the case `{"walks": False}`, the warning is "--length has no effect without --walks".
+If `--length` declares the `Case` `{"walks": False}`, the warning is "--length has no effect without --walks".
 """
 
 from __future__ import annotations
@@ -18,11 +16,7 @@ from dscheck.common.options import Case
 
 
 def list_cases(command: click.Command, option: click.Parameter) -> Iterator[Case]:
-    """Yield the cases in which an option has no effect.
-
-    Besides those that it declares, there is one for each option that `disables` it, by its name or by its
-    section of the help.
-    """
+    """Yield the cases in which an option has no effect: its own, and one for each option that disables it."""
     yield from getattr(option, "no_effect", ())
     names = {option.name, getattr(option, "section", None)}
     for other in command.params:

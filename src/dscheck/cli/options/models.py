@@ -3,13 +3,6 @@
 In `dscheck explore raft --nodes 5`, the option `--nodes` exists only because `raft` has that parameter. So
 `ModelCommand` first scans the raw arguments for the model, loads it and adds its options, and only then lets
 click parse. The command gets the class from `get_model`, and the values from `pop_model_params`.
-
-A *reference* is the word that names a model: a name in the catalogue, or a Python file. A *flag* is the
-spelling of an option, such as `--nodes`; but click's `is_flag` means a boolean option, which takes no value.
-
-A model's parameter may have the same flag as one of dscheck's options. The parameter then gets the flag, and
-dscheck's option is spelled like `--dscheck-depth`, which `qualify_flag` returns. `merge_options` does that
-renaming. The few *reserved* flags, such as `--help`, cannot be taken in this way.
 """
 
 from __future__ import annotations
@@ -55,7 +48,6 @@ _MIN_SECONDS: Final = 0.05
 
 
 def model_arguments(section: str, mutant_remark: str = "") -> Decorator:
-    """Return a decorator that adds the argument MODEL and the option `--mutant`."""
     return stack(
         click.argument("model", shell_complete=complete_models),
         derive_option(
@@ -65,17 +57,13 @@ def model_arguments(section: str, mutant_remark: str = "") -> Decorator:
 
 
 def model_request_options(request_type: type) -> Decorator:
-    """Return a decorator that adds an option for each field of a dataclass of options, such as a search's.
-
-    The option for properties gets shell completion of the model's properties.
-    """
     return request_options(request_type, properties={"shell_complete": complete_properties})
 
 
 def model_options(model: type[Model]) -> Iterator[SectionedOption]:
     """Yield an option for each parameter, including those that limit a fault, such as `--crashes`.
 
-    A mutant's defaults are the values that expose its bug, which it declares in `caught.params`.
+    A mutant's defaults are the values that expose its bug.
     """
     mutant_params = model.caught.params if model.caught else {}
     for name, param in model.parameters().items():
@@ -99,8 +87,6 @@ def _get_type_attributes(param: Param) -> dict[str, Any]:
 
 
 class ModelCommand(SectionedCommand):
-    """A command with the options of the model that its arguments name."""
-
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Load the model before parsing, because its parameters are options.
 

@@ -4,7 +4,7 @@ Suppose that a model has a parameter `strict`, and a later release adds the opti
 the flag, so that a new option never breaks a model. The option is then spelt `--dscheck-strict`, which is
 always accepted too.
 
-The exceptions are the *reserved* flags, such as `--depth`, which a command has had since its first release.
+The exceptions are the reserved flags, such as `--depth`, which a command has had since its first release.
 They always belong to dscheck.
 """
 
@@ -34,10 +34,6 @@ def merge_options(
 
     A model's parameter with a reserved flag becomes `--param-NAME`. That happens only in `dscheck sweep`,
     because the other commands refuse such a model earlier.
-
-    A `SectionedOption` is dscheck's subclass of click's option. Other parameters of the command, such as its
-    arguments, stay as they are. In click, `opts` are an option's flags, and `secondary_opts` their negations,
-    such as `--no-layers`.
     """
     reserved_flags = reserved(command)
     added = [copy(option) for option in model_options]
@@ -62,15 +58,13 @@ def _yield_flags_to_model(
 ) -> SectionedOption:
     """Return a copy of the option that also accepts `--dscheck-NAME`, and drops the flags in `taken`.
 
-    `taken` has the models' flags. `aliases` are spellings that are accepted, but that the help does not list.
-    For a switch `--layers/--no-layers`:
+    `taken` has the models' flags. For a switch `--layers/--no-layers`:
 
                                listed in the help      added to the aliases
         neither flag is taken  --layers/--no-layers    both qualified flags
         one of them is taken   both qualified flags    nothing
 
-    The *qualified* flags are those with `dscheck-`. An option with only reserved flags cannot conflict, and
-    is returned as it is.
+    An option with only reserved flags cannot conflict, and is returned as it is.
     """
     if reserved_flags.issuperset([*option.opts, *option.aliases]):
         return option

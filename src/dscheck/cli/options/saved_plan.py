@@ -1,7 +1,7 @@
 """`record --plan`: the options that a saved run supplies.
 
-The *plan* in a run's folder has its seed, its timed faults and its options. This injects the same faults
-again with two clients, and takes all other options from the plan:
+This injects the faults of an earlier test run again, with two clients, and takes the seed and all other
+options from its plan:
 
     dscheck record redis --plan redis-cas-1 --clients 2
 """
@@ -31,14 +31,9 @@ def apply_plan(
 ) -> dict[str, Any]:
     """Return `options` with the plan's faults, and its values for the options that were not given.
 
-    `system` is the system on the command line. The plan has two groups of options. Its
-    `load_options`, such as the number of clients, apply to any system. Its `system_options`, such as the
-    isolation level, the server's program and its settings, apply only to the system that it was saved for.
-    The exception is the number of nodes, which always applies. Server settings on the command line are added
+    The plan's `load_options` apply to any system. Its `system_options` apply only to the system that it was
+    saved for, except the number of nodes, which always applies. Server settings on the command line are added
     to the plan's.
-
-    A fault is either built in, or is injected by the user's commands. For the second kind, the plan has only
-    the name, in `saved.commands`, and the user must give the commands again.
     """
     saved = read_plan(path, format_system_source(system))
     if options["faults"]:

@@ -1,8 +1,4 @@
-"""Commands whose help shows their options under headings.
-
-`option("Limits", "--depth", ...)` is `click.option` with a heading. A `SectionedCommand` groups its help by
-those headings. Before it runs, it also warns of the given options that have no effect (see ineffective.py).
-"""
+"""Commands whose help shows their options under headings, and that warn of options without effect."""
 
 from __future__ import annotations
 
@@ -28,10 +24,9 @@ _LAST_SECTIONS: Final = ("Limits", "Long searches", "Random walks", "Output", "H
 
 
 class SectionedOption(click.Option):
-    """An option that the help lists under a section heading. Its `aliases` are flags that are not listed.
+    """An option that the help lists under a section heading.
 
-    `no_effect` has the combinations of other options in which this one is ignored: `{"walks": False}` means
-    "without --walks". `disables` names the options, or whole sections, that are ignored if this one is given.
+    Its `aliases` are flags that are accepted, but not listed. `no_effect` and `disables` are as in `Option`.
     """
 
     def __init__(
@@ -57,11 +52,7 @@ class SectionedOption(click.Option):
 
 
 class SectionedCommand(click.Command):
-    """A command whose help shows its options under their headings, and that warns of those without effect.
-
-    A *switch* is an option without a value. If the user gives it one, as in `--strict false`, the value is
-    taken for an argument. `explain_switch_values` replaces the resulting error by one that names this cause.
-    """
+    """The base class of dscheck's commands."""
 
     def __init__(self, *args: Any, main_options: Sequence[str] = (), **attributes: Any) -> None:
         """`main_options` are the flags that most users need, with which the help begins."""
@@ -110,7 +101,6 @@ class SectionedCommand(click.Command):
 
 
 def option(section: str, *names: str, **attributes: Any) -> Decorator:
-    """Return a decorator like `click.option` that lists the option under `section`."""
     return click.option(*names, cls=SectionedOption, section=section, **attributes)
 
 

@@ -1,4 +1,4 @@
-"""The error for a value after a switch, which is an option that takes none.
+"""The error for a value after a switch.
 
 In `--early-ack false`, click takes `false` for a positional argument. The command then fails with an error
 about an extra argument, an unknown model or a missing file. That error is replaced by "--early-ack takes no

@@ -23,10 +23,9 @@ _STYLES: Final[dict[str, dict[str, Any]]] = {
     "gone": {"dim": True},
     "note": {"dim": True},
 }
-"""The arguments of `click.style` for each role that a `Line` can have. Other roles are plain."""
+"""The arguments of `click.style` for each text style (`Line.role`). Others are plain."""
 
 _MIN_WIDTH: Final = 20
-"""Lines are never wrapped to fewer characters than this."""
 
 
 def prepare_streams() -> None:
@@ -47,10 +46,6 @@ def prepare_streams() -> None:
 
 
 def show(lines: Iterable[Line], *, err: bool = False) -> None:
-    """Print lines on standard output or standard error.
-
-    On a terminal, they are coloured by their role, and wrapped to its width.
-    """
     width = _get_width(sys.stderr if err else sys.stdout)
     for line in lines:
         text = "\n".join(line.wrap(width)) if width else line.text

@@ -105,7 +105,7 @@ def _find_problem(file: Path, inputs: Iterable[Path]) -> str:
 
 
 def _iter_file_ids(paths: Iterable[Path], *, recursive: bool = True) -> Iterator[FileId]:
-    """Yield the IDs of the paths and, if `recursive`, of the folders' contents. `-` is standard input."""
+    """With `recursive`, folders include their contents. `-` is standard input."""
     for path in paths:
         try:
             status = os.stat(0 if path == STDOUT else path)

@@ -9,8 +9,6 @@ A command declares its formats once, and uses that object three times:
         files = _outputs.pop_files(options)        # checks the paths, before any long work
         ...
         _outputs.write(result, files)
-
-An *outcome* is the result object of a command, which each format renders in its own way.
 """
 
 from __future__ import annotations
@@ -38,8 +36,6 @@ _PREFIX: Final = "output_"
 
 
 class Output(NamedTuple):
-    """One output format."""
-
     option: Option
     writer: str
     """The `module:function` that renders an outcome as text, or returns None if there is nothing to render.
@@ -136,7 +132,6 @@ class Outputs:
         return any(map(is_stdout, files.values()))
 
     def write(self, outcome: Any, files: Mapping[str, Path]) -> None:
-        """Write the requested files."""
         for output in self._outputs:
             if output.name in files:
                 text = output.render(outcome)

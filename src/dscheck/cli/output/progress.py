@@ -44,9 +44,7 @@ def progress_line(
     """Yield a callback that updates the progress line, or None if progress is off.
 
     `enabled` is True for `--progress`, False for `--no-progress`, and None for neither. If it is None and
-    standard error is not a terminal, only a long run prints lines, and few. The callback takes the command's
-    counters by name, among them "seconds" for the time so far.
-    `format_line` defaults to the format for a search.
+    standard error is not a terminal, only a long run prints lines, and few.
     """
     if enabled is False:
         yield None
@@ -96,7 +94,6 @@ class _ProgressLine:
         write_stream("\r" + click.style(text, dim=True), err=True)
 
     def remove(self) -> None:
-        """Erase the line."""
         if self._length:
             write_stream("\r" + " " * self._length + "\r", err=True)
 
@@ -112,12 +109,7 @@ def _measure_stderr() -> int:
 def format_search_progress(counters: Mapping[str, float]) -> str:
     """Format the counters of a search. Which counters there are shows the kind of search.
 
-    Random walks have "walks", and a breadth-first search has "states". A symbolic search has "nodes", the
-    size of its decision diagrams (MDDs). "python_calls" counts how often the engine has called the model's
-    Python code.
-
-    `counters` may have an attribute `slowest`, which names the methods of the model that take most of the
-    time.
+    Random walks have "walks", a breadth-first search has "states", and a symbolic search has "nodes".
     """
     seconds = max(counters["seconds"], 1e-9)
     parts = []

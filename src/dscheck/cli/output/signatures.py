@@ -4,8 +4,8 @@ Without `--force`, an output replaces only a file of its own kind. So `explore -
 that begins with `{"schema": "dscheck.result/2"`, but not a history, and not the JSON of `verify`. Some kinds
 are shared: all JUnit reports are of one kind, and so are the pages of a trace, whichever command wrote them.
 
-A *signature* is a regular expression for the beginning of one kind of file. HTML pages have no schema, and
-are distinguished by a CSS rule that only their own style sheet has.
+Each signature is a regular expression. HTML pages have no schema, and are distinguished by a CSS rule that
+only their own style sheet has.
 
 The patterns also match what earlier releases wrote. So when a writer changes, add an alternative and keep the
 old one.
@@ -36,7 +36,6 @@ _STYLE: Final = rb"<style>[^<{]*:root \{ color-scheme: light dark; --paper:"
 """The start of dscheck's style sheet, in a page or an SVG file."""
 
 _PAGE: Final = rb'<!doctype html>\s*<html lang="en"><head>(<meta [^<]*|<title>[^<]*</title>\s*)++' + _STYLE
-"""The start of any HTML page of dscheck."""
 _DOT_NODES: Final = rb' \{\s+node \[shape=box, style="rounded,filled", fillcolor=white, '
 """What follows the name of the graph in a Graphviz file."""
 
