@@ -1,4 +1,45 @@
-"""Code that the model checker and the history checker share.  It imports neither of them."""
+"""Code that the model checker and the history checker share. It imports neither of them.
+
+    verdict.py           the verdicts, and their exit codes
+    account.py           the evidence behind "holds"
+    outcome.py           the base class of results
+    report/              the report tree, and its back ends for text, HTML and JUnit XML
+    html/                the template of pages, and SVG
+    text.py              lines of terminal output: wrapping and escaping
+    formatting.py        durations, sizes, counts and lists in messages
+    errors.py            dscheck's exceptions, and those that user code raises
+    user_frames.py       the user's line in a traceback
+    redaction.py         masks passwords
+    spelling.py          tolerant matching of names, and suggestions
+    options.py           declares options on the fields of a request
+    shared_options.py    the options that several commands have
+    option_names.py      spells an option in a message, as a flag or a keyword
+    mappings.py          `@mapping`, and the types that a mapping returns
+    lexicon/             the words by which a user's names and cells are recognised
+    importing.py         imports a user's file
+    files.py             atomic writes, backups and new folders
+    stored.py            the versions of stored formats, and a checked reader
+    limits.py            time and memory limits
+    resources.py         default limits, and tuning of the garbage collector
+    interrupts.py        Ctrl-C
+    jobs.py              pools of threads and processes
+    parent.py            ends a worker together with its parent
+    cluster/             work on other machines
+    minimization.py      minimises a failing set
+    exports.py           lazy imports of public names
+    version.py           the installed version
+
+Terms:
+
+    verdict        the answer of a check: holds, violated, undecided or invalid
+    account        what a check guessed, left out, exercised and assumed; only it can give a whole result the
+                   verdict "holds"
+    doubt          an entry of the account because of which finding no violation proves nothing
+    advisory       of a property: added to a catalogue model by a later release, and not required of a user's
+                   subclass. If the subclass violates it, the verdict is given "apart from" that property.
+    report tree    the content of a report, independent of its output format
+    request        the dataclass that holds the options of one command
+"""
 
 # Results:     verdict, account (the evidence behind "holds"), outcome (the base class of results)
 # Errors:      errors, user_frames (where in the user's code an error arose), redaction

@@ -1,7 +1,7 @@
 """The account behind a verdict: what was read, left out, exercised and assumed.
 
 Finding no violation is not enough for "holds": the check may have tested nothing, or skipped the part of the
-input that has one. Such a reason is a *doubt*, and makes the verdict "undecided":
+input that has one. Such a doubt makes the verdict "undecided":
 
 >>> account = Account(exercised=(Exercise("operation", 100),))
 >>> print(account.verdict(complete=True))
@@ -13,8 +13,8 @@ undecided - a violation may be hidden in 3 rows (unreadable)
 The checker of one key or one level may report that its part holds. But a whole result gets the verdict
 "holds" only from `Account.verdict`.
 
-Two options change what counts. `--allow-vacuous` accepts a run despite its doubts, and `--strict` turns
-warnings and further omissions into doubts. A *remedy* is a sentence on how the user can remove a doubt.
+Two options change what counts. `--allow-vacuous` accepts a check despite its doubts, and `--strict` turns
+warnings and further omissions into doubts.
 """
 
 from __future__ import annotations
@@ -37,7 +37,6 @@ _RELAX: Final = "to accept such a run anyway, leave out --strict (in Python, lea
 
 
 def check_strictness(*, strict: bool, allow_vacuous: bool) -> None:
-    """Raise DscheckError if both of these opposite options are set."""
     if strict and allow_vacuous:
         flags = f"{format_option('strict', 'True')} and {format_option('allow_vacuous', 'True')}"
         raise DscheckError(f"{flags} are opposites; use only one of them")
@@ -108,7 +107,7 @@ class Exercise:
 
 @dataclass(frozen=True, slots=True)
 class Doubt:
-    """A reason why the absence of a violation proves nothing."""
+    """A reason why the absence of a violation proves nothing. `remedy` says how the user can remove it."""
 
     reason: str
     remedy: str = ""
@@ -120,7 +119,6 @@ class Doubt:
 
     @classmethod
     def of_vacuity(cls, reason: str, remedy: str = "") -> Doubt:
-        """Return the doubt that nothing was tested."""
         return cls(f"nothing was tested: {reason}", remedy, is_vacuity=True)
 
     def __str__(self) -> str:
@@ -240,11 +238,9 @@ class Account:
         return rows + [Fact(title, text, "warning") for title, text in self.doubt_rows(verdict)]
 
     def lines(self, verdict: Verdict | None = None) -> Iterator[Line]:
-        """Yield the rows and the doubts for a terminal."""
         return format_facts(self.facts(verdict))
 
     def to_html(self) -> str:
-        """Return the rows and the doubts as an HTML table."""
         from dscheck.common.report.html import render_block  # slow to import, and seldom needed
 
         return render_block(Facts(self.facts()))

@@ -1,7 +1,7 @@
 """The exceptions that dscheck raises on purpose, and the handling of those that user code raises.
 
-The *notation*, the functions with which models are written, raises exceptions inside a model's methods:
-`require(False)` ends the method, and a misuse raises `ModelError`. A method could catch them by accident:
+The notation raises exceptions inside a model's methods: `require(False)` ends the method, and a misuse raises
+`ModelError`. A method could catch them by accident:
 
     try:
         require(self.is_open)
@@ -36,7 +36,6 @@ _raised: ContextVar[list[BaseException] | None] = ContextVar("raised by dscheck"
 
 
 def _record(error: BaseException, *_: object) -> None:
-    """Add a new exception to `_raised`, if a model method is running."""
     if (recorded := _raised.get()) is not None:
         recorded.append(error)
 

@@ -24,7 +24,6 @@ def find_working_directory() -> Path | None:
 
 
 def make_relative(file: str) -> str:
-    """Return the path relative to the working directory if it is inside it, and otherwise unchanged."""
     path, folder = Path(file), find_working_directory()
     return (path.relative_to(folder) if folder and path.is_relative_to(folder) else path).as_posix()
 

@@ -1,7 +1,6 @@
 """Import of a user's Python file: a model, a specification or a system.
 
-`import_file` runs the file, and `load_subclass` also picks a class from it. Whatever goes wrong becomes a
-DscheckError that names the user's line:
+Whatever goes wrong becomes a DscheckError that names the user's line:
 
     mine.py, line 3: cannot be imported: NameError: name 'Nod' is not defined
 
@@ -49,11 +48,7 @@ def import_shadowed_modules(folder: Path) -> None:
 
 
 def import_file(path: Path, name: str) -> ModuleType:
-    """Import a file as the module `name`, with its folder on `sys.path`.
-
-    Raises:
-        DscheckError: the file is missing or fails to import; the message gives the line.
-    """
+    """Import a file as the module `name`. Raises DscheckError if it is missing or fails to import."""
     if not path.is_file():
         raise DscheckError(f"there is no file {path}")
     import_shadowed_modules(path.resolve().parent)
@@ -131,7 +126,6 @@ def sibling_modules(cls: type) -> dict[ModuleType, Path]:
 
 
 def _describe(error: BaseException) -> str:
-    """Return the message for an error during the import."""
     match error:
         case DscheckError():
             return str(error)
@@ -157,8 +151,6 @@ def _locate(error: BaseException, path: Path) -> str:
 
 
 class _RefusingInput(io.TextIOBase):
-    """A replacement for standard input that raises on any read."""
-
     def read(self, size: int | None = -1, /) -> str:
         raise DscheckError(_needs_main_guard("it reads standard input"))
 

@@ -1,8 +1,7 @@
 """Reliable delivery of Ctrl-C: it is never lost, and other signals and threads can raise it too.
 
 An interrupted check must stop, and report "undecided" with what it has found so far. The time and memory
-limits stop a check in the same way, since `limits.LimitReached` is a KeyboardInterrupt. The Python functions
-that run a check are decorated with `interruptible`.
+limits stop a check in the same way, since `limits.LimitReached` is a KeyboardInterrupt.
 """
 
 from __future__ import annotations
@@ -29,8 +28,6 @@ def preserve_interrupts() -> Iterator[None]:
 
     Python raises it in whatever code is running. If that is a `__del__`, or a callback of a weak reference or
     of the garbage collector, Python only passes it to `sys.unraisablehook`, and a search would continue.
-    The hook `KeepInterrupts` has the interrupt raised again later, and passes other exceptions to the
-    previous hook.
     """
     if current_thread() is not main_thread():  # only the main thread receives signals
         yield

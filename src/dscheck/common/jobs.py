@@ -98,7 +98,6 @@ class ThreadPool(Pool[Job, Result]):
 
 
 def can_fork() -> bool:
-    """Return whether this process can use a `ProcessPool`."""
     return "fork" in multiprocessing.get_all_start_methods() and not multiprocessing.current_process().daemon
 
 
@@ -157,7 +156,6 @@ class ProcessPool(Pool[Job, Result]):
             self._kill(connection)
 
     def _fork(self) -> Connection:
-        """Start a worker process, and return the parent's end of its pipe."""
         context = multiprocessing.get_context("fork")
         parent_end, child_end = context.Pipe()
         inherited = [parent_end, *self._processes]

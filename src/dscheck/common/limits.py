@@ -31,9 +31,12 @@ from dscheck.common.errors import DscheckError
 Progress = Callable[[Mapping[str, float]], None]
 """A function that a running check calls periodically with its counters, by name.
 
-All have `seconds`. A search also has `states`, `transitions`, `depth`, `frontier`, `bytes` and
-`python_calls`. A proof has `footprints` and `rules` (the recorded runs of the model's methods), `checked`,
-`questions` (calls to Z3) and `python_calls`.
+All have `seconds`. A search also has `states`, `transitions`, `depth`, `frontier`, `bytes` and `python_calls`
+(the engine's calls of the model's code). Random walks have `walks`, and a symbolic search has `nodes`, the
+size of its decision diagrams. A proof has `footprints`, `rules` (derived from those), `checked`, `questions`
+(calls to Z3) and `python_calls`.
+
+If the model's code takes most of the time, the mapping has an attribute `slowest` that names those methods.
 """
 STOP_REASONS: Final = {
     "depth": "the depth limit was reached",
@@ -89,7 +92,6 @@ class Budget:
         """Set by `enforce_limits`."""
 
     def elapsed(self) -> float:
-        """Return the seconds since the start."""
         return time.monotonic() - self._start
 
     @property
@@ -99,7 +101,6 @@ class Budget:
 
     @property
     def is_expired(self) -> bool:
-        """Whether the deadline has passed."""
         return self.seconds_left == 0.0
 
     @contextmanager
@@ -166,7 +167,6 @@ class Watchdog(Thread):
                 signal.pthread_kill(main, self._signal)
 
     def stop(self) -> None:
-        """Stop the thread and wait for it."""
         self._stopped.set()
         if self.is_alive():  # Ctrl-C may have interrupted `start`
             self.join()

@@ -1,6 +1,6 @@
 """The decorator `@mapping`, and the types that a mapping for `verify` returns.
 
-A *mapping* is the user's function that translates each record of a log. For `verify`, it returns operations:
+A mapping translates each record of a log. For `verify`, it returns operations:
 
     @mapping(time_unit="ms")
     def read(record):    # {"client": 1, "cmd": "get", "key": "x", "reply": 7, "start": 10, "end": 12}
@@ -10,7 +10,7 @@ A *mapping* is the user's function that translates each record of a log. For `ve
 If the log has separate records for the start and the end of a call, it returns an `Invoke` and later a
 `Return`. In all three types, the default `...` stands for a value that the log does not give.
 
-`follow` uses the same decorator, with its own result types. `load_mapping` imports a mapping from its file.
+`follow` uses the same decorator, with its own result types.
 """
 
 from __future__ import annotations
@@ -223,7 +223,6 @@ def get_options(function: object) -> MappingOptions | None:
 
 
 def split_reference(reference: str | os.PathLike[str]) -> tuple[Path, str]:
-    """Split `FILE` or `FILE:NAME` into the file and the name, which may be empty."""
     location, _, name = os.fspath(reference).partition(".py:")
     return Path(f"{location}.py" if name else reference), name
 

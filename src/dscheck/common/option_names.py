@@ -7,10 +7,6 @@ A message names an option with `format_option`, and the command line selects the
 >>> with use_formatter(format_flag):
 ...     format_option("order", "time")
 '--order time'
-
-A model's parameters are flags too, so one may collide with an option of dscheck. The model then gets the
-flag, and the option is spelt as `qualify_flag` returns it. Only the `RESERVED_FLAGS` always belong to
-dscheck.
 """
 
 from __future__ import annotations
@@ -22,7 +18,6 @@ from contextvars import ContextVar
 from typing import Final
 
 OptionFormatter = Callable[[str, str], str]
-"""Formats an option's Python name and its value, which may be empty."""
 
 _LIST_OPTIONS: Final = {"consistency"}
 """The options whose value is a list in Python."""
@@ -82,5 +77,4 @@ def use_formatter(formatter: OptionFormatter) -> Iterator[None]:
 
 
 def format_option(name: str, value: str = "") -> str:
-    """Format an option for a message, as the current caller would write it."""
     return _formatter.get()(name, value)

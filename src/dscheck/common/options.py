@@ -1,7 +1,6 @@
 """Declarations of options on the fields of a request.
 
-A *request* is the dataclass that holds the options of one command. Each field is a keyword of the Python
-function, and its annotation describes the flag of the command:
+Each field is a keyword of the Python function, and its annotation describes the option of the command:
 
     depth: Annotated[int | None, Option("Limits", "integer", "Maximum search depth, in steps.")] = None
 
@@ -40,9 +39,8 @@ class Option(NamedTuple):
     kind: Literal[
         "flag", "switch", "choice", "integer", "number", "duration", "size", "file", "folder", "text"
     ]
-    """A flag is `--name` alone. A switch is `--name/--no-name`, and its field is None if neither is given.
-    The other kinds take a value: a choice takes one of `choices`, and a number is above 0, and a size is
-    in bytes, as in `2G`."""
+    """A "flag" is `--name` alone. A "switch" is `--name/--no-name`, and its field is None if neither is
+    given. The other kinds take a value. A "number" is above 0, and a "size" is in bytes, as in `2G`."""
     help: str
     flags: tuple[str, ...] = ()
     """All its spellings on the command line, whatever its kind. By default it has one, the field's name."""
@@ -56,7 +54,7 @@ class Option(NamedTuple):
     is_repeatable: bool = False
     """Whether it may be given several times. The field is then a tuple of the values."""
     no_effect: tuple[Case, ...] = ()
-    """The cases in which it has no effect, such as `{"walks": False}`. The command then prints a warning."""
+    """The cases in which it has no effect. The command then prints a warning."""
     disables: tuple[str, ...] = ()
     """The options, by name or by section, that have no effect if this one is given."""
     default_text: str = ""
@@ -74,7 +72,6 @@ def from_arguments(request_type: type[_Request], arguments: Mapping[str, Any], *
 
 
 def require_positive(request: object, *names: str) -> None:
-    """Raise OptionError unless each of these fields is above 0, or None."""
     for name in names:
         value = getattr(request, name)
         if value is not None and value <= 0:
@@ -82,7 +79,6 @@ def require_positive(request: object, *names: str) -> None:
 
 
 def require_choice(name: str, value: object, literal_type: object) -> None:
-    """Raise OptionError unless the value is one of a `Literal` type."""
     choices = get_args(literal_type)
     if value not in choices:
         quoted = (f'"{choice}"' for choice in choices)

@@ -113,7 +113,6 @@ def _spans(text: str, patterns: Iterable[re.Pattern[str]]) -> list[tuple[int, in
 
 
 def _masked(text: str, patterns: Iterable[re.Pattern[str]]) -> str:
-    """Return the text with the mask in place of each password."""
     edges = [0, *(edge for span in _spans(text, patterns) for edge in span), len(text)]
     return _MASK.join(text[start:end] for start, end in zip(edges[::2], edges[1::2], strict=True))
 

@@ -4,8 +4,7 @@ The memory that is available is the least of what the machine, `ulimit` and each
 left. For example, on a machine with 60 GB free, in a container with 2 GB left, a search may use 80 % of 2 GB.
 The kernel would kill a process that exceeds its container's limit.
 
-Control groups have two versions with different file names, and both are read. `address_space_left` returns
-the bytes that can still be mapped under `ulimit -v` and `ulimit -d`, or None if neither is set.
+Control groups have two versions with different file names, and both are read.
 """
 
 from __future__ import annotations
@@ -81,7 +80,6 @@ def _free_in_system() -> int | None:
 
 
 def _free_in_groups() -> Iterator[int | None]:
-    """Yield the free bytes in each control group that has a memory limit."""
     for group in _groups("memory"):
         limit = _read_number(group / "memory.max") or _read_number(group / "memory.limit_in_bytes")
         if limit is not None and limit < _UNLIMITED:

@@ -42,7 +42,6 @@ _TYPE_NAMES: Final = {
     int: "an integer",
     float: "a number",
 }
-"""The name of each type in messages."""
 
 
 class StoredFileError(DscheckError):
@@ -63,7 +62,6 @@ class Format:
 
     @property
     def schema(self) -> str:
-        """The value of the field `schema` in new files."""
         return f"dscheck.{self.name}/{self.version}"
 
     def header(self, verdict: Verdict | None = None, warnings: Iterable[str] | None = None) -> dict[str, Any]:
@@ -99,7 +97,6 @@ class Format:
         )
 
     def validate(self, data: object, source: object, shape: Shape, fix: str) -> None:
-        """Raise StoredFileError unless the data is of a readable version and has the shape."""
         if isinstance(data, Mapping):  # the version comes first: a later one may have another shape
             self.check(data.get("schema"), source)
         if problem := find_mismatch(data, shape):

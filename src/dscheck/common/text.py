@@ -34,7 +34,6 @@ _UNBREAKABLE: Final = re.compile(
 
 
 def remove_colours(text: str) -> str:
-    """Remove the escape sequences by which a program colours its output."""
     return re.sub(r"\x1b\[[0-9;]*m", "", text)
 
 
@@ -80,9 +79,10 @@ class _Line(NamedTuple):
 
 
 class Line(_Line):
-    """A single line of output, and the role that selects its colour.
+    """A single line of output.
 
-    The roles are heading, step, change, sent, gone, note, warning, good, bad and plain.
+    Its `role` is its text style, which selects the colour: heading, step, change, sent, gone, note, warning,
+    good, bad or plain.
     """
 
     _hanging_indent: int | None = None

@@ -14,12 +14,10 @@ from types import CodeType
 from typing import Final
 
 PACKAGE: Final = Path(__file__).resolve().parents[1]
-"""The folder of dscheck."""
 
 
 @cache
 def library_folders() -> tuple[str, ...]:
-    """Return the folders of the standard library and of installed packages."""
     from sysconfig import get_path  # slow to import
 
     return tuple({get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib")})
@@ -36,7 +34,6 @@ def is_dscheck(file: str) -> bool:
 
 
 def is_user_code(file: str) -> bool:
-    """Whether a file is neither part of dscheck nor of a library."""
     parents = Path(file).resolve().parents
     if PACKAGE in parents:
         return not is_dscheck(file)
@@ -66,7 +63,6 @@ def last_user_frame(error: BaseException) -> traceback.FrameSummary | None:
 
 
 def last_frame_in(error: BaseException, file: Path) -> traceback.FrameSummary | None:
-    """Return the innermost frame in one file."""
     return next((frame for frame in frames_of(error) if frame.filename == str(file.resolve())), None)
 
 

@@ -12,5 +12,5 @@ def version() -> str:
 
     try:
         return metadata.version("dscheck")
-    except metadata.PackageNotFoundError:  # run from a checkout
+    except metadata.PackageNotFoundError:
         return "unknown"

@@ -1,7 +1,10 @@
 """Distributed execution, for `--cluster`.
 
-`connected` turns an address into a `Cluster`, the interface in cluster.py. on_ray.py implements it with Ray,
-and local.py starts Ray on this machine for the address `local`.
+    cluster.py    the interface `Cluster`: tasks, actors and futures
+    on_ray.py     its implementation on Ray
+    local.py      starts Ray on this machine, for the address `local`
+
+Tasks, actors and futures are as in Ray, whose head is the node that coordinates the others.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The interface to a cluster, with an implementation that does all work in this process.
 
-`map` applies a function to independent items. Work that keeps state between calls uses *actors*, objects that
-live on some machine. A call of an actor returns a future at once, and `gather` waits for the results:
+`map` applies a function to independent items. Work that keeps state between calls uses actors. A call of an
+actor returns a future at once, and `gather` waits for the results:
 
 >>> cluster = Cluster(cores=2)
 >>> actors = cluster.spawn(2, list, "abb")

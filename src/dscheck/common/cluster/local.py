@@ -1,4 +1,4 @@
-"""Start a Ray head (the coordinating node) that listens on loopback only and contacts nothing outside.
+"""Start a Ray head that listens on loopback only and contacts nothing outside.
 
 `ray.init` has no public options for most of this, so some of Ray's internals are replaced while it runs.
 tests/cluster/test_local.py traces the system calls of all processes to check the result.
@@ -68,7 +68,6 @@ def start(**options: Any) -> None:
 
 @contextmanager
 def _environment() -> Iterator[None]:
-    """Set `_SETTINGS` and hide the variables of other clusters, within the block."""
     changed = [name for name in os.environ if name in _SETTINGS or _FOR_OTHER_CLUSTERS.fullmatch(name)]
     saved = {name: os.environ.pop(name) for name in changed}
     os.environ.update(_SETTINGS)

@@ -1,10 +1,6 @@
 """The cluster interface on Ray (https://docs.ray.io), which schedules work and detects lost workers.
 
-`connect` yields a `Cluster`. That runs *tasks*, which are single calls of a function, and *actors*, which are
-objects that live on some machine. A call of an actor returns a *future*, a handle to its remote result.
-
-The *head* is the Ray node that coordinates the others. Every wait polls, so that it notices Ctrl-C and the
-loss of the head.
+Every wait polls, so that it notices Ctrl-C and the loss of the head.
 """
 
 from __future__ import annotations
@@ -66,7 +62,6 @@ def connect(address: str) -> Iterator[Cluster]:
 
 
 def _join(address: str) -> None:
-    """Initialise Ray for this process. Raises ClusterError with the reason if that fails."""
     # With that variable, Ray would start a head itself. Unlike `local.start`, it would not confine that head
     # to the loopback interface.
     if address == "auto" and os.environ.get("RAY_ADDRESS") == "local":
@@ -135,7 +130,6 @@ class _RayCluster(Cluster):
                 )
 
     def map(self, function: Callable[[T], R], items: Iterable[T]) -> Iterator[R]:
-        """Apply a function in parallel, and yield the results in order. Only a few items are read ahead."""
         self._check_alive()
         # `ray.remote` accepts only plain functions, so any other callable is passed as an argument.
         apply = ray.remote(name="dscheck")(lambda function, item: function(item))
@@ -148,13 +142,11 @@ class _RayCluster(Cluster):
             running.extend(islice(submitted, 1))
 
     def ship_class(self, kind: type) -> None:
-        """Send the code of a user's class along with its instances, since other machines lack it."""
         if not kind.__module__.startswith("dscheck."):
             for module in sibling_modules(kind):
                 ray.cloudpickle.register_pickle_by_value(module)
 
     def spawn(self, count: int, make: Callable[..., Any], *arguments: Any) -> list[Actor]:
-        """Replace all actors by `count` new ones, each of which is `make(*arguments)`."""
         self.kill_actors()
         cores = self.cores
         # If there are more actors than cores, they reserve none. Otherwise some would never start.
@@ -168,14 +160,12 @@ class _RayCluster(Cluster):
             ray.kill(actor)
 
     def share(self, value: Any) -> Future:
-        """Store a value that many calls need, so that it is sent to each machine only once."""
         return ray.put(value)
 
     def call(self, actor: Actor, method: str, *arguments: Any) -> Future:
         return actor.call.remote(method, *arguments)
 
     def scatter(self, parts: int, actor: Actor, method: str, *arguments: Any) -> list[Future]:
-        """Call a method that returns a list of `parts` items, and return a future for each item."""
         if parts == 1:  # with `num_returns=1`, Ray would not unpack the list
             return [actor.call_single.remote(method, *arguments)]
         return list(actor.call.options(num_returns=parts).remote(method, *arguments))
@@ -243,7 +233,6 @@ class DscheckActor:
         self._wrapped = make(*arguments)
 
     def call(self, method: str, *arguments: Any) -> Any:
-        """Call a method of the wrapped object."""
         return getattr(self._wrapped, method)(*arguments)
 
     def call_single(self, method: str, *arguments: Any) -> Any:

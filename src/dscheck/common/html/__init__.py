@@ -1,1 +1,6 @@
-"""Shared by all HTML pages and SVG diagrams: element builders, the page template, and base styles."""
+"""What all HTML pages and SVG diagrams share.
+
+svg.py         builds elements as strings
+document.py    the template of a page, with base.css, colours.css and base.js
+sequence.py    the shapes of sequence diagrams, with sequence.css
+"""

@@ -44,7 +44,6 @@ def _script_json(data: Any) -> str:
 
 
 def _escape_strings(data: Any) -> Any:
-    """Escape the unprintable characters in all strings of the data, except line breaks."""
     if isinstance(data, str):
         return escape_lines(data)
     if isinstance(data, dict):
@@ -58,5 +57,4 @@ def colours() -> str:
 
 
 def asset(package: str, name: str) -> str:
-    """Read a data file of a package."""
     return files(package).joinpath(name).read_text("utf-8")

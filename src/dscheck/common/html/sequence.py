@@ -7,7 +7,6 @@ from dscheck.common.html.svg import element, text, text_width
 
 
 def read_style() -> str:
-    """Return the CSS of sequence diagrams."""
     return asset(__package__, "sequence.css")
 
 

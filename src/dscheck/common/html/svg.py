@@ -38,7 +38,7 @@ def title(content: str) -> str:
 
 
 def text_width(content: str) -> float:
-    """Return the width of a text in px."""
+    """Return the width in px."""
     return CHARACTER_WIDTH * len(content)
 
 

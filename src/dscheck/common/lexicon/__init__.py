@@ -10,12 +10,16 @@ frozenset({'revision'})
 Each meaning has one list, and a wider list is composed from narrower ones. Code that needs a few words more
 or fewer says so where it uses the list, as in `TIME_WORDS | {"when", "tick"}`.
 
-* `words` normalises names and cells before they are looked up.
-* `roles` has whole headers, `headers` the words in a header, `times` those for times and units, and
-  `commands` the names of functions and events.
-* `cells` has the spellings of null, true and false, `outcomes` the statuses, and `errors` the patterns of
-  error messages.
-* `options` and `members` are for Python code under test: its keyword arguments, and its objects' fields.
+    words.py       normalises names and cells before they are looked up
+    roles.py       whole headers, by the column role that they imply
+    headers.py     the words in a header
+    times.py       the words for times, durations and units
+    commands.py    the names of functions and events
+    cells.py       the spellings of null, true and false
+    outcomes.py    the words for how a call ended, in headers and cells
+    errors.py      the patterns of error messages
+    options.py     the keyword arguments of Python code under test
+    members.py     the fields and docstrings of its objects
 
 A new word affects all code that uses its list. Check that none of that code then takes a guess for a fact.
 """

@@ -1,9 +1,4 @@
-"""The HTML back end: a report as a self-contained page.
-
-A `Report` has a headline, a verdict and a list of *blocks*, such as paragraphs, tables and sections of
-further blocks. `Facts` is a block of labelled lines, and a `Figure` draws its own HTML. The *role* of a
-paragraph or row is the CSS class that sets its style; the role "plain" needs none.
-"""
+"""The HTML back end: a report as a self-contained page."""
 
 from __future__ import annotations
 
@@ -36,11 +31,7 @@ VERDICT_CLASSES: Final = {
 
 
 def render_page(report: Report, package: str, data: Any = None) -> str:
-    """Return a complete page.
-
-    `package` names the Python package whose files `page.css` and `page.js` are included in the page. `data`
-    is embedded as JSON for that script.
-    """
+    """Return a complete page. `package` and `data` are those of `document`."""
     css_class = "" if report.verdict is None else VERDICT_CLASSES[report.verdict]
     subtitle = f"<p>{_escape(report.subtitle)}</p>" if report.subtitle else ""
     header = f'<header class="{css_class}"><h1>{_escape(report.headline)}</h1>{subtitle}</header>'
@@ -48,7 +39,6 @@ def render_page(report: Report, package: str, data: Any = None) -> str:
 
 
 def render_block(block: Block) -> str:
-    """Return the HTML of a block; nothing if it has no content."""
     match block:
         case Paragraph() if block.text:
             return f"<p{_class_attribute(block.role)}>{_escape(block.text)}</p>"

@@ -1,8 +1,6 @@
-"""Renders a `Report`, which is a headline and a tree of blocks, as lines of text for a terminal.
+"""The text back end: a report as lines for a terminal.
 
-Each paragraph, fact and table row is one `Line`, which the console wraps to its width. A *fact* is a label
-with a text, such as `property  likes.py:26`. A line's *role*, such as "warning", selects its colour, and its
-`hanging_indent` is the indentation of its continuation lines.
+Each paragraph, fact and table row is one `Line`, which the console wraps to its width.
 """
 
 from __future__ import annotations
@@ -31,7 +29,6 @@ VERDICT_ROLES: Final = {
     Verdict.UNDECIDED: "warning",
     Verdict.INVALID: "bad",
 }
-"""The role of the headline, which selects its colour."""
 
 _MARGIN: Final = "  "
 _COLUMN_GAP: Final = "  "
@@ -39,7 +36,6 @@ _MIN_LABEL_WIDTH: Final = 9
 
 
 def render_lines(report: Report) -> Iterator[Line]:
-    """Yield the headline, the subtitle, and each block after a blank line."""
     yield Line("heading" if report.verdict is None else VERDICT_ROLES[report.verdict], report.headline)
     yield from format_block(Paragraph(report.subtitle, "note"))
     if body := _format_blocks(report.blocks):
@@ -84,7 +80,6 @@ def format_facts(facts: Sequence[Fact], margin: str = _MARGIN) -> Iterator[Line]
 
 
 def format_table(table: Table, margin: str = _MARGIN) -> Iterator[Line]:
-    """Yield the header and the rows, with each column as wide as its widest cell."""
     if not table.rows:
         return
     rows = [Row(table.header, "heading"), *table.rows] if table.header else table.rows

@@ -1,14 +1,12 @@
-"""The content of a report, independent of its output format.
-
-A `Report` has a headline and a list of blocks. text.py, html.py and junit.py render it:
+"""The report tree: the content of a report, independent of its output format.
 
 >>> from dscheck.common.report.text import render_lines
 >>> report = Report("run.jsonl is linearizable", Verdict.HOLDS, [Facts([Fact("checked", "4 operations")])])
 >>> [line.text for line in render_lines(report)]
 ['run.jsonl is linearizable', '', '  checked   4 operations']
 
-All strings are plain text, which the back ends escape. Only `Figure.draw` returns markup. A `role`, such as
-"note" or "warning", selects a colour. A block without content is left out, so callers need not test for that.
+All strings are plain text, which the back ends escape. Only `Figure.draw` returns markup. A block without
+content is left out, so callers need not test for that.
 """
 
 from __future__ import annotations
@@ -26,7 +24,7 @@ class Paragraph(NamedTuple):
 
 
 class Fact(NamedTuple):
-    """A text with a short label, such as "covered". A warning is a fact with the role "warning"."""
+    """A text with a short label, such as "covered"."""
 
     label: str
     text: str
