@@ -32,7 +32,7 @@ class OppositeFlagsError(click.UsageError):
 
 
 def request_options(request_type: type, **attributes: Mapping[str, Any]) -> Decorator:
-    """Add an option for each annotated field. `attributes` has further arguments of `click.option`, by field."""
+    """`attributes` has further arguments of `click.option`, such as a callback, by field name."""
     hints = get_type_hints(request_type, include_extras=True)
     options = []
     for field in fields(request_type):
