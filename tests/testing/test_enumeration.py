@@ -49,15 +49,6 @@ class UnlockedGet(Store):
         return self._items[key] if key in self._items else None  # noqa: SIM401 - this is the bug
 
 
-class TwoRaces(UnlockedGet):
-    def add(self, key):
-        with self._lock:
-            is_new = key not in self._items
-        with self._lock:
-            self._items[key] = 1
-        return is_new
-
-
 class HiddenLoss(Store):
     """Only a third call shows that two calls of `grow` stored one key."""
 
@@ -100,17 +91,9 @@ class TaskStore:
 @pytest.mark.parametrize("cls", [UnlockedGet, TaskStore])
 def test_race_that_needs_a_stored_key_gets_a_minimal_example(cls):
     program = [("put", 0), ("get", 0)], [("pop", 0)]
-    assert get_report(cls).endswith(f"@example({program[0]}, {program[1]})")
+    assert f"@example({program[0]}, {program[1]})" in get_report(cls)
     with pytest.raises(CheckFailed, match=r"get\(0\) raised KeyError"):
         example(*program)(linearizable(cls, methods=["put"], schedules=1))()
-
-
-@pytest.mark.slow
-def test_each_failing_pair_is_reported():
-    report = get_report(TwoRaces)
-    assert "of methods failed too" in report
-    assert "@example([('add', 0)], [('add', 0)])" in report
-    assert "('get', 0)], [('pop', 0)])" in report
 
 
 @pytest.mark.slow

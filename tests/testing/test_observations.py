@@ -193,7 +193,7 @@ class Exporter(Sender):
 def test_report_blames_no_call_for_its_result_and_is_valid_python():
     report = assert_fails(Exporter, first=[[("export", object())]] * 2)
     assert "returned an Unreadable (reading it raised KeyError())" in report
-    ast.parse(report.rpartition("@")[2])
+    ast.parse(report.rpartition("@")[2].partition("\n")[0])
 
 
 def test_what_the_test_stores_is_kept():

@@ -60,7 +60,12 @@ def test_fixed_objects_raise_no_false_alarm(cls: type[Any]) -> None:
 @pytest.mark.slow
 def test_report_shows_the_interleaving() -> None:
     report = get_failure_report(Cache, methods=["add"], arguments={"key": st.just("a"), "value": st.just(1)})
-    assert [re.sub(r"^ *(client \d)? *(\S+\.py:\d+)? *", "", line) for line in report.splitlines()] == [
+    lines = (
+        re.sub(r"(?s)\* With the GIL.*?\n\n|\n\nThe search for.*", "", report)
+        .replace("d*)", "d)")
+        .splitlines()
+    )
+    assert [re.sub(r"^ *(client \d)? *(\S+\.py:\d+)? *", "", line) for line in lines] == [
         "Cache is not linearizable: no sequential order of the calls gives these results.",
         "add('a', 1) returned True",
         "add('a', 1) returned True",

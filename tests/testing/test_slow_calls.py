@@ -12,6 +12,7 @@ import pytest
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.concurrency import budget
+from dscheck.testing.concurrency.budget import OutOfTime, Work
 from dscheck.testing.concurrency.execution.concurrent import run_concurrently
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.scheduling import threads
@@ -19,7 +20,7 @@ from dscheck.testing.concurrency.scheduling.patching import patch_primitives
 from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
 from dscheck.testing.concurrency.scheduling.virtual_time import HIGH_TIMER_LIMIT
-from dscheck.testing.concurrency.search.program_check import ProgramChecker
+from dscheck.testing.concurrency.search.findings import Findings
 from testing.checks import assert_fails, assert_passes
 
 pytestmark = pytest.mark.slow
@@ -238,12 +239,15 @@ def test_violation_is_reported_if_the_time_then_runs_out(monkeypatch):
         async def get(self) -> int:
             return self.count
 
-    def fail_and_expire(checker, failure):
-        checker._subject.work.limit = 0
-        fail(checker, failure)
+    def add_and_expire(findings, new):
+        monkeypatch.setattr(Work, "require_time", expire)
+        add(findings, new)
 
-    fail = ProgramChecker._fail
-    monkeypatch.setattr(ProgramChecker, "_fail", fail_and_expire)
+    def expire(_):
+        raise OutOfTime
+
+    add = Findings.add
+    monkeypatch.setattr(Findings, "add", add_and_expire)
     assert "not linearizable" in assert_fails(Counter)
 
 

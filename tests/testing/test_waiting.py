@@ -367,7 +367,7 @@ class TaskRendezvous:
 @pytest.mark.parametrize(("cls", "module"), [(Rendezvous, threading), (TaskRendezvous, asyncio)])
 def test_calls_that_should_release_each_other_must_not_all_block(cls, module):
     report = assert_fails(lambda: cls(nullcontext()), clients=2, calls=1)
-    assert report.count("arrive() blocks forever") == 2
+    assert report.partition("Interleaving")[0].count("arrive() blocks forever") == 2
     assert "one of them ends" in report
     assert_passes(lambda: cls(module.Lock()), schedules=100)
 

@@ -37,7 +37,8 @@ def run(path: Path) -> tuple[int, str]:
 
 
 if __name__ == "__main__":
-    settings.register_profile("no database", database=None)  # each run must search by itself
+    # Each run must search by itself, and is timed until its first failure.
+    settings.register_profile("no database", database=None, report_multiple_bugs=False)
     settings.load_profile("no database")
     for line in sys.stdin:
         print(json.dumps(run(Path(*json.loads(line)))), flush=True)

@@ -42,7 +42,7 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, Any, None]:
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
-    """Attach the summary of a pass to the test report, or write the page of a failed check."""
+    """Attach the summary of a pass to the test report, or the details and the page of a failed check."""
     result = yield
     # `@linearizable` and its siblings leave their summary on the test function.
     summary = getattr(getattr(item, "function", None), "dscheck_summary", None)
@@ -51,6 +51,9 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     if summaries and call.when == "call" and not call.excinfo:
         # pytest-xdist sends the attributes of a report to the main process
         result.get_result().dscheck_summary = "\n".join(dict.fromkeys(summaries))
+    details = getattr(call.excinfo.value, "dscheck_details", "") if call.excinfo else ""
+    if details and item.config.getoption("verbose") > 0:
+        result.get_result().sections.append(("dscheck: the other outcomes", details))
     folder = item.config.getoption("dscheck_pages")
     # The exception of a failed check has the result of that check as its `outcome`.
     outcome = getattr(call.excinfo.value, "outcome", None) if folder and call.excinfo else None

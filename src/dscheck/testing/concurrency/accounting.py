@@ -18,6 +18,7 @@ from typing import Any, Final
 
 from dscheck.common.account import Account, Doubt, Omission
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import plural
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.members import (
     Member,
@@ -51,8 +52,8 @@ _MASKS: Final = {
 
 
 @dataclass(frozen=True, kw_only=True)
-class PassedTest:
-    """What is known at the end of a test without a violation."""
+class FinishedTest:
+    """What is known at the end of a test's search."""
 
     name: str
     instance: Any
@@ -74,15 +75,33 @@ class PassedTest:
     def summarize(self) -> str:
         """Return the account as text. Raises DscheckError if the test could not have found a race."""
         self._require_usable_arguments()
-        account = self._build_account()
+        account, findings = self._build_account(), self.checker.findings
         require_nonvacuous(self.name, account)
+        accepted = [("accepted", str(entry)) for entry in findings.accepted if entry in findings.matched]
+        gaps = [("missed", text) for text in self.checker.lines.describe_gaps(type(self.instance))]
+        rows = [*accepted, *self._list_unmatched(), *account.rows(), *self._list_covered(), *gaps]
+        exception = f", other than {plural(len(accepted), 'accepted outcome')}" if accepted else ""
+        headline = f"{self.name}: no violation found{exception}"
+        return "\n".join([headline, *_format_rows([*rows, *account.doubt_rows()])])
+
+    def describe_search(self, stop_reason: str) -> list[str]:
+        """Return the rows for the report of a failure, which say where other outcomes may remain."""
+        stopped = [("stopped", stop_reason)] if stop_reason else []
+        return _format_rows(
+            [*stopped, *self._list_unmatched(), *self._build_account().rows(), *self._list_covered()]
+        )
+
+    def _list_unmatched(self) -> list[tuple[str, str]]:
+        findings = self.checker.findings
+        unmatched = (entry for entry in findings.accepted if entry not in findings.matched)
+        return [("unused", f"no run had this outcome of accept=: {entry}") for entry in unmatched]
+
+    def _list_covered(self) -> list[tuple[str, str]]:
         covered, has_phases = [], len(self.phases_use_tasks) > 1
         for are_tasks, coverage in zip(self.phases_use_tasks, self.coverage, strict=False):
             clients = "tasks" if are_tasks else "threads"
             covered.append(("covered", f"{clients}: {coverage}" if has_phases else str(coverage)))
-        covered += [("missed", text) for text in self.checker.lines.describe_gaps(type(self.instance))]
-        rows = (f"  {title:<9} {text}" for title, text in (*account.rows(), *covered, *account.doubt_rows()))
-        return "\n".join([f"{self.name}: no violation found", *rows])
+        return covered
 
     def _require_usable_arguments(self) -> None:
         """Raise DscheckError if a member that the user named always failed as it would on wrong arguments."""
@@ -112,6 +131,7 @@ class PassedTest:
             ),
             assumptions=tuple(self._list_assumptions()),
             untested=doubts,
+            warnings=tuple(text for _, text in self._list_unmatched()),
             allow_vacuous=self.options["allow_vacuous"],
             strict=self.options["strict"],
         )
@@ -170,3 +190,7 @@ class PassedTest:
             yield "the budget cut the enumeration, so a race of two calls may remain (seconds=, schedules=)"
         for error in self.subject.background_errors.values():
             yield f"it does no harm that a thread of the object ended with {error!r}"
+
+
+def _format_rows(rows: Sequence[tuple[str, str]]) -> list[str]:
+    return [f"  {title:<9} {text}" for title, text in rows]

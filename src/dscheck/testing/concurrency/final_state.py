@@ -53,13 +53,13 @@ class FinalValue:
 
 
 @dataclass(frozen=True, eq=False)
-class _Unordered:
+class Unordered:
     """Equals any snapshot with the same items, because calls may append to a log in any order."""
 
     snapshot: Any
 
     def __eq__(self, other: object) -> bool:
-        other = other.snapshot if isinstance(other, _Unordered) else other
+        other = other.snapshot if isinstance(other, Unordered) else other
         return bool(_count_items(self.snapshot) == _count_items(other))
 
     def __hash__(self) -> int:
@@ -93,7 +93,7 @@ def read_public_data(instance: object, assigned: Container[str]) -> dict[str, Fi
         if is_among(type(value), (int, float)):
             values[name] = FinalValue(take_snapshot(value), repr(value))
         elif (is_mapping or is_assigned_sequence) and _is_plain(value):
-            values[name] = FinalValue(_Unordered(take_snapshot(value)), repr(value), is_mapping)
+            values[name] = FinalValue(Unordered(take_snapshot(value)), repr(value), is_mapping)
     return values
 
 

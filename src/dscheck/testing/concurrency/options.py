@@ -40,7 +40,12 @@ class Options(TypedDict, total=False):
     cancel: bool
     """Whether a waiting asyncio client may be cancelled. The default is False."""
     settings: settings
-    """Hypothesis settings. `max_examples` is the number of programs."""
+    """Hypothesis settings. `max_examples` is the number of programs.
+
+    With `report_multiple_bugs=False`, here or in the profile, the search ends at its first failure.
+    """
+    accept: Sequence[str]
+    """The known outcomes of races that do not fail the test, as the report of a failure prints them."""
     allow_vacuous: bool
     """Pass even if no calls overlapped, or all of them raised. The default is False."""
     strict: bool
@@ -56,6 +61,7 @@ DEFAULT_OPTIONS: Final[Options] = {
     "calls": 3,
     "schedules": 100,
     "cancel": False,
+    "accept": (),
     "allow_vacuous": False,
     "strict": False,
 }
@@ -64,7 +70,7 @@ DEFAULT_OPTIONS: Final[Options] = {
 def validate_options(options: Mapping[str, Any]) -> None:
     if unknown := options.keys() - Options.__annotations__.keys():
         raise TypeError(f"there is no option {min(unknown)}; there are {', '.join(Options.__annotations__)}")
-    for name in ("methods", "exclude", "trace"):
+    for name in ("methods", "exclude", "trace", "accept"):
         if isinstance(options.get(name), str | ModuleType):
             raise TypeError(f"{name} must be a list: write {name}=[{options[name]!r}]")
     if not isinstance(seconds := options.get("seconds", 1), int | float) or not seconds > 0:

@@ -12,7 +12,8 @@ list of calls for each client, under many schedules. For a cache with `put` and 
 A *phase* is one kind of client: threads, or asyncio tasks. An object with both plain and `async` methods may
 get both phases in each of these stages.
 
-A violation raises `CheckFailed`, and a pass prints what was checked (see `accounting`). Budgets count work
+The search goes on after a violation, so that it hides no other. At the end, the violations are shrunk and
+raised as `CheckFailed`. A pass prints what was checked (see `accounting`). Budgets count work
 rather than time, so that a test repeats exactly: each run and each step has a fixed cost in seconds. `Work`
 adds up these costs. It also has a generous limit on real time, at which it raises `OutOfTime`.
 """
@@ -28,19 +29,27 @@ from types import ModuleType
 from typing import Any, Final, NamedTuple
 
 from hypothesis import HealthCheck, Phase, Verbosity, given, settings
+from hypothesis.errors import HypothesisException
 
 from dscheck.common.account import check_strictness
 from dscheck.common.errors import ControlFlow, DscheckError
 from dscheck.common.outcome import CheckFailed
-from dscheck.testing.concurrency.accounting import ARGUMENTS_REMEDY, PassedTest
-from dscheck.testing.concurrency.budget import Budget, OutOfTime, RunTooLong, Work, convert_runs
+from dscheck.testing.concurrency.accounting import ARGUMENTS_REMEDY, FinishedTest
+from dscheck.testing.concurrency.budget import Budget, OutOfTime, Work, convert_runs
 from dscheck.testing.concurrency.checking.linearization import Criterion
+from dscheck.testing.concurrency.checking.outcomes import (
+    RaceOutcome,
+    parse_outcome,
+    require_known_exception,
+    require_known_members,
+)
 from dscheck.testing.concurrency.checking.repeatability import NondeterminismError
 from dscheck.testing.concurrency.checking.specification_oracle import create_specification_oracle
 from dscheck.testing.concurrency.clients import NeedsLoop
 from dscheck.testing.concurrency.execution.concurrent import run_concurrently
 from dscheck.testing.concurrency.execution.instances import create_first_instance, create_instance
 from dscheck.testing.concurrency.execution.subject import Subject
+from dscheck.testing.concurrency.failure import build_failure
 from dscheck.testing.concurrency.objects.members import (
     find_members,
     has_member,
@@ -49,6 +58,7 @@ from dscheck.testing.concurrency.objects.object_graph import analyze
 from dscheck.testing.concurrency.objects.operations import (
     AWAIT,
     ENTER,
+    EXIT,
     PASS_TIME,
     Program,
     get_setup,
@@ -60,7 +70,8 @@ from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
 from dscheck.testing.concurrency.scheduling.watchdog import watch_runs
 from dscheck.testing.concurrency.search.enumeration import PairSearch
-from dscheck.testing.concurrency.search.program_check import ProgramChecker, ProgramFailed
+from dscheck.testing.concurrency.search.findings import Finding, Findings, ProgramFailed, SearchEnded
+from dscheck.testing.concurrency.search.program_check import ProgramChecker
 from dscheck.testing.concurrency.search.programs import CallStrategies, build_program_strategy
 from dscheck.testing.concurrency.search.statistics import Coverage
 
@@ -85,6 +96,9 @@ _SINGLE_PREEMPTION_FACTOR: Final = 10
 """A fixed program gets this many times `schedules`, so that all its single preemptions are usually tried."""
 _MIN_EXTENSION_SECONDS: Final = 3.0
 """A search with too few schedules for a verdict gets half its budget in addition, and at least this."""
+_SHRINKING_SHARE: Final = 0.25
+"""A failing test gets this part of its search's work in addition, for shrinking."""
+_MIN_SHRINKING_SECONDS: Final = 1.5
 _THREADS_ADVICE: Final = (
     "The clients were threads. If only the tasks of one event loop share the object, "
     "declare the test `async def`."
@@ -110,6 +124,7 @@ def build_test(criterion: Criterion, test: Test, options: Options) -> Test:
     """Return the concurrency test that replaces `test`, a function that returns the object to test."""
     validate_options(options)
     check_strictness(strict=options.get("strict", False), allow_vacuous=options.get("allow_vacuous", False))
+    accepted = [parse_outcome(entry) for entry in options.get("accept", ())]
 
     @wraps(test)
     def run(*args: Any, **fixtures: Any) -> None:
@@ -119,16 +134,13 @@ def build_test(criterion: Criterion, test: Test, options: Options) -> Test:
             with patch_primitives(getattr(test, "__globals__", {})) as patcher, watch_runs(work := Work()):
                 scope = TraceScope(patcher.patch_package)
                 subject = Subject(partial(test, *args, **fixtures), scope, work=work)
-                try:
-                    summary = _TestRunner(criterion, test, subject, options).run(
-                        vars(run).get(EXAMPLES_ATTRIBUTE, [])
-                    )
-                except ProgramFailed as caught:
-                    failure = caught.build_failure()
-                else:
-                    vars(run)[SUMMARY_ATTRIBUTE] = summary
-                    print(summary)
+                runner = _TestRunner(criterion, test, subject, options, accepted)
+                result = runner.run(vars(run).get(EXAMPLES_ATTRIBUTE, []))
+                if isinstance(result, str):
+                    vars(run)[SUMMARY_ATTRIBUTE] = result
+                    print(result)
                     return
+                failure = result
         except DscheckError as caught:
             failure = caught
         raise failure.with_traceback(None)  # raised here, to keep Hypothesis out of the traceback
@@ -139,7 +151,14 @@ def build_test(criterion: Criterion, test: Test, options: Options) -> Test:
 class _TestRunner:
     """The state of one execution of a concurrency test."""
 
-    def __init__(self, criterion: Criterion, test: Test, subject: Subject, given_options: Options) -> None:
+    def __init__(
+        self,
+        criterion: Criterion,
+        test: Test,
+        subject: Subject,
+        given_options: Options,
+        accepted: Sequence[RaceOutcome],
+    ) -> None:
         options = self._options = DEFAULT_OPTIONS | given_options
         # A test is *sized* if the user has set the size of the search, in the options or by a Hypothesis
         # profile with more than its default of 100 examples. The usual budget should not cut such a search
@@ -175,7 +194,11 @@ class _TestRunner:
         create_oracle = None
         if "spec" in options:
             create_oracle = partial(create_specification_oracle, first, options["spec"], criterion)
-        self._checker = ProgramChecker(self._name, subject, criterion, create_oracle)
+        goes_on = (
+            settings().report_multiple_bugs and (options.get("settings") or settings()).report_multiple_bugs
+        )
+        self._criterion, self._findings = criterion, Findings(accepted, stops_early=not goes_on)
+        self._checker = ProgramChecker(subject, criterion, create_oracle, self._findings)
 
     def _raise_budget(self, seconds: float = _MAX_DEFAULT_SECONDS) -> float:
         """Raise the default budget towards these seconds, and return the increase.
@@ -215,34 +238,82 @@ class _TestRunner:
             self._members.pop(ENTER, None)  # a specification has no such function
         subject.loop_members = {name for name, member in self._members.items() if member.is_async}
 
-    def run(self, examples: Sequence[Program]) -> str:
-        """Run the test, and return its account as text. Raises ProgramFailed with the smallest failure."""
+    def run(self, examples: Sequence[Program]) -> str | CheckFailed:
+        """Run the test, and return its account as text, or its failure."""
         self._validate_examples(examples)
+        findings = self._findings
+        for entry in findings.accepted:
+            require_known_members(entry, {*self._members, *dir(self._instance), ENTER, EXIT})
+        phases, stop_reason = self._search(examples)
+        for entry in findings.accepted:
+            if entry not in findings.matched:
+                require_known_exception(entry)
+        # The time limit may have been reached, but shrinking and the clean-up need a few more runs.
+        self._subject.work.extend_limit()
+        if findings.list_failures():
+            rows = self._finish(phases).describe_search(stop_reason)
+            self._improve_failures()
+            return build_failure(self._name, self._subject, self._criterion, findings, rows)
+        with suppress(OutOfTime):
+            self._redo_lazy_initialization(phases)
+        return self._finish(phases).summarize()
+
+    def _search(self, examples: Sequence[Program]) -> tuple[list[_Phase], str]:
+        """Run the stages. Return the phases, and the reason if the search of a failing test ended early."""
         # The test starts again when a run shows that a member needs an event loop, or that a value in a
         # result differs between equal runs, and so must be masked.
         while True:
             phases = self._plan_phases()
             try:
                 self._run_stages(phases, examples)
-                break
             except NeedsLoop as signal:
                 self._subject.loop_members.add(signal.args[0])
+                continue
             except VariationsFound as signal:
                 self._subject.variations |= signal.args[0]
                 self._checker.statistics.evidence = Evidence.NONE
-            except (OutOfTime, RunTooLong) as signal:
-                # A violation that was already found is reported, even if shrinking it ran out of time. A
-                # single run that takes too long is an error. Otherwise, the test ends with what it has
-                # covered.
-                if self._checker.failure or isinstance(signal, RunTooLong):
-                    raise self._checker.failure or signal from None
+                continue
+            except OutOfTime:
                 self._was_cut = True
+            except SearchEnded:
+                return phases, "at the first failure (report_multiple_bugs=False)"
+            except DscheckError as error:
+                if not self._findings.list_failures():
+                    raise
+                return phases, str(error)
+            return phases, ""
+
+    def _improve_failures(self) -> None:
+        """Shrink the failures in the order of the report. The first gets the most work."""
+        work, findings = self._subject.work, self._findings
+        done: set[RaceOutcome | None] = set()
+        budget = Budget(work, max(work.seconds * _SHRINKING_SHARE, _MIN_SHRINKING_SECONDS))
+        while not budget.is_spent:
+            finding = next((item for item in findings.list_failures() if item.outcome not in done), None)
+            if finding is None:
                 break
-        # The time limit may have been reached, but the clean-up needs a few more runs.
-        self._subject.work.extend_limit()
-        with suppress(OutOfTime):
-            self._redo_lazy_initialization(phases)
-        return PassedTest(
+            share = Budget(work, budget.remaining * (1 / 3 if done else 2 / 3))
+            findings.wanted = finding.outcome
+            # Whatever a smaller program runs into, the failure that is already known stands.
+            with suppress(OutOfTime, NeedsLoop, VariationsFound, DscheckError):
+                findings.wants_possible_switches = not finding.run.has_impossible_switch
+                finding.shrink(finding, share)
+                self._seek_possible_switches(Budget(work, max(share.remaining, budget.remaining / 4)))
+            done |= {finding.outcome, findings.wanted}
+
+    def _seek_possible_switches(self, budget: Budget) -> None:
+        """If the interpreter cannot make the wanted outcome's schedule, try its program's other ones."""
+        findings, schedules = self._findings, self._options["schedules"] * _SINGLE_PREEMPTION_FACTOR
+        for finding in findings.list_failures():
+            if finding.outcome == findings.wanted and finding.run.has_impossible_switch:
+                findings.wants_possible_switches = True
+                with suppress(ProgramFailed):
+                    self._checker.check(
+                        finding.run.program, self._options["schedules"], budget, max_single=schedules
+                    )
+
+    def _finish(self, phases: Sequence[_Phase]) -> FinishedTest:
+        return FinishedTest(
             name=self._name,
             instance=self._instance,
             composition=self._composition,
@@ -255,7 +326,7 @@ class _TestRunner:
             coverage=self._coverage,
             seconds=self._seconds,
             was_cut=self._was_cut,
-        ).summarize()
+        )
 
     def _validate_examples(self, examples: Sequence[Program]) -> None:
         if "spec" in self._options and any(map(get_setup, examples)):
@@ -310,9 +381,18 @@ class _TestRunner:
                 return [tasks, _Phase(are_tasks=False, members=plain)]
         return [tasks]
 
-    def _enter(self, phase: _Phase) -> None:
-        """Set up the subject for a phase's kind of client, and drop the members that have been skipped."""
-        subject = self._subject
+    def _enter(self, phase: _Phase, shrink: Callable[[Finding, Budget], None] | None = None) -> None:
+        """Set up the subject for a phase's kind of client, and drop the members that have been skipped.
+
+        `shrink` will get the failures that are found from now on, in the same phase.
+        """
+
+        def shrink_in_phase(finding: Finding, budget: Budget) -> None:
+            self._enter(phase, shrink)
+            if shrink:
+                shrink(finding, budget)
+
+        subject, self._checker.shrink = self._subject, shrink_in_phase
         subject.are_tasks = phase.are_tasks
         # Even with threads as clients, the object needs a loop if it uses asyncio or has started tasks.
         needs_loop = (
@@ -372,11 +452,8 @@ class _TestRunner:
         # budget while too little has run for a verdict. It calls `_raise_budget` if most pairs are still
         # uncovered at the end.
         budget = Budget(work, min(seconds, convert_runs(runs)))
-        coverage = search.run(budget, Budget(work, budget.remaining + extension), self._raise_budget)
-        if search.failures:
-            first, *others = search.failures.values()
-            raise first.add_others(others)
-        return coverage
+        self._enter(phase, search.shrink)
+        return search.run(budget, Budget(work, budget.remaining + extension), self._raise_budget)
 
     def _check_self_pairs(self, phase: _Phase, seconds: float) -> None:
         """Check each member against itself, with more preemptions."""
@@ -388,17 +465,15 @@ class _TestRunner:
             self._checker.check(program, schedules, share, max_single=schedules * _SINGLE_PREEMPTION_FACTOR)
 
     def _check_generated(self, phase: _Phase, seconds: float) -> None:
-        """Check programs that Hypothesis generates, and let it shrink a failure.
+        """Check programs that Hypothesis generates, for `seconds` but at least a quarter of `_MIN_PROGRAMS`.
 
-        Until a program fails, the search ends when `seconds` are spent, but not before a quarter of
-        `_MIN_PROGRAMS` have run. The first failure starts a new budget, for shrinking. Once that is spent,
-        each new program passes without a run, so Hypothesis soon ends with the smallest failure so far.
+        To shrink a failure, Hypothesis later generates the same programs again, and this time that one fails.
+        Once the budget for shrinking is spent, each new program passes without a run, so that it soon ends.
         """
-        self._enter(phase)
         options, work = self._options, self._subject.work
         budget = Budget(work, seconds)
         results: dict[str, ProgramFailed | None] = {}  # shrinking requires that a program repeats its result
-        shrinking: list[Budget] = []  # the first is the budget for shrinking, from the first failure on
+        shrinking: list[Budget] = []  # the first is the budget for shrinking, once that has begun
 
         # Hypothesis derives its seed from the source of this function: any edit changes the programs.
         def attempt(program: Program) -> None:
@@ -420,6 +495,14 @@ class _TestRunner:
             if failed := results[key]:
                 raise failed.with_traceback(None)
 
+        def shrink(finding: Finding, share: Budget) -> None:
+            shrinking[:] = [share]
+            results.update(dict.fromkeys(results))
+            results[repr(finding.run.program)] = ProgramFailed()
+            with suppress(ProgramFailed, _Abort, HypothesisException):
+                search()
+
+        self._enter(phase, shrink)
         max_examples = settings().max_examples
         if not phase.are_tasks:
             max_examples = min(max_examples, _MAX_THREADED_PROGRAMS)

@@ -16,10 +16,10 @@ _MAX_ORDERS: Final = 50
 """The number of sequential orders in which the exception of a background thread or task is looked for."""
 
 
-def find_error_of_race(
+def find_errors_of_race(
     subject: Subject, program: Program, criterion: Criterion, operations: RecordedCalls
-) -> BaseException | None:
-    """Return an exception that ended a thread or task of the object, if no replay raises its class.
+) -> Iterator[BaseException]:
+    """Yield each exception that ended a thread or task of the object, if no replay raises its class.
 
     `collect_errors` replays one order, and adds the names of the classes that it sees to `sequential_errors`.
     """
@@ -29,8 +29,7 @@ def find_error_of_race(
                 break
             collect_errors(subject, program, order)
         if type(error).__qualname__ not in subject.sequential_errors:
-            return error
-    return None
+            yield error
 
 
 def _iter_orders(calls: Sequence[CallRecord], criterion: Criterion) -> Iterator[Order]:

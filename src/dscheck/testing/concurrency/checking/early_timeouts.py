@@ -1,7 +1,7 @@
 """Check a run with an *early timeout*: one that expired although another client could still run.
 
 A sequential replay has no such timeout, so the run's results cannot be compared with one. The run is checked
-only for two specific bugs. Each function returns the lines that explain its bug, or none.
+only for two specific bugs.
 
 A call's `invoked` and `completed` count events, and `completed` is None if it blocks forever. `start_time`
 and `end_time` are on the object's virtual clock, which advances only when a sleep or timeout ends.
@@ -14,8 +14,9 @@ from dataclasses import replace
 
 from dscheck.testing.concurrency.checking.linearization import Criterion, OrderSearch
 from dscheck.testing.concurrency.checking.replays import MAX_NEW_REPLAYS, Replays
-from dscheck.testing.concurrency.checking.reporting import format_sequential_results
 from dscheck.testing.concurrency.checking.stepwise_run import SearchLimitError
+from dscheck.testing.concurrency.checking.symptoms import IGNORES_TIMEOUT, WAITS_IN_VAIN, build_symptom
+from dscheck.testing.concurrency.checking.violations import Violation
 from dscheck.testing.concurrency.execution.run import RecordedCalls
 from dscheck.testing.concurrency.execution.sequential import Order
 from dscheck.testing.concurrency.final_state import find_lost_updates, is_statistic
@@ -23,7 +24,7 @@ from dscheck.testing.concurrency.objects.equivalence import are_equivalent
 from dscheck.testing.concurrency.objects.operations import CallRecord, format_call
 
 
-def explain_stuck_call(operations: RecordedCalls, criterion: Criterion, replays: Replays) -> list[str]:
+def find_stuck_call(operations: RecordedCalls, criterion: Criterion, replays: Replays) -> Violation | None:
     """Detect a call that gets stuck after an early timeout. Raises SearchLimitError if that is undecided.
 
     For example, a pool hands its slot to a waiter that has just timed out, and later calls wait for the
@@ -38,7 +39,7 @@ def explain_stuck_call(operations: RecordedCalls, criterion: Criterion, replays:
     later_timeouts = [call for call in operations.timed_out if call.invoked > (operations.early_timeout or 0)]
     stuck = [call for call in operations if call.completed is None or call in later_timeouts]
     if not stuck or replays.subject.background_work.total():
-        return []
+        return None
     limit = replays.count + MAX_NEW_REPLAYS
 
     def replay(order: Order, _: Order) -> Sequence[CallRecord]:
@@ -51,15 +52,17 @@ def explain_stuck_call(operations: RecordedCalls, criterion: Criterion, replays:
         # The search may leave out a cancelled call, and does not compare its result.
         optional = [replace(other, was_cancelled=True, end_time=other.start_time) for other in ended]
         if OrderSearch([*optional, call], criterion, replay).order is not None:
-            return []
+            return None
     text = (
         f"A timeout expired while other clients could run. Then {format_call(stuck[0].call)} "
         "waited in vain, which it does in no sequential run."
     )
-    return [text]
+    return Violation([build_symptom(call, WAITS_IN_VAIN, is_crash=True) for call in stuck], [text])
 
 
-def explain_ignored_timeout(operations: RecordedCalls, criterion: Criterion, replays: Replays) -> list[str]:
+def find_ignored_timeout(
+    operations: RecordedCalls, criterion: Criterion, replays: Replays
+) -> Violation | None:
     """Detect a call that ignored an early timeout, and went on as if it had acquired the lock.
 
         self.lock.acquire(timeout=1)    # the result is ignored
@@ -71,12 +74,12 @@ def explain_ignored_timeout(operations: RecordedCalls, criterion: Criterion, rep
     """
     call = operations.timed_out_early
     if not call or call.result is None or call.result is False or replays.subject.background_work.total():
-        return []
+        return None
     if any(other.completed is None or other.was_cancelled for other in operations):
-        return []
+        return None
     search = OrderSearch(operations, criterion, replays.replay)
     if search.order is not None:
-        return []
+        return None
     # A replayed call has not waited if no virtual time passed during it.
     looks_successful = any(
         replayed.member == call.member
@@ -88,6 +91,6 @@ def explain_ignored_timeout(operations: RecordedCalls, criterion: Criterion, rep
     # An update is lost if a call read and then wrote an attribute, and another thread or task wrote it in
     # between. Attributes that are named like statistics do not count, as they are often approximate.
     if not looks_successful or all(map(is_statistic, find_lost_updates(replays.trace(operations)))):
-        return []
+        return None
     text = f"A timeout of {format_call(call.call)} expired while other clients could run, but it went on."
-    return [text, "", *format_sequential_results(search.dead_ends)]
+    return Violation([build_symptom(call, IGNORES_TIMEOUT, is_crash=False)], [text], search.dead_ends)

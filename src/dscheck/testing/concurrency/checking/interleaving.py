@@ -65,6 +65,8 @@ def _format_slice(time_slice: Sequence[ExecutedLine], *, is_resumed: bool) -> It
         note = ""
         if line.is_cancellation:
             note = "  (cancelled here)"
+        elif line.follows_impossible_switch:
+            note = "  (resumed*)"
         elif is_resumed and position == 0:
             note = "  (resumed)"
         if line.accesses:
@@ -99,7 +101,9 @@ def _find_conflicts(lines: Sequence[ExecutedLine]) -> set[str]:
 
 def _abridge_slices(slices: Sequence[list[ExecutedLine]]) -> Iterator[list[ExecutedLine] | int]:
     """Abridge the time slices, but keep those with a conflicting access."""
-    for is_kept, group in groupby(slices, key=lambda lines: any(line.accesses for line in lines)):
+    for is_kept, group in groupby(
+        slices, key=lambda lines: any(line.accesses or line.follows_impossible_switch for line in lines)
+    ):
         part = list(group)
         yield from part if is_kept else _abridge(part, _MAX_SLICES)
 

@@ -25,22 +25,28 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
-from dscheck.testing.concurrency.checking.background_errors import find_error_of_race
+from dscheck.testing.concurrency.checking.background_errors import find_errors_of_race
 from dscheck.testing.concurrency.checking.cancelling_calls import (
     find_cancellers,
     has_raised_cancellation,
     mark_if_cancelled,
 )
-from dscheck.testing.concurrency.checking.early_timeouts import explain_ignored_timeout, explain_stuck_call
+from dscheck.testing.concurrency.checking.early_timeouts import find_ignored_timeout, find_stuck_call
 from dscheck.testing.concurrency.checking.linearization import Criterion, OrderSearch
+from dscheck.testing.concurrency.checking.nearest_order import NearestOrder
 from dscheck.testing.concurrency.checking.repeatability import (
     require_repeatable_replay,
     require_replayed_inputs,
 )
 from dscheck.testing.concurrency.checking.replays import MAX_NEW_REPLAYS, Replays
-from dscheck.testing.concurrency.checking.reporting import format_sequential_results
 from dscheck.testing.concurrency.checking.stepwise_run import SearchLimitError
-from dscheck.testing.concurrency.checking.violations import Violation, build_violation
+from dscheck.testing.concurrency.checking.symptoms import (
+    Mismatch,
+    Symptom,
+    describe_background_error,
+    describe_mismatch,
+)
+from dscheck.testing.concurrency.checking.violations import Violation
 from dscheck.testing.concurrency.checking.waiting import WaitingSearch
 from dscheck.testing.concurrency.execution.run import RecordedCalls
 from dscheck.testing.concurrency.execution.subject import Subject
@@ -65,25 +71,20 @@ class SequentialOracle:
             return self._check_results(operations)
         if operations.early_timeout is not None:
             return self._check_early_timeout(operations)
-        if violation := self._check_results(operations):
-            return violation
-        if error := find_error_of_race(self._subject, self._program, self._criterion, operations):
+        violation = self._check_results(operations)
+        for error in find_errors_of_race(self._subject, self._program, self._criterion, operations):
             text = f"A thread or task of the object ended with {error!r}. In sequential runs, none does."
-            return self._build_violation(operations, [text])
-        return None
-
-    def _build_violation(self, operations: Sequence[CallRecord], lines: Sequence[str]) -> Violation:
-        return build_violation(self._subject, operations, self._criterion, lines)
+            violation = _join(violation, Violation([describe_background_error(error)], [text]))
+        return violation
 
     def _check_early_timeout(self, operations: RecordedCalls) -> Violation | None:
         """Check a run in which a timeout expired although another client could still run."""
+        stuck = None
         try:
-            if lines := explain_stuck_call(operations, self._criterion, self._replays):
-                return self._build_violation(operations, lines)
+            stuck = find_stuck_call(operations, self._criterion, self._replays)
         except SearchLimitError:
             self.undecided += 1
-        lines = explain_ignored_timeout(operations, self._criterion, self._replays)
-        return self._build_violation(operations, lines) if lines else None
+        return _join(find_ignored_timeout(operations, self._criterion, self._replays), stuck)
 
     def _check_results(self, operations: Sequence[CallRecord]) -> Violation | None:
         """Look for a replay with the same results: first a plain one, then as the module docstring lists."""
@@ -102,15 +103,32 @@ class SequentialOracle:
         if search.order is not None or self._has_delayed_or_other_explanation(relaxed):
             self._subject.assumptions |= assumptions
             return None
+        symptoms, confirm = self._find_symptoms(relaxed), partial(self._confirm, operations, relaxed, search)
+        if search.has_missed_rendezvous:
+            text = "If each of the blocked calls begins only when the previous one waits, one of them ends."
+            return Violation(symptoms, [text], confirm=confirm)
+        return Violation(symptoms, dead_ends=search.dead_ends, confirm=confirm)
+
+    def _find_symptoms(self, operations: Sequence[CallRecord]) -> list[Symptom]:
+        delayed = _delay(operations)
+        candidates = [operations, delayed] if any(call.delays for call in delayed) else [operations]
+        searches = (
+            NearestOrder(calls, self._criterion, self._replays.replay, self._waiting.block_together)
+            for calls in candidates
+        )
+        mismatches = min((search.mismatches for search in searches if search.mismatches), key=len, default=[])
+        # If replays are not repeatable, no call may differ this time. `confirm` then finds the cause.
+        mismatches = mismatches or [Mismatch(call, call) for call in operations]
+        return [describe_mismatch(mismatch, self._program) for mismatch in mismatches]
+
+    def _confirm(
+        self, operations: Sequence[CallRecord], relaxed: Sequence[CallRecord], search: OrderSearch
+    ) -> None:
         for dead_end in search.dead_ends:  # a difference proves a race only if replays are repeatable
             require_repeatable_replay(self._subject, self._program, dead_end)
         if isinstance(operations, RecordedCalls):
             replays = [*search.dead_ends, *self._search(_delay(relaxed)).dead_ends]
             require_replayed_inputs(self._subject, self._program, operations, replays)
-        if search.has_missed_rendezvous:
-            text = "If each of the blocked calls begins only when the previous one waits, one of them ends."
-            return self._build_violation(operations, [text])
-        return self._build_violation(operations, format_sequential_results(search.dead_ends))
 
     def _search(self, operations: Sequence[CallRecord]) -> OrderSearch:
         return OrderSearch(operations, self._criterion, self._replays.replay, self._waiting.block_together)
@@ -146,6 +164,15 @@ class SequentialOracle:
                 self.undecided += 1
                 return True
         return False
+
+
+def _join(first: Violation | None, second: Violation | None) -> Violation | None:
+    """Return the first violation, with the symptoms and remarks of the second."""
+    if not first or not second:
+        return first or second
+    return replace(
+        first, symptoms=[*first.symptoms, *second.symptoms], remarks=[*first.remarks, *second.remarks]
+    )
 
 
 def _delay(operations: Sequence[CallRecord]) -> list[CallRecord]:

@@ -19,6 +19,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.testing.concurrency.checking.result_texts import distinguish
 from dscheck.testing.concurrency.execution.concurrent import run_concurrently
 from dscheck.testing.concurrency.execution.run import Perturbation, RecordedCalls
 from dscheck.testing.concurrency.execution.sequential import Order, run_sequentially
@@ -161,6 +162,7 @@ def _restart_if_found(found: dict[Place, Variation]) -> None:
 def _describe_difference(original: Run, repeated: Run) -> str:
     lengths = range(1, min(len(original), len(repeated)) + 1)
     position = next((n - 1 for n in lengths if not have_same_results(original[:n], repeated[:n])), -1)
+    original, repeated = distinguish(original, [repeated])
     return (
         f"{original[position]}, but {repeated[position].outcome_text or 'blocks forever'} when repeated: "
         "the object is not deterministic. "

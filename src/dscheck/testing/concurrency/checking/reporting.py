@@ -1,4 +1,4 @@
-"""Formats the report of a failed concurrency test. `format_report` joins its parts, here abridged:
+"""Formats the report of one failing run. Here is one, abridged:
 
     Cache is not linearizable: no sequential order of the calls gives these results.
         client 1  add('a', 0) returned True
@@ -19,66 +19,90 @@ is cut off after `HIGH_TIMER_LIMIT` sleeps and timeouts, so a call that `is_stil
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator, Sequence
-from itertools import chain, groupby
+from itertools import groupby
 from typing import Final
 
 from dscheck.common.user_frames import last_user_frame
 from dscheck.testing.concurrency.checking.call_series import format_argument, format_series, split_series
-from dscheck.testing.concurrency.checking.interleaving import shorten_path
+from dscheck.testing.concurrency.checking.interleaving import format_interleaving, shorten_path
 from dscheck.testing.concurrency.checking.linearization import Criterion
+from dscheck.testing.concurrency.checking.result_texts import distinguish
+from dscheck.testing.concurrency.checking.violations import FailedRun
 from dscheck.testing.concurrency.objects.operations import (
     CallRecord,
     MethodCall,
-    Program,
     format_call,
     get_setup,
     name_client,
 )
+from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.virtual_time import HIGH_TIMER_LIMIT
 
 _MAX_ORDERS_SHOWN: Final = 4
 
 
-def format_report(
-    name: str,
-    criterion: Criterion,
-    program: Program,
-    operations: Sequence[CallRecord],
-    interleaving: str,
-    explanation: str,
-) -> str:
-    """Return the complete failure report.
+class RunReport:
+    """The texts for a failing run of the class `name`."""
 
-    Args:
-        name: The name of the object's class.
-        criterion: The criterion that was violated, such as linearizability.
-        program: The program that failed.
-        operations: The calls that were made, with their results.
-        interleaving: The result of `format_interleaving`.
-        explanation: Why the results are wrong, such as the lines of `format_sequential_results`.
-    """
-    arguments = [format_argument(list(calls)) for calls in program]
-    if setup := get_setup(program):
-        arguments.append(f"setup=[{', '.join(map(format_series, split_series(setup)))}]")
-    headline = f"{name} is not {criterion.value}: no sequential order of the calls gives these results"
-    if any(operation.is_still_waiting for operation in operations):
-        headline += f", if a call that is still waiting after {HIGH_TIMER_LIMIT:,} timers never ends"
-    parts = [
-        [f"{headline}."],
-        _format_setup(get_setup(program)),
-        _format_clients(operations),
-        [
-            "",
-            interleaving,
-            "",
-            explanation,
-            "",
+    def __init__(self, name: str, criterion: Criterion, run: FailedRun) -> None:
+        self._name, self._criterion, self._run = name, criterion, run
+        self.operations, *dead_ends = distinguish(run.operations, run.violation.dead_ends)
+        self.interleaving = format_interleaving(list(_rewrite_marks(run.lines, self.operations)))
+        orders = ["\n".join(_format_sequential_results(dead_ends))] if dead_ends else []
+        switches = [_explain_impossible_switch()] if run.has_impossible_switch else []
+        self.explanation = "\n\n".join([*orders, *run.violation.remarks, *switches])
+
+    def format_in_full(self) -> str:
+        headline = f"{self._name} is not {self._criterion.value}: "
+        headline += "no sequential order of the calls gives these results"
+        if any(operation.is_still_waiting for operation in self.operations):
+            headline += f", if a call that is still waiting after {HIGH_TIMER_LIMIT:,} timers never ends"
+        results = "\n".join([f"{headline}.", *self._format_results()])
+        example = [
             "To run this program first every time, add this decorator to the test:",
-        ],
-        [f"    @example({', '.join(arguments)})"],
-    ]
-    return "\n".join(chain.from_iterable(parts))
+            self._format_example(),
+        ]
+        return "\n\n".join(filter(None, [results, self.interleaving, self.explanation, "\n".join(example)]))
+
+    def format_briefly(self) -> str:
+        note = f"    (needs a switch that {_name_interpreter()} does not make with the GIL)"
+        notes = [note] if self._run.has_impossible_switch else []
+        return "\n".join([*self._format_results(), *notes, self._format_example()])
+
+    def _format_results(self) -> list[str]:
+        return [*_format_setup(get_setup(self._run.program)), *_format_clients(self.operations)]
+
+    def _format_example(self) -> str:
+        arguments = [format_argument(list(calls)) for calls in self._run.program]
+        if setup := get_setup(self._run.program):
+            arguments.append(f"setup=[{', '.join(map(format_series, split_series(setup)))}]")
+        return f"    @example({', '.join(arguments)})"
+
+
+def _name_interpreter() -> str:
+    return f"CPython {sys.version_info.major}.{sys.version_info.minor}"
+
+
+def _explain_impossible_switch() -> str:
+    return (
+        f"* With the GIL, {_name_interpreter()} does not switch threads here, and each schedule that\n"
+        "  was found for this outcome needs such a switch. It can happen in a free-threaded build, or\n"
+        "  once Python code runs there: a call, a property, a key's __hash__, a finalizer or a debugger."
+    )
+
+
+def _rewrite_marks(lines: Sequence[ExecutedLine], operations: Sequence[CallRecord]) -> Iterator[ExecutedLine]:
+    """Yield the lines, with the present text of each call in the mark of its end."""
+    calls, running = iter(operations), dict[str, CallRecord]()
+    for line in lines:
+        if line.mark and line.actor in running:
+            yield line._replace(mark=str(running.pop(line.actor)))
+            continue
+        if line.mark:
+            running[line.actor] = next(calls)
+        yield line
 
 
 def _format_setup(setup: Sequence[MethodCall]) -> Iterator[str]:
@@ -90,11 +114,7 @@ def _format_setup(setup: Sequence[MethodCall]) -> Iterator[str]:
         yield f"    {'' if number else 'setup':10}{text}"
 
 
-def format_sequential_results(dead_ends: Sequence[Sequence[CallRecord]]) -> list[str]:
-    """Return lines that show the results of the sequential orders that were tried.
-
-    Each of `dead_ends` is one such order, up to the first call whose result differs from the concurrent run.
-    """
+def _format_sequential_results(dead_ends: Sequence[Sequence[CallRecord]]) -> list[str]:
     orders = list(
         dict.fromkeys(", then ".join(map(_format_operation, operations)) for operations in dead_ends)
     )

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Anomaly, LevelResult, Witness
@@ -12,34 +11,49 @@ from dscheck.consistency.verification import Verification
 from dscheck.histories.python_objects import to_history
 from dscheck.testing.concurrency.checking.history_records import to_history_record
 from dscheck.testing.concurrency.checking.linearization import Criterion
+from dscheck.testing.concurrency.checking.symptoms import Symptom
 from dscheck.testing.concurrency.execution.instances import create_instance
 from dscheck.testing.concurrency.execution.subject import Subject
-from dscheck.testing.concurrency.objects.operations import ENTER, EXIT, CallRecord
+from dscheck.testing.concurrency.objects.operations import ENTER, EXIT, CallRecord, Program
+from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 
 
 @dataclass(frozen=True)
 class Violation:
     """Results that the oracle does not allow."""
 
-    explanation: str
-    """The text that shows which results would have been allowed."""
-    build_verification: Callable[[], Verification]
-    """Returns the violation as a result of `verify`, which can be rendered as a page."""
+    symptoms: Sequence[Symptom]
+    """All that is wrong in the run. There is at least one."""
+    remarks: Sequence[str] = ()
+    """Paragraphs that explain it."""
+    dead_ends: Sequence[Sequence[CallRecord]] = ()
+    """The sequential orders that were tried, each up to its first differing result."""
+    confirm: Callable[[], None] = lambda: None
+    """Raises VariationsFound or NondeterminismError if the results vary anyway. This takes further runs."""
+    verification: Verification | None = None
+    """The result of `verify`, if a specification has rejected the run."""
+
+
+@dataclass(frozen=True)
+class FailedRun:
+    """A run that has repeated a violation, with its log."""
+
+    program: Program
+    operations: Sequence[CallRecord]
+    lines: Sequence[ExecutedLine]
+    violation: Violation
+
+    @property
+    def has_impossible_switch(self) -> bool:
+        return any(line.follows_impossible_switch for line in self.lines)
 
 
 Oracle = Callable[[Sequence[CallRecord]], Violation | None]
 """Returns the violation in the operations of one run, or None."""
 
 
-def build_violation(
-    subject: Subject, operations: Sequence[CallRecord], criterion: Criterion, lines: Sequence[str]
-) -> Violation:
-    """Return the violation of a run that no sequential order explains. `lines` are the explanation."""
-    return Violation("\n".join(lines), partial(_build_verification, subject, operations, criterion, lines))
-
-
-def _build_verification(
-    subject: Subject, operations: Sequence[CallRecord], criterion: Criterion, explanation: Sequence[str]
+def build_verification(
+    subject: Subject, operations: Sequence[CallRecord], criterion: Criterion, explanation: str
 ) -> Verification:
     """Return a violation in the form of a result of `verify`."""
     name = criterion.value.replace(" ", "-")
@@ -49,7 +63,7 @@ def _build_verification(
         witness=Witness(
             operations=tuple(range(len(operations))),
             sentence="no sequential order of the calls gives these results",
-            details=("\n".join(explanation),),
+            details=(explanation,),
         ),
     )
     level_result = LevelResult(
@@ -64,7 +78,8 @@ def _build_verification(
     for operation, record in zip(operations, records, strict=True):
         if operation.error is not None:
             record |= {"return": operation.completed, "result": type(operation.error).__name__}
-        # ENTER and EXIT are the calls that enter and leave a `with` block.
+        elif isinstance(record.get("result"), str) and not isinstance(operation.result, str):
+            record["result"] = operation.outcome_text.removeprefix("returned ")  # it has only the repr
         record["f"] = {ENTER: "with", EXIT: "end of with"}.get(record["f"], record["f"])
     class_name = type(instance).__name__
     history = replace(to_history(records), name=class_name)

@@ -17,7 +17,7 @@ from collections import ChainMap, Counter
 from collections.abc import Hashable, MutableMapping, Sequence
 from typing import Any
 
-from dscheck.testing.concurrency.objects.snapshots import Opaque, Renamed, name_class
+from dscheck.testing.concurrency.objects.snapshots import Anonymous, Opaque, Renamed, name_class
 
 _Renaming = MutableMapping[tuple[str, Hashable], Hashable]
 """A bijection, stored in both directions: from a side ("left" or "right") and a key to the partner's key.
@@ -29,6 +29,18 @@ The key of an opaque object is its id, and that of a `Renamed` is its group and 
 def are_equivalent(first: Sequence[Any], second: Sequence[Any]) -> bool:
     """Return whether snapshots are equal up to a renaming of opaque objects, which differ in every run."""
     return _unify(tuple(first), tuple(second), {})
+
+
+def list_identities(snapshot: Any) -> list[Hashable]:
+    """Return the keys, as in `_Renaming`, of the parts of a snapshot that are compared up to a renaming."""
+    match snapshot:
+        case Opaque(value, contents):
+            return [*([] if issubclass(type(value), Anonymous) else [id(value)]), *list_identities(contents)]
+        case Renamed(group, value):
+            return [(group, value)]
+        case tuple() | frozenset():
+            return [key for part in snapshot for key in list_identities(part)]
+    return []
 
 
 def _unify(first: Any, second: Any, renaming: _Renaming) -> bool:

@@ -15,9 +15,9 @@ An object without `__eq__`, such as a connection, is *opaque*. Its snapshot has 
     an attribute                 Field("Receipt.number", snapshot)
     an object with own __eq__    (class name, CustomValue(object))
     an opaque object             Opaque(object, (class name, items, *fields))
-    a part of its data           Opaque(object(), snapshot)    *anonymous*: only the snapshot matters
-    an id in its data            Opaque(object(), Renamed("Receipt.id", snapshot))
-    data that cannot be read     Opaque(object())              a *wildcard*: it matches any anonymous snapshot
+    a part of its data           Opaque(Anonymous(), snapshot)
+    an id in its data            Opaque(Anonymous(), Renamed("Receipt.id", snapshot))
+    data that cannot be read     Opaque(Anonymous()), a *wildcard*: it matches any anonymous snapshot
 """
 
 from __future__ import annotations
@@ -95,14 +95,18 @@ class Renamed:
     """Whether the values follow no order, so that even a race is unlikely to repeat one."""
 
 
+class Anonymous:
+    """Takes the place of the object in an `Opaque` whose identity does not matter."""
+
+
 def _build_wildcard() -> Opaque:
     """Return the snapshot of data that is not compared."""
-    return Opaque(object())
+    return Opaque(Anonymous())
 
 
 def _build_anonymous(contents: Any) -> Opaque:
     """Return a snapshot that is compared only by these contents, and not by identity."""
-    return Opaque(object(), contents)
+    return Opaque(Anonymous(), contents)
 
 
 class Field(NamedTuple):
@@ -178,11 +182,11 @@ class ResultReader:
 
     def describe(self, value: object) -> str:
         """Return the text of a value that has been read, with the data of the opaque objects in it."""
-        text = _represent(value)
+        text = represent(value)
         for part in islice(self._opaque.values(), _MAX_DESCRIBED):
-            if (original := _represent(part)).endswith(">"):
+            if (original := represent(part)).endswith(">"):
                 data = () if id(part) in self._shared else _list_data(part)
-                shown = "".join(f" {name}={shorten(_represent(item), 200)}" for name, item in data)
+                shown = "".join(f" {name}={shorten(represent(item), 200)}" for name, item in data)
                 head = f"<{type(part).__name__} {id(part):#x}" if " at 0x" in original else original[:-1]
                 text = text.replace(original, f"{head}{shown}>")
         return text
@@ -333,7 +337,7 @@ def _is_immutable(cls: type) -> bool:
     return any(base is known for base in cls.__mro__ for known in _IMMUTABLE) and not is_under_test(cls)
 
 
-def _represent(value: object) -> str:
+def represent(value: object) -> str:
     with suppress(Exception):
         return repr(value)
     return object.__repr__(value)

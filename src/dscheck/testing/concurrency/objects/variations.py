@@ -23,9 +23,11 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import ControlFlow
 from dscheck.testing.concurrency.objects.equivalence import are_equivalent
+from dscheck.testing.concurrency.objects.introspection import is_among
 from dscheck.testing.concurrency.objects.operations import CallRecord
 from dscheck.testing.concurrency.objects.snapshots import (
     UNREADABLE,
+    Anonymous,
     CustomValue,
     Field,
     Opaque,
@@ -33,17 +35,20 @@ from dscheck.testing.concurrency.objects.snapshots import (
     read_public_fields,
 )
 
-_ITEM: Final = "[...]"
-_KEY: Final = ".keys()"
+ITEM: Final = "[...]"
+KEY: Final = ".keys()"
 _MAX_RECORD_LENGTH: Final = 8
 _SNAPSHOTS: Final = (tuple, frozenset, Opaque, Renamed)
+
+
+Path = tuple[str, ...]
+"""A member, and the steps into its result: `("sell", "[0]", "Receipt.number")`."""
 
 
 class Place(NamedTuple):
     """A position in the results of one member."""
 
-    path: tuple[str, ...]
-    """The member, and the steps into its result: `("sell", "[0]", "Receipt.number")`."""
+    path: Path
     class_name: str = ""
     """The class of the plain values that are meant. If it is empty, all that is there is meant."""
 
@@ -98,7 +103,28 @@ def mask(member: str, snapshot: Any, variations: Variations) -> Any:
     return walk.map(snapshot, (member,))
 
 
-class _Masked:
+class Value(NamedTuple):
+    """A part of a result."""
+
+    class_name: str
+    plain: Any
+    """The contents of its snapshot, or `...` for a container, whose items have paths of their own."""
+
+
+def list_values(member: str, snapshot: Any) -> dict[Path, list[Value]]:
+    """Return the parts of a member's result that are compared by value."""
+    values: dict[Path, list[Value]] = {}
+
+    def add(place: Place, node: Any) -> Any:
+        if not isinstance(node, Renamed):
+            values.setdefault(place.path, []).append(Value(node[0], node[1] if place.class_name else ...))
+        return node
+
+    _Walk(add, ()).map(snapshot, (member,))
+    return values
+
+
+class _Masked(Anonymous):
     """Stands for a value that is not compared."""
 
 
@@ -108,7 +134,7 @@ class _Walk:
     def __init__(self, change: Callable[[Place, Any], Any], known: Container[Place]) -> None:
         self._change, self._known = change, known
 
-    def map(self, snapshot: Any, path: tuple[str, ...]) -> Any:
+    def map(self, snapshot: Any, path: Path) -> Any:
         match snapshot:
             case Field(name, value):
                 return Field(name, self.map(value, (*path, name)))
@@ -125,7 +151,7 @@ class _Walk:
                 return self._change(Place(path), (class_name, *mapped))
         return snapshot
 
-    def _map_part(self, class_name: str, part: Any, path: tuple[str, ...]) -> Any:
+    def _map_part(self, class_name: str, part: Any, path: Path) -> Any:
         match part:
             case frozenset():
                 return frozenset(self._map_member(member, path) for member in part)
@@ -136,21 +162,21 @@ class _Walk:
             case tuple() if class_name == "builtins.tuple" or _is_record(part):
                 return tuple(self.map(item, (*path, f"[{n}]")) for n, item in enumerate(part))
             case tuple():
-                return tuple(self.map(item, (*path, _ITEM)) for item in part)
+                return tuple(self.map(item, (*path, ITEM)) for item in part)
         return self.map(part, path)
 
-    def _map_member(self, member: Any, path: tuple[str, ...]) -> Any:
+    def _map_member(self, member: Any, path: Path) -> Any:
         """Map a member of a set, or an entry of a dict. A key that is a constant name has its own place."""
         match member:
             case (("builtins.str", str(name)) as key, value) if (
-                not name[:1].isdigit() and Place((*path, _KEY), "builtins.str") not in self._known
+                not name[:1].isdigit() and Place((*path, KEY), "builtins.str") not in self._known
             ):
                 step = f"[{name!r}]"
             case (tuple() | Opaque() | Renamed() as key, value):
-                step = _ITEM
+                step = ITEM
             case _:
-                return self.map(member, (*path, _ITEM))
-        return self.map(key, (*path, _KEY)), self.map(value, (*path, step))
+                return self.map(member, (*path, ITEM))
+        return self.map(key, (*path, KEY)), self.map(value, (*path, step))
 
 
 def _is_record(items: Sequence[Any]) -> bool:
@@ -278,7 +304,7 @@ def _iter_evidence(snapshot: Any) -> Iterator[Evidence]:
             yield Evidence.IDENTITY if is_random else Evidence.VALUE
         case Opaque(_Masked()):
             yield Evidence.NONE
-        case Opaque(value, contents) if type(value) is object:
+        case Opaque(value, contents) if is_among(type(value), (object, Anonymous)):
             yield from _iter_evidence(contents)
         case Opaque(_, contents):
             # An object without data, such as a pool's connection, is meant to be compared by identity.

@@ -48,6 +48,8 @@ class ExecutedLine(NamedTuple):
     accesses: tuple[Access, ...] = ()
     mark: str = ""
     """If set, this is no source line, but the beginning or end of a call."""
+    follows_impossible_switch: bool = False
+    """Whether the actor resumes here after a preemption that the interpreter would not make."""
 
     def add_access(self, frame: FrameType, points: SchedulingPoints) -> ExecutedLine:
         """Return this line with the access, if any, that the frame's next instruction makes."""

@@ -38,6 +38,7 @@ from typing import Any, Final, NoReturn
 from dscheck.common.errors import ControlFlow
 from dscheck.testing.concurrency.budget import RunTooLong, convert_steps
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.concurrency.scheduling.gil import SwitchLog
 from dscheck.testing.concurrency.scheduling.long_calls import (
     LONG_CALL_STEPS,
     SLICE_LINES,
@@ -277,6 +278,10 @@ class ThreadScheduler:
             if thread.is_ready:
                 self._consecutive_steps = 0
             return
+        # A switch at the end of a time slice is not tied to its instruction.
+        thread.switches.was_preempted = (
+            thread.is_ready is None and self._consecutive_steps <= _TIME_SLICE_STEPS
+        )
         self._consecutive_steps = 0
         self.current = chosen
         chosen.gate.release()
@@ -380,6 +385,7 @@ class ScheduledThread:
         self._abandonments = 0
         self.current_line: ExecutedLine | None = None
         """Set only while lines are being logged."""
+        self.switches = SwitchLog()
         self._resumed_line: ExecutedLine | None = None
         """The latest line that was logged because a coroutine resumed in it."""
         self.is_preemptible = True
@@ -455,6 +461,8 @@ class ScheduledThread:
         """Return the trace function for a new frame, or None if it is not under test. See `sys.settrace`."""
         del event, argument
         scheduler, code = self.scheduler, frame.f_code
+        if scheduler.lines is not None:
+            self.switches.note_call(scheduler.lines)
         if self._is_in_atomic_call:
             return None
         # The function's scheduling points, by bytecode offset; None if it is not under test.
@@ -484,7 +492,7 @@ class ScheduledThread:
         def trace_step(frame: FrameType, event: str, _: Any) -> Any:
             if event == "opcode":
                 offset = frame.f_lasti
-                if offset in steps or reads.get(offset) in written:
+                if is_point := offset in steps or reads.get(offset) in written:
                     self.recent_steps += 1
                     if self.recent_steps == LONG_CALL_STEPS:
                         self._begin_long_call(frame)
@@ -496,6 +504,8 @@ class ScheduledThread:
                     on_instruction(frame, points)
                 if lines:
                     lines[-1] = lines[-1].add_access(frame, points)
+                    if self.long_call is None:
+                        self.switches.note_instruction(frame, lines, is_point=is_point)
             elif event == "line":  # these events are on only in a long call, or to log lines
                 call = self.long_call
                 # The fast path is for a line that has lost its scheduling points. `free_lines` is the number
@@ -513,6 +523,8 @@ class ScheduledThread:
                     frame.f_trace_opcodes = True
                     if lines is not None:
                         self._log_line(frame, lines)
+            elif lines:
+                self.switches.note_exit()
             return trace_step
 
         frame.f_trace = trace_step  # since Python 3.13, opcode events start only in a frame that has one

@@ -28,6 +28,7 @@ from dscheck.testing.concurrency.budget import Budget
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.operations import takes_result
 from dscheck.testing.concurrency.search.exploration import Explorer
+from dscheck.testing.concurrency.search.findings import Finding
 from dscheck.testing.concurrency.search.footprints import (
     Rank,
     may_come_between,
@@ -46,8 +47,7 @@ _Group = list[list[Case]]
 
 _MAX_EXPLORATION_SECONDS: Final = 3.5
 """The work of finding states before they are raced."""
-_MAX_FAILURE_SECONDS: Final = 1.5
-"""After the first failure, the work of finding others."""
+_SHRINKING_SECONDS: Final = 1.0
 _MAIN_WEIGHT: Final = 10
 """The weight of finding states and covering pairs, relative to those of the other kinds of race."""
 _FOLLOW_UP_WEIGHT: Final = 6
@@ -63,7 +63,7 @@ class _Kind(NamedTuple):
 
 
 class PairSearch:
-    """Races the calls of some methods, and collects a failure for each pair of them.
+    """Races the calls of some methods.
 
     Calls are identified by their index in `Prober.calls`.
 
@@ -91,7 +91,6 @@ class PairSearch:
             on_covered=self._mark_covered,
             add_follow_up=partial(self._add_stream, "follow-ups", _FOLLOW_UP_WEIGHT),
         )
-        self.failures = self._racer.failures
         self._streams = Streams(self._work)
         self._streams_by_kind: dict[Hashable, Streams] = {}
         self._seen: set[tuple[Probe, Probe]] = set()
@@ -113,25 +112,26 @@ class PairSearch:
         """
         self._explorer.begin(extended)
         self._streams.add(self._advance(_cap_seconds(budget, _MAX_EXPLORATION_SECONDS)), _MAIN_WEIGHT)
-        has_failed = False
         while not self._streams.has_ended:
             if (extended if self._is_short else budget).is_spent:
-                # The budget is spent. It is raised only if under half of the pairs are covered, nothing has
-                # failed, and `extended` was not already in use.
+                # The budget is spent. It is raised only if under half of the pairs are covered, and
+                # `extended` was not already in use.
                 is_behind = 2 * self._count_covered() < len(self._pairs)
-                more = raise_budget() if is_behind and not self.failures and not self._is_short else 0.0
+                more = raise_budget() if is_behind and not self._is_short else 0.0
                 if not more:
                     break
                 budget, extended = Budget(self._work, more), Budget(self._work, more + extended.remaining)
             next(self._streams)
-            if self.failures and not has_failed:
-                budget, has_failed = Budget(self._work, _cap_seconds(budget, _MAX_FAILURE_SECONDS)), True
         last_steps = self._cover_in_order()  # a pass needs at least one covered pair
-        while not (self.failures or self._count_covered() or extended.is_spent) and self._uncovered:
+        while not (self._count_covered() or extended.is_spent) and self._uncovered:
             next(last_steps)
         states, was_cut = self._explorer.states, extended.is_spent or not self._streams.has_ended
         pairs = len(self._members) * (len(self._members) + 1) // 2
         return Coverage(self._count_covered(), pairs, len(states), max(map(len, states), default=0), was_cut)
+
+    def shrink(self, finding: Finding, budget: Budget) -> None:
+        if isinstance(finding.origin, Case):
+            self._racer.shrink(finding.origin, Budget(self._work, min(budget.remaining, _SHRINKING_SECONDS)))
 
     def _advance(self, seconds: float) -> Stream:
         """In turn, find states for `seconds`, cover the pairs of methods in them, and add the other races."""
@@ -142,7 +142,7 @@ class PairSearch:
             for kind, group in product(kinds, groups):
                 self._add_stream(kind.check, kind.weight, self._spread(kind.check, group, kind.cases))
             yield from Streams(self._work, map(self._cover, groups))
-            if self._explorer.has_ended or self.failures:
+            if self._explorer.has_ended:
                 return
 
     def _list_kinds(self) -> list[_Kind]:
@@ -171,7 +171,7 @@ class PairSearch:
     @property
     def _is_short(self) -> bool:
         """Whether too little has run for a verdict."""
-        return not self.failures and (self._checker.statistics.is_short or not self._pairs)
+        return self._checker.statistics.is_short or not self._pairs
 
     def _mark_covered(self, names: tuple[str, ...]) -> None:
         self._uncovered.pop(names, None)

@@ -1,11 +1,12 @@
-"""Checks one program: runs it under schedules, passes each run to an oracle, and reports a violation.
+"""Checks one program: runs it under schedules, passes each run to an oracle, and records violations.
 
 A *program* lists the calls of each client, such as `[[("put", 1)], [("get",)]]`. An *oracle* decides whether
 the results of a run are allowed, by sequential runs of the object or by a specification.
 
 `ProgramChecker.check` chooses the schedules itself. The search of pairs of calls chooses its own, and calls
 `begin` and then `check_schedule` for each. Either way, a failing schedule is run again, to log its lines and
-to make sure that it fails again, and then `ProgramFailed` is raised with the report.
+to make sure that it fails again, and then it is added to the `findings`. During shrinking,
+that raises `ProgramFailed`.
 
 Two cases need care. A lost update may show in no result, so the object's public attributes are checked
 after the run too (`final_state`). And a call that sleeps very often makes the virtual clock jump ahead (it is
@@ -30,24 +31,21 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain, islice
-from typing import Final, NoReturn
+from typing import Final
 
-from dscheck.common.formatting import plural
-from dscheck.common.outcome import CheckFailed
 from dscheck.testing.concurrency.budget import Budget
-from dscheck.testing.concurrency.checking.interleaving import format_interleaving
 from dscheck.testing.concurrency.checking.linearization import Criterion
 from dscheck.testing.concurrency.checking.oracles import SequentialOracle
+from dscheck.testing.concurrency.checking.outcomes import RaceOutcome, build_outcome
 from dscheck.testing.concurrency.checking.repeatability import (
     NondeterminismError,
     differ_only_in_fields,
     require_repeatable,
 )
-from dscheck.testing.concurrency.checking.reporting import format_report
-from dscheck.testing.concurrency.checking.violations import Oracle, Violation, add_detail
+from dscheck.testing.concurrency.checking.violations import FailedRun, Oracle, Violation
 from dscheck.testing.concurrency.execution.concurrent import run_concurrently
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.final_state import (
@@ -61,6 +59,7 @@ from dscheck.testing.concurrency.objects.variations import Place, Variation
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.schedules import Choices, Schedule, explore_schedules
 from dscheck.testing.concurrency.scheduling.virtual_time import HIGH_TIMER_LIMIT
+from dscheck.testing.concurrency.search.findings import Finding, Findings
 from dscheck.testing.concurrency.search.lines import LineCoverage
 from dscheck.testing.concurrency.search.pairs import PairChoices
 from dscheck.testing.concurrency.search.statistics import CallStatistics
@@ -76,35 +75,14 @@ These *deep runs* use probabilistic concurrency testing (PCT).
 """
 
 
-class ProgramFailed(Exception):  # noqa: N818 - a test result, not an error
-    """A program violates the criterion under some schedule."""
-
-    def __init__(self, report: str, violation: Violation, interleaving: str) -> None:
-        super().__init__(report)
-        self._violation, self._interleaving = violation, interleaving
-
-    def add_others(self, others: Sequence[ProgramFailed]) -> ProgramFailed:
-        """Return this failure, with the results and the program of each of the others."""
-        parts = [str(self)]
-        if others:
-            parts.append(f"{plural(len(others), 'other pair')} of methods failed too:")
-        for other in others:
-            # A report's first paragraph is its headline and the results, and its last line is the @example.
-            _, *results = str(other).partition("\n\n")[0].splitlines()
-            parts.append("\n".join([*results, str(other).splitlines()[-1]]))
-        return ProgramFailed("\n\n".join(parts), self._violation, self._interleaving)
-
-    def build_failure(self) -> CheckFailed:
-        """Return the failure of the test. This creates an instance, so the patches must be active."""
-        return CheckFailed(add_detail(self._violation.build_verification(), self._interleaving), str(self))
-
-
 @dataclass
 class ProgramCheck:
     """A program that is being checked under several schedules."""
 
     program: Program
     oracle: Oracle
+    origin: object = None
+    """See `Finding.origin`."""
     was_fast_forwarded: bool = False
     """Whether the clock has jumped in one of its runs, or in a sequential run that the oracle has cached."""
     final_states: list[dict[str, FinalValue]] = field(default_factory=list)
@@ -115,18 +93,18 @@ class ProgramChecker:
     """Checks programs on one object.
 
     Args:
-        name: The name of the object's class.
         subject: The object.
         criterion: Linearizability, or a weaker criterion.
         create_specification_oracle: Returns the oracle, unless that is the object's sequential behaviour.
+        findings: Receives the violations.
     """
 
     def __init__(
         self,
-        name: str,
         subject: Subject,
         criterion: Criterion,
-        create_specification_oracle: Callable[[], Oracle] | None,
+        create_specification_oracle: Callable[[Program], Oracle] | None,
+        findings: Findings,
     ) -> None:
         self.statistics = CallStatistics()
         self.lines = LineCoverage(subject)
@@ -134,17 +112,18 @@ class ProgramChecker:
         """Whether unchecked calls may precede the clients. A specification must see every call."""
         self.inexact_statistics: set[str] = set()
         """The attributes in which an update was lost, but which are named like statistics."""
-        self.failure: ProgramFailed | None = None
-        """The latest failure, for the case that the time runs out before it is reported."""
+        self.findings = findings
+        self.shrink: Callable[[Finding, Budget], None] = lambda finding, budget: None
+        """The `Finding.shrink` of the present stage."""
         self.advice = ""
         """A remark for the reports of failures."""
-        self._name, self._subject, self._criterion = name, subject, criterion
+        self._subject, self._criterion = subject, criterion
         self._create_specification_oracle = create_specification_oracle
         self._endless_members: set[str] = set()
         """The members that have been seen to poll without end."""
 
     def check(self, program: Program, schedules: int, budget: Budget, *, max_single: int = 0) -> None:
-        """Run a program under many schedules, and raise ProgramFailed at the first violation.
+        """Run a program under many schedules.
 
         About `schedules` runs are made, those with the fewest preemptions first. The schedules with a single
         preemption may exceed that number, up to `max_single`. The check ends early if `budget` is spent.
@@ -193,14 +172,14 @@ class ProgramChecker:
         self.statistics.add(operations)
         return operations
 
-    def begin(self, program: Program) -> ProgramCheck:
+    def begin(self, program: Program, origin: object = None) -> ProgramCheck:
         """Count a new program, and return the state of its check."""
         self.statistics.programs += 1
         self._subject.was_fast_forwarded = False
-        return ProgramCheck(program, self._create_oracle(program))
+        return ProgramCheck(program, self._create_oracle(program), origin)
 
     def check_schedule(self, check: ProgramCheck, choices: Choices) -> list[CallRecord]:
-        """Run a program once, and return its calls. Raises ProgramFailed if that is a violation."""
+        """Run a program once, and return its calls."""
         # The subject has one flag for all programs, whose checks may alternate. So each check keeps its own
         # value, which is restored here, and saved again by `_check_run`.
         self._subject.was_fast_forwarded = check.was_fast_forwarded
@@ -209,23 +188,23 @@ class ProgramChecker:
         return operations
 
     def _check_run(self, check: ProgramCheck, choices: Choices, operations: Sequence[CallRecord]) -> None:
-        """Count the latest run, and raise ProgramFailed if it is a violation."""
-        program, oracle, values = check.program, check.oracle, self._subject.final_values
+        """Count the latest run, and record it if it is a violation."""
+        oracle, values = check.oracle, self._subject.final_values
         undecided = getattr(oracle, "undecided", 0)
         self.statistics.add(operations)
         if self._create_specification_oracle:
             self._subject.work.seconds += _SPECIFICATION_SECONDS
         if violation := oracle(operations):
-            self._confirm(program, choices.schedule, operations, violation)
-        elif values not in check.final_states:
+            self._examine(check, choices.schedule, operations, violation)
+        if values not in check.final_states:
             check.final_states.append(values)
             if len(check.final_states) > 1:  # the final state depends on the schedule
-                self._check_final_state(program, choices.schedule, oracle)
+                self._check_final_state(check, choices.schedule)
         self.statistics.undecided += getattr(oracle, "undecided", 0) - undecided
         check.was_fast_forwarded = self._subject.was_fast_forwarded
 
-    def _check_final_state(self, program: Program, schedule: Schedule, oracle: Oracle) -> None:
-        """Raise ProgramFailed if a schedule loses an update of a public attribute.
+    def _check_final_state(self, check: ProgramCheck, schedule: Schedule) -> None:
+        """Record a violation if a schedule loses an update of a public attribute.
 
         Suppose that two clients each run `self.total += 1`, and `total` ends as 1. The schedule is run again
         with a log of its accesses. The log shows that one client read `total`, the other wrote it, and the
@@ -238,7 +217,7 @@ class ProgramChecker:
         attribute that is named like a statistic, such as `hits`, is often approximate on purpose, and is only
         noted.
         """
-        subject = self._subject
+        subject, program = self._subject, check.program
         if subject.ignored_attributes is None or subject.background_work.total():
             return
         lines: list[ExecutedLine] = []
@@ -254,20 +233,15 @@ class ProgramChecker:
             extended = add_final_read(program, operations, name, values[name])
             if is_statistic(name):
                 self.inexact_statistics.add(name)
-            elif violation := self._check_final_read(oracle, extended):
-                interleaving = format_interleaving(lines)
-                report = format_report(
-                    self._name, self._criterion, program, extended, interleaving, violation.explanation
-                )
-                self._fail(ProgramFailed(report, violation, interleaving))
-
-    def _check_final_read(self, oracle: Oracle, operations: Sequence[CallRecord]) -> Violation | None:
-        """Check calls that end with the read of an attribute. They pass if its value is not repeatable."""
-        try:
-            return oracle(operations)
-        except NondeterminismError:
-            self._subject.variations[Place((operations[-1].member,))] = Variation.ARBITRARY
-            return None
+            elif violation := check.oracle(extended):
+                findings = self._list_findings(check, FailedRun(program, extended, lines, violation))
+                try:
+                    if findings:
+                        violation.confirm()
+                except NondeterminismError:
+                    subject.variations[Place((name,))] = Variation.ARBITRARY
+                else:
+                    self.findings.add(findings)
 
     def warm_up(self, program: Program) -> None:
         """Find the packages and the timer limit that a program needs, and check that it is repeatable.
@@ -298,37 +272,61 @@ class ProgramChecker:
             if still_blocked != blocked:  # some call only needed more timers
                 subject.timer_limit = HIGH_TIMER_LIMIT
 
-    def _confirm(
-        self, program: Program, schedule: Schedule, operations: Sequence[CallRecord], violation: Violation
+    def _examine(
+        self, check: ProgramCheck, schedule: Schedule, operations: Sequence[CallRecord], violation: Violation
     ) -> None:
-        """Rerun a failing schedule with line logging and the high timer limit, and raise ProgramFailed.
+        """If a failing schedule may show something new, rerun it with a log and the high timer limit.
 
         A jump of the clock can make a correct call miss its deadline. So if the clock was fast-forwarded, a
-        new oracle checks the rerun, and this method returns if the rerun passes. Otherwise the rerun must
-        give the same results as the first run.
+        new oracle checks the rerun. Otherwise the rerun must give the same results as the first run.
         """
-        subject = self._subject
+        subject, program = self._subject, check.program
+        if not self._list_promising(program, operations, violation):
+            return
         lines: list[ExecutedLine] = []
         with self._raise_timer_limit():
             repeated = run_concurrently(subject, program, Choices(schedule), lines)
-            confirmed = self._create_oracle(program)(repeated) if subject.was_fast_forwarded else violation
-        if confirmed is None:
-            return
-        if not subject.was_fast_forwarded:
+            is_rechecked = subject.was_fast_forwarded
+            confirmed = self._create_oracle(program)(repeated) if is_rechecked else violation
+            findings = confirmed and self._list_findings(
+                check, FailedRun(program, repeated, lines, confirmed)
+            )
+            if not confirmed or not findings:
+                return
+            if is_rechecked:
+                confirmed.confirm()
+        if not is_rechecked:
+            violation.confirm()
             require_repeatable(
                 subject,
                 operations,
                 lambda: run_concurrently(subject, program, Choices(schedule)),
                 _CONFIRMATIONS,
             )
-        interleaving = format_interleaving(lines)
-        explanation = "\n\n".join(filter(None, [confirmed.explanation, self.advice]))
-        report = format_report(self._name, self._criterion, program, repeated, interleaving, explanation)
-        self._fail(ProgramFailed(report, confirmed, interleaving))
+        self.findings.add(findings)
 
-    def _fail(self, failure: ProgramFailed) -> NoReturn:
-        self.failure = failure
-        raise failure
+    def _list_promising(
+        self, program: Program, operations: Sequence[CallRecord], violation: Violation
+    ) -> list[tuple[RaceOutcome, bool]]:
+        """Return the outcomes of a run that may improve the findings, each with whether it is a crash."""
+        outcomes = {build_outcome(symptom, operations): symptom.is_crash for symptom in violation.symptoms}
+        return [
+            (outcome, is_crash)
+            for outcome, is_crash in outcomes.items()
+            if self.findings.may_improve(outcome, program, len(violation.symptoms), is_crash=is_crash)
+        ]
+
+    def _list_findings(self, check: ProgramCheck, run: FailedRun) -> list[Finding]:
+        """Return the findings of a logged run that are new, or better than the known ones."""
+        if self.advice:
+            run = replace(
+                run, violation=replace(run.violation, remarks=[*run.violation.remarks, self.advice])
+            )
+        promising = self._list_promising(run.program, run.operations, run.violation)
+        findings = (
+            Finding(outcome, is_crash, run, check.origin, self.shrink) for outcome, is_crash in promising
+        )
+        return list(filter(self.findings.improves, findings))
 
     @contextmanager
     def _raise_timer_limit(self) -> Iterator[None]:
@@ -343,7 +341,7 @@ class ProgramChecker:
 
     def _create_oracle(self, program: Program) -> Oracle:
         if self._create_specification_oracle:
-            return self._create_specification_oracle()
+            return self._create_specification_oracle(program)
         return SequentialOracle(self._subject, program, self._criterion)
 
 

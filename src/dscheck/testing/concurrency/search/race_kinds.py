@@ -5,8 +5,8 @@
     check_two_preemptions   client 1 interrupts it in turn
     check_events            a timer, a cancellation or one of the object's own threads interrupts a call
 
-Each is a *stream*: a generator that yields after a few runs. It raises `CaseFailed` for a violation, which
-`check_all` shrinks and records. Calls are given by their index in `Prober.calls`. The prober has run each
+Each is a *stream*: a generator that yields after a few runs.
+Calls are given by their index in `Prober.calls`. The prober has run each
 call alone, so that its *footprint*, what it reads and changes, shows which points are worth trying.
 
 A race may corrupt the object although both calls return the right results. So if a run looks wrong in other
@@ -37,7 +37,7 @@ from dscheck.testing.concurrency.search.footprints import (
 )
 from dscheck.testing.concurrency.search.pairs import PairChoices, Preemption
 from dscheck.testing.concurrency.search.probes import Prober
-from dscheck.testing.concurrency.search.program_check import ProgramChecker, ProgramFailed
+from dscheck.testing.concurrency.search.program_check import ProgramChecker
 from dscheck.testing.concurrency.search.programs import is_failing
 from dscheck.testing.concurrency.search.races import Case, CaseFailed, Race
 from dscheck.testing.concurrency.search.streams import Stream
@@ -45,7 +45,6 @@ from dscheck.testing.concurrency.search.streams import Stream
 _T = TypeVar("_T")
 Check = Callable[[Case], Stream]
 """A kind of race: returns the stream of its runs for a case."""
-_SHRINKING_SECONDS: Final = 1.0
 _RUNS_PER_TURN: Final = 3
 _MAX_FOLLOW_UPS: Final = 2
 """The number of runs of two methods that are followed up for the same reason."""
@@ -56,7 +55,7 @@ _MAX_SAMPLE: Final = 20
 
 
 class Racer:
-    """Races cases, and collects a failure for each pair of methods.
+    """Races cases.
 
     `on_covered` gets the names of a case's two methods once its likely preemptions have run. `add_follow_up`
     gets the streams that should run later.
@@ -72,7 +71,6 @@ class Racer:
         on_covered: Callable[[tuple[str, ...]], None],
         add_follow_up: Callable[[Stream], None],
     ) -> None:
-        self.failures: dict[frozenset[str], ProgramFailed] = {}
         self._work, self._checker, self._prober, self._explorer = work, checker, prober, explorer
         self._on_covered, self._add_follow_up = on_covered, add_follow_up
         self._random = Random(0)
@@ -81,22 +79,14 @@ class Racer:
     def check_all(self, check: Check, cases: Sequence[Case]) -> Stream:
         """Check cases with the same behaviours, one after another.
 
-        This stops once their pair of methods has a failure. It also stops at a case that has nothing to run,
-        since the other cases probably have nothing either.
+        This stops at a case that has nothing to run, since the other cases probably have nothing either.
         """
         for case in cases:
             turns = 0
             try:
-                if self._name_pair(case) in self.failures:
-                    return
                 for _ in check(case):
                     turns += 1
                     yield
-                    if self._name_pair(case) in self.failures:
-                        return
-            except CaseFailed as failed:
-                smallest = self._shrink(failed, Budget(self._work, _SHRINKING_SECONDS))
-                self.failures.setdefault(self._name_pair(smallest.case), smallest.failure)
             except (SetupBlockedError, NondeterminismError):
                 # A long prefix runs as the program's *setup*, before the clients. If there is one, the error
                 # is taken to mean that the state cannot be reached reliably, and only this case is given up.
@@ -136,7 +126,7 @@ class Racer:
         client 1 holds a lock there that either call needs (`may_run_at`).
         """
         probes = self._explorer.states[case.prefix]
-        if self.failures or (footprints := self._find_footprints(case)) is None:
+        if (footprints := self._find_footprints(case)) is None:
             return
         first, second = footprints
         points = [point for point in first.points if second.may_run_at(point)]
@@ -273,12 +263,12 @@ class Racer:
         yield from self._take_turns(race.check, list(map(Choices, schedules)))
         yield
 
-    def _shrink(self, failed: CaseFailed, budget: Budget) -> CaseFailed:
-        """Return a failure with fewer calls, or else this one."""
+    def shrink(self, failed: Case, budget: Budget) -> None:
+        """Try cases with fewer calls, as long as one shows the outcome that the findings want."""
         try:
             smaller = (
                 candidate
-                for candidate in failed.case.list_smaller(self._prober)
+                for candidate in failed.list_smaller(self._prober)
                 if self.may_race(candidate.first[0], candidate.second[0])
             )
             for case, rank in product(smaller, (Rank.LIKELY, Rank.POSSIBLE)):
@@ -289,5 +279,4 @@ class Racer:
                         if budget.is_spent:
                             break
         except CaseFailed as again:
-            return self._shrink(again, budget)
-        return failed
+            self.shrink(again.case, budget)

@@ -26,9 +26,10 @@ from typing import NamedTuple, TypeVar
 
 from dscheck.testing.concurrency.objects.equivalence import are_equivalent
 from dscheck.testing.concurrency.scheduling.schedules import Choices
+from dscheck.testing.concurrency.search.findings import ProgramFailed
 from dscheck.testing.concurrency.search.pairs import PairChoices, Preemption
 from dscheck.testing.concurrency.search.probes import Prefix, Prober
-from dscheck.testing.concurrency.search.program_check import ProgramChecker, ProgramFailed
+from dscheck.testing.concurrency.search.program_check import ProgramChecker
 
 _C = TypeVar("_C", bound=Choices)
 
@@ -76,10 +77,10 @@ class Case(NamedTuple):
 
 
 class CaseFailed(Exception):  # noqa: N818 - a test result, not an error
-    """A run of a case violates the criterion."""
+    """During shrinking, a run of a case has shown the wanted outcome."""
 
-    def __init__(self, case: Case, failure: ProgramFailed) -> None:
-        self.case, self.failure = case, failure
+    def __init__(self, case: Case) -> None:
+        self.case = case
 
 
 class Race:
@@ -87,18 +88,18 @@ class Race:
 
     def __init__(self, case: Case, prober: Prober, checker: ProgramChecker) -> None:
         self._case, self._prober, self._checker = case, prober, checker
-        self._program_check = checker.begin(prober.build_program(*case))
+        self._program_check = checker.begin(prober.build_program(*case), case)
         self._position = len(self._program_check.program[0]) - len(case.first)
         """The index of the preempted call among those of client 1, which may also make the prefix."""
         self._sequential_runs: list[tuple[PairChoices, list[object]]] = []
         """The run in which client 1 goes first and the one in which client 2 does, each with its outcomes."""
 
     def check(self, choices: _C) -> _C:
-        """Run a schedule. Raises CaseFailed if that is a violation."""
+        """Run a schedule. During shrinking, this may raise CaseFailed."""
         try:
             self._checker.check_schedule(self._program_check, choices)
-        except ProgramFailed as failure:
-            raise CaseFailed(self._case, failure) from None
+        except ProgramFailed:
+            raise CaseFailed(self._case) from None
         return choices
 
     def run(self, preemption: Preemption | None = None, *, observes: bool = False) -> PairChoices:
