@@ -1,5 +1,5 @@
 # The documentation site: `pip install '.[docs]' && mkdocs build --strict`, then open dist/site/index.html.
-# docs/generator/ adds the pages of the models, and lists the pages of folders.
+# docs/generator/ adds the pages of the models.
 
 site_name: dscheck
 site_description: A model checker and history checker for distributed systems.
@@ -85,10 +85,10 @@ validation:
   nav: { omitted_files: warn, not_found: warn, absolute_links: warn }
   links: { not_found: warn, anchors: warn, absolute_links: warn, unrecognized_links: warn }
 
-# A folder stands for all of its pages, see docs/generator/hooks.py.
+# `catalogue/` stands for the pages of the models, see docs/generator/hooks.py.
 nav:
   - Home: index.md
-  - Tutorial:
+  - Start:
       - installation.md
       - tutorial/first-model.md
       - tutorial/first-history.md
@@ -97,117 +97,69 @@ nav:
       - tutorial/first-simulation.md
       - tutorial/first-server.md
       - from-tla.md
-  - How-to:
-      - Models:
-          - how-to/from-catalogue.md
-          - how-to/network.md
-          - how-to/faults.md
-          - how-to/clocks.md
-          - how-to/domains.md
-          - how-to/properties.md
-          - how-to/liveness.md
-          - how-to/temporal-formulas.md
-          - how-to/refinement.md
-          - how-to/lemmas.md
-          - how-to/mutate.md
-          - how-to/traces.md
-          - how-to/stories.md
-          - how-to/sweep.md
-          - how-to/large-models.md
-          - how-to/slow-models.md
-          - how-to/random-walks.md
-          - how-to/views.md
-          - how-to/long-searches.md
-          - how-to/cluster.md
-          - how-to/continuous-integration.md
-      - Histories:
-          - how-to/histories.md
-          - how-to/consistency-levels.md
-          - how-to/any-log.md
-          - how-to/key-value-stores.md
-          - how-to/maelstrom.md
-          - how-to/large-histories.md
-          - how-to/history-from-python.md
-          - how-to/history-from-any-language.md
-          - how-to/generate-histories.md
-      - Databases and servers:
-          - how-to/record.md
-          - how-to/matrix.md
-          - how-to/record-settings.md
-          - how-to/record-workload.md
-          - how-to/record-cluster.md
-          - how-to/record-s3.md
-          - how-to/record-your-own.md
-          - how-to/record-json-lines.md
-          - how-to/record-any-protocol.md
-      - Implementations:
-          - how-to/follow.md
-          - how-to/conform.md
-          - how-to/simulate.md
-          - how-to/shared-code.md
+      - verdicts.md
+      - continuous-integration.md
   - Models:
-      - models/index.md
-      - By topic: from-articles.md
-      - models/incidents.md
-      - models/
+      - models/notation.md
+      - models/networks-and-faults.md
+      - models/properties.md
+      - models/liveness.md
+      - models/refinement-and-client-operations.md
+      - models/counterexamples.md
+      - models/mistakes.md
+      - models/proofs.md
+      - models/mutation-testing.md
+      - models/large-models.md
+      - models/reductions.md
+      - models/slow-models.md
+      - models/long-searches.md
+  - Histories:
+      - histories/checking.md
+      - histories/consistency-levels.md
+      - histories/isolation-levels.md
+      - histories/queues-and-logs.md
+      - histories/key-value-stores.md
+      - histories/data-types.md
+      - histories/csv-and-json-logs.md
+      - histories/mapping-any-log.md
+      - histories/other-tools-formats.md
+      - histories/history-format.md
+      - histories/python-recorder.md
+      - histories/undecided.md
+  - Faults:
+      - faults/faults-and-recovery.md
+      - faults/record.md
+      - faults/running-servers.md
+      - faults/record-workloads.md
+      - faults/isolation-matrix.md
+      - faults/your-own-server.md
+      - faults/system-classes.md
+      - faults/simulated-servers.md
+      - faults/simulate.md
+      - faults/simulate-workloads.md
+  - Implementations:
+      - implementations/follow.md
+      - implementations/mapping-logs-to-steps.md
+      - implementations/conform.md
+      - implementations/shared-objects.md
+      - implementations/shared-object-checks.md
+  - Catalogue:
+      - catalogue/index.md
+      - catalogue/by-topic.md
+      - catalogue/
   - Reference:
       - reference/command-line.md
       - reference/python.md
       - reference/json.md
-      - Models:
-          - reference/notation.md
-          - reference/properties.md
-          - reference/client-operations.md
-          - reference/observations.md
-          - reference/temporal.md
-          - reference/model-checks.md
-          - reference/follow.md
-          - reference/mappings.md
-          - reference/adapters.md
-          - reference/itf.md
-          - reference/result-json.md
-          - reference/proof-json.md
-          - reference/mutation-json.md
-          - reference/revisions.md
-      - Histories:
-          - reference/history-format.md
-          - reference/data-types.md
-          - reference/versioned-kv.md
-          - reference/formats.md
-          - reference/tables.md
-          - reference/history-mappings.md
-          - reference/recorder.md
-          - reference/undecided-histories.md
-          - reference/unused-columns.md
-          - reference/statistics.md
-          - reference/verification-json.md
-          - reference/account-json.md
-      - Recording:
-          - reference/recording.md
-          - reference/server-urls.md
-          - reference/system-classes.md
-      - Simulation:
-          - reference/simulation.md
-          - reference/simulation-workloads.md
-          - reference/simulated-servers.md
-      - reference/shared-objects.md
       - reference/compatibility.md
-  - Explanation:
-      - Models:
-          - explanation/what-holds-means.md
-          - explanation/footprints.md
-          - explanation/engine.md
-          - explanation/symmetry.md
-          - explanation/symbolic.md
-      - Histories:
-          - explanation/linearizability.md
-          - explanation/isolation.md
-          - explanation/beside-elle.md
-          - explanation/staleness.md
-          - explanation/lost-writes.md
-      - findings.md
+      - glossary.md
       - benchmarks.md
       - comparison.md
-  - Glossary: glossary.md
+      - findings.md
   - Design:
-      - design/
+      - design/architecture.md
+      - design/model-checker.md
+      - design/history-checker.md
+      - design/fault-testing.md
+      - design/supervisor.md
+      - design/extending.md

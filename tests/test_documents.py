@@ -38,20 +38,13 @@ from markdown_examples import (
 from source_tree import PACKAGE, ROOT, list_files
 
 DOCUMENTS = [ROOT / "README.md", *list_files(".md", "docs")]
-SLOW = {
-    *("record-workload", "record-any-protocol", "system-classes"),
-    *("continuous-integration", "shared-code", "engine", "long-searches", "lemmas", "large-models"),
-    *("sweep", "slow-models", "model-checks", "client-operations"),
-    *("record", "record-json-lines", "beside-elle", "symbolic", "command-line", "first-model", "traces"),
-    *("conform", "generate-histories", "shared-objects", "stories"),
-    *("first-log", "first-adapter", "follow", "mutate", "first-simulation"),
-    *("symmetry", "any-log", "properties", "random-walks", "views", "index", "notation"),
-}
+QUICK = ("README", "first-history", "history-format", "networks-and-faults")
+NEED_SERVERS = ("first-server", "your-own-server")
 
 
 def make_case(document: Path):
-    marks = [pytest.mark.slow] if document.stem in SLOW else []
-    if document.stem in ("first-server", "record-your-own"):
+    marks = [] if document.stem in QUICK else [pytest.mark.slow]
+    if document.stem in NEED_SERVERS:
         marks = [pytest.mark.exhaustive]
     return pytest.param(document, id=str(document.relative_to(ROOT)), marks=marks)
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import logging
 import re
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import catalogue
@@ -26,8 +25,8 @@ _FETCHED: Final = re.compile(
 
 
 def on_config(config: MkDocsConfig) -> None:
-    """Expand the folders in the navigation."""
-    config.nav = _expanded(config.nav or [], Path(config.docs_dir))
+    """Add the catalogue's pages to the navigation."""
+    config.nav = _expanded(config.nav or [])
 
 
 def on_files(files: Files, config: MkDocsConfig) -> None:
@@ -52,16 +51,14 @@ def on_post_page(output: str, page: Any, **_: Any) -> None:
         _log.warning("%s fetches what is not part of the site: %s", page.file.src_uri, found)
 
 
-def _expanded(nav: list[Any], docs: Path) -> list[Any]:
-    """Replace each folder in the navigation, such as `design/`, with its pages."""
+def _expanded(nav: list[Any]) -> list[Any]:
+    """Replace the entry `catalogue/` with the generated pages."""
     found: list[Any] = []
     for entry in nav:
         if isinstance(entry, dict):
-            found += [{key: _expanded(of, docs) if isinstance(of, list) else of} for key, of in entry.items()]
+            found += [{key: _expanded(of) if isinstance(of, list) else of} for key, of in entry.items()]
         elif entry == "catalogue/":
             found += catalogue.navigation()
-        elif entry.endswith("/"):
-            found += [f"{entry}{path.name}" for path in sorted((docs / entry).glob("*.md"))]
         else:
             found.append(entry)
     return found

@@ -246,7 +246,7 @@ class Account:
         return render_block(Facts(self.facts()))
 
     def to_json(self) -> dict[str, Any]:
-        """Return plain data; docs/reference/account-json.md describes it."""
+        """Return plain data; docs/reference/json.md#account describes it."""
         data = {name: list(part) if isinstance(part, tuple) else part for name, part in asdict(self).items()}
         for guess in data["guesses"]:
             del guess["is_renaming"]

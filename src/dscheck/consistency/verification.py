@@ -316,7 +316,7 @@ class Verification(Outcome):
         return render_page(self.report(verbose=True), "dscheck.consistency.reports")
 
     def to_json(self) -> dict[str, Any]:
-        """Return the result as plain data for `json.dump`; see docs/reference/verification-json.md."""
+        """Return the result as plain data for `json.dump`; see docs/reference/json.md#verify."""
         return {
             # Keys such as "asked" and "judgements" are those of the released format.
             **VERIFICATION.header(self.verdict, self.warnings),

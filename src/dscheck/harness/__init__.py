@@ -1,6 +1,7 @@
 """The fault harness of `record` and `simulate`: it runs calls and faults, and then waits for recovery.
 
-It checks no history. `docs/design/harness.md` has its rules and time limits. In reading order:
+It checks no history. `docs/design/fault-testing.md#the-harness` has its rules and time limits.
+In reading order:
 
     plan         the input: a list of timed calls and faults
     environment  the three parts that are either real or simulated: the clock, the nodes and the clients

@@ -1,6 +1,7 @@
 """Deterministic simulation of node programs that exchange JSON lines in Maelstrom's protocol.
 
-A run is decided by its settings and its plan. See also docs/design/simulation.md. In reading order:
+A run is decided by its settings and its plan. See also docs/design/fault-testing.md#simulation.
+In reading order:
 
     settings, trace   the input of a run, and its record
     search/           the entry point: runs the seeds, shrinks the first failure, and reports

@@ -117,7 +117,7 @@ class Validation(Outcome):
         return self.headline if is_named_by_logs else f"{name}: {self.headline}"
 
     def to_json(self) -> dict[str, Any]:
-        """Return plain data; docs/reference/follow.md describes it."""
+        """Return plain data; docs/reference/json.md#follow describes it."""
         data = {
             **VALIDATION.header(self.verdict, self.account.warnings),
             "sentence": self.headline,

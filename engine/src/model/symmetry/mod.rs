@@ -8,7 +8,7 @@
 //!
 //! Python guesses the classes. For each swap of two neighbouring atoms (an adjacent transposition), it
 //! supplies the effect on the model's slots, values and decision trees. The engine verifies the guess;
-//! `docs/explanation/symmetry.md` has the argument.
+//! `docs/models/reductions.md#symmetry` has the argument.
 //!
 //! 1. `permutations` numbers the permutations of one class.
 //! 2. `images` derives the effect of every permutation, and rejects anything that is not a group action.

@@ -1,4 +1,4 @@
-//! TCP and UDP between this machine and others. See docs/design/simulated-servers.md.
+//! TCP and UDP between this machine and others. See docs/design/fault-testing.md#simulated-servers.
 //!
 //! The program's TCP sockets are Unix sockets, which have no timers. The other end of a connection to
 //! another machine belongs to the supervisor, which turns what happens there into *segments*:

@@ -206,7 +206,7 @@ class MutationReport(Outcome):
         return render_page(self.report()._replace(headline=headline), __package__)
 
     def to_json(self) -> dict[str, Any]:
-        """Return the report as JSON-compatible data, as described in docs/reference/mutation-json.md."""
+        """Return the report as JSON-compatible data, as described in docs/reference/json.md#mutate."""
         data = {
             **MUTATION.header(self.verdict, self.account.warnings),
             "model": {**asdict(self.original.origin), "params": dict(self.original.params)},

@@ -102,7 +102,7 @@ class Result(SearchOutcome):
         return self.graph.to_networkx(limit)
 
     def to_json(self) -> dict[str, Any]:
-        """Return the result as JSON-compatible data, as described in docs/reference/result-json.md."""
+        """Return the result as JSON-compatible data, as described in docs/reference/json.md#explore."""
         data = {
             **self._header_json(RESULT),
             "engine": self.engine,

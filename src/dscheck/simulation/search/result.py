@@ -240,7 +240,7 @@ class Simulation(Outcome):
         return render_page(self.report(), "dscheck.consistency.reports")
 
     def to_json(self) -> dict[str, Any]:
-        """Return the result as plain data for `json.dump`; see docs/reference/simulation.md."""
+        """Return the result as plain data for `json.dump`; see docs/reference/json.md#simulate."""
         return {
             **SIMULATION.header(self.verdict, self.account.warnings),
             "sentence": self.sentence(),

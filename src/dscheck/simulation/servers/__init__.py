@@ -1,7 +1,7 @@
 """`record --simulate`: the systems and workloads of `recording`, with their real servers in simulated time.
 
 The plans, the faults, the search and the shrinker are those of `dscheck simulate`. See also
-docs/design/simulated-servers.md. In reading order:
+docs/design/fault-testing.md#simulated-servers. In reading order:
 
     simulate            the entry point
     setup, system       its options, which a saved plan stores

@@ -7,8 +7,8 @@
     {"op": "allows", "name": "acquire", "args": {"client": "c2"}, "choices": []}  {"allows": false}
 
 A refused step, a crash or a hang raises `DriverError`, which is a finding about the implementation. An
-invalid reply raises `ProtocolError`, which is a mistake in the adapter. docs/reference/adapters.md has the
-protocol.
+invalid reply raises `ProtocolError`, which is a mistake in the adapter. docs/implementations/conform.md has
+the protocol.
 
 A test has many *runs*, each a path through the model. For each, the caller enters `open_run`, and calls
 `step`, `read_state` and `allows` inside it. A `Call` is one step of the model: a method, its arguments, and

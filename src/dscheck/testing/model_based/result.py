@@ -66,7 +66,7 @@ class Conformance(Outcome):
         return Report(self.headline, self.verdict, [evidence, Facts(facts)])
 
     def to_json(self) -> dict[str, Any]:
-        """Return plain data; docs/reference/adapters.md describes it."""
+        """Return plain data; docs/reference/json.md#conform describes it."""
         data = {
             **CONFORMANCE.header(self.verdict, self.account.warnings),
             "sentence": self.headline,

@@ -195,7 +195,7 @@ class Proof(ModelOutcome):
         return render_block(Paragraph(self._describe_in_flight())) + super()._draw_evidence()
 
     def to_json(self) -> dict[str, Any]:
-        """Return the proof as JSON-compatible data, as described in docs/reference/proof-json.md."""
+        """Return the proof as JSON-compatible data, as described in docs/reference/json.md#prove."""
         data = {
             **self._header_json(PROOF),
             "properties": list(self.properties),
