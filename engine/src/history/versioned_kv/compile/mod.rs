@@ -15,7 +15,8 @@
 //!   is left over is an error.
 //!
 //! A malformed call is `Invalid`. A well-formed result that no store could return, such as a range with one
-//! key twice, is a violation instead, which `report` keeps as a `Conflict`. `docs/histories/key-value-stores.md`
+//! key twice, is a violation instead, which `report` keeps as a `Conflict`.
+//! `docs/histories/key-value-stores.md`
 //! defines all functions and fields.
 
 mod expiry;
