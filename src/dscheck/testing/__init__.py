@@ -1,9 +1,12 @@
 """Property-based testing of concurrent Python code, models and histories.
 
-* `concurrency/` finds races in a Python object: `@linearizable` and its siblings.
-* `conformance` tests an implementation against a model: `conforms`. Its parts are in `model_based/`.
-* `model_runs` and `strategies/` are Hypothesis strategies: `runs` of a model, and `histories`.
-* `plugin` and `summaries` make pytest print what each passed test has checked.
+* `concurrency/`: finds races in a Python object, with `@linearizable` and its siblings.
+* `model_based/`: tests an implementation against a model.
+* `conformance`: `conforms`, its entry point under Hypothesis.
+* `model_runs`: `runs`, a strategy for behaviours of a model.
+* `strategies/`: `histories`, a strategy for valid and anomalous histories.
+* `summaries`: collects what each passed test has checked and left out, its *summary*.
+* `plugin`: makes pytest print the summaries.
 
 These need Hypothesis (extra `pytest`). The package itself imports without it, because pytest loads the plugin
 wherever dscheck is installed.

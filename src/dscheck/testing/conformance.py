@@ -92,7 +92,6 @@ def conforms(
     __tracebackhide__ = True  # pytest would print this function's source with every failure
     check_strictness(strict=strict, allow_vacuous=allow_vacuous)
     length = DEFAULT_LENGTH if steps is None else max(0, steps)
-    # A limit is *firm* if the user gave it. A default may be exceeded, as the docstring describes.
     options = CoverOptions(
         kind=cover,
         budget=max(1, length * settings().max_examples) if budget is None else budget,
@@ -113,10 +112,9 @@ def conforms(
         raise DscheckError(f"the adapter raised {raised!r} outside a step, which ended the test") from raised
     if result.verdict is Verdict.VIOLATED:
         raise CheckFailed(result)
-    # `untested` has the reasons why the test could not have failed. They are errors unless `allow_vacuous`.
     if result.account.untested:
         require_nonvacuous(name, result.account)
-    if not result:  # the verdict is undecided
+    if not result:
         raise DscheckError(str(result))
     report_summary(str(result))
 
@@ -126,12 +124,7 @@ class _MismatchFound(Exception):  # noqa: N818 - a test result, not an error
 
 
 def _search_mismatch(walker: ModelWalker, steps: int, compare: Compare) -> Mismatch | None:
-    """Search random walks of at most `steps` steps, and return the first mismatch, or None.
-
-    Hypothesis draws the index of an initial state, and a list of numbers, each of which selects one of the
-    steps that are enabled at its point of the walk. `compare` performs the walk on the implementation, and
-    returns the first difference from the model.
-    """
+    """Search random walks of at most `steps` steps, and return the first mismatch, or None."""
     mismatches: list[Mismatch] = []
 
     @settings(phases=[Phase.reuse, Phase.generate], deadline=None, report_multiple_bugs=False)

@@ -78,8 +78,6 @@ def _draw_run(draw: st.DrawFn, walkers: list[ModelWalker], max_steps: int) -> Ru
     """
     walker = walkers[-1]
     start = draw(st.integers(0, len(walker.initial) - 1))
-    # Each drawn number selects one of the enabled steps, by a hash of the number and the step's label. So
-    # when Hypothesis removes a number to shrink the run, most of the others still select the same steps.
     numbers = draw(st.lists(st.integers(0, 2**16 - 1), max_size=max_steps))
 
     def take_walk(model: Model) -> Walk:

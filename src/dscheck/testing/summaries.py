@@ -1,7 +1,6 @@
 """Reports what a check inside a test function has covered, or fails the test if it covered nothing.
 
-pytest hides the output of passed tests. So its plugin, `plugin`, collects these summaries, and prints them at
-the end of the session.
+pytest hides the output of passed tests, so the plugin collects these summaries and prints them at the end.
 """
 
 from __future__ import annotations
@@ -29,7 +28,6 @@ def report_summary(text: str) -> None:
 
 @contextmanager
 def collect_summaries() -> Iterator[list[str]]:
-    """Yield the list to which `report_summary` appends within the context."""
     _collectors.append([])
     try:
         yield _collectors[-1]

@@ -1,12 +1,8 @@
-"""The *account* of a concurrency test that has found no violation: what it checked, assumed and left out.
+"""The account of a concurrency test: what it checked, assumed and left out.
 
-    Cache: no violation found
-      left out  method clear (excluded)
-      assumed   clients are threads
-
-An `Omission` is something that was left out. A `Doubt` is a reason why the test could not have found a race,
-and makes it fail. The *enumeration* is the search that races each pair of the object's *members*: its
-methods, properties and operators.
+Cache: no violation found
+  left out  method clear (excluded)
+  assumed   clients are threads
 """
 
 from __future__ import annotations
@@ -53,8 +49,6 @@ _MASKS: Final = {
 
 @dataclass(frozen=True, kw_only=True)
 class FinishedTest:
-    """What is known at the end of a test's search."""
-
     name: str
     instance: Any
     composition: Composition
@@ -64,9 +58,7 @@ class FinishedTest:
     calls: CallStrategies
     checker: ProgramChecker
     phases_use_tasks: Sequence[bool]
-    """For each phase of the test, whether its clients were asyncio tasks, and not threads."""
     coverage: Sequence[Coverage]
-    """For each phase, how far the enumeration got."""
     seconds: float
     """The budget."""
     was_cut: bool
@@ -85,7 +77,6 @@ class FinishedTest:
         return "\n".join([headline, *_format_rows([*rows, *account.doubt_rows()])])
 
     def describe_search(self, stop_reason: str) -> list[str]:
-        """Return the rows for the report of a failure, which say where other outcomes may remain."""
         stopped = [("stopped", stop_reason)] if stop_reason else []
         return _format_rows(
             [*stopped, *self._list_unmatched(), *self._build_account().rows(), *self._list_covered()]
@@ -110,8 +101,6 @@ class FinishedTest:
                 raise DscheckError(f"every call of {name} raised {error!r}: {ARGUMENTS_REMEDY}") from error
 
     def _build_account(self) -> Account:
-        # An object `checks_itself` if a race can show as an exception or a deadlock. The test then means
-        # something even if every call returns None.
         account = self.checker.statistics.build_account(
             self.calls.by_member,
             are_tasks=self.phases_use_tasks[-1],
@@ -144,7 +133,6 @@ class FinishedTest:
         return tuple(Omission(f"method {name}", 1, _UNUSED_REASON, ignored=True) for name in unused)
 
     def _list_doubts(self) -> tuple[Doubt, ...]:
-        """Return a doubt if no pair of members was covered, or if too few schedules ran for a verdict."""
         is_short = self.checker.statistics.is_short
         was_cut = any(coverage.was_cut for coverage in self.coverage)
         has_pairs = any(coverage.pairs for coverage in self.coverage)
@@ -154,7 +142,6 @@ class FinishedTest:
         return (too_short,) if not has_pairs or (was_cut and is_short) else ()
 
     def _describe_masks(self) -> Iterator[str]:
-        """Yield an assumption for each way in which values were not compared exactly."""
         names: defaultdict[str, set[str]] = defaultdict(set)
         for place, variation in self.subject.variations.items():
             names[_MASKS[variation]].add(str(place))

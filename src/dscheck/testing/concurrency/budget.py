@@ -12,10 +12,6 @@ with 10 scheduling points costs 0.8 ms + 10 * 0.02 ms:
 Some work cannot be counted, such as a call into C. So *real time* counts too, once it far exceeds the nominal
 seconds. Real time is the CPU time, plus the time for which the code under test has really waited.
 
-A *test* generates *programs*, each a list of calls for every client of a shared object. A *run* executes one
-program under one schedule, and a *scheduling point* (a `step`) is a place where it may switch clients. A call
-with very many of those is *long*: it loses most of them, and its `lines` are counted instead.
-
 For a test with a budget of 10 seconds, these limits apply:
 
     a `Budget` is spent    when `Work.measure` has grown by its amount
@@ -33,7 +29,6 @@ from typing import Final, NamedTuple
 
 from dscheck.common.errors import ControlFlow, DscheckError
 
-# The nominal cost of each kind of work; see the `add_` methods of `Work`.
 _RUN_SECONDS: Final = 800e-6
 _STEP_SECONDS: Final = 20e-6
 _LINE_SECONDS: Final = 0.4e-6
@@ -49,9 +44,7 @@ _STARTUP_SECONDS: Final = 5.0
 _CLEANUP_SECONDS: Final = 3.0
 """The real time that is allowed for the runs after the search."""
 _OVERRUN_SHARE: Final = 2 / 3
-"""A test ends early if both its real and its nominal seconds have passed this share of its time limit."""
 _RUN_SHARE: Final = 1 / 3
-"""The share of a test's time limit that one run may take."""
 _SLOW_RUN_SECONDS: Final = 0.02
 """If the average run costs more, the report says where the time went."""
 _MAX_HOT_SPOTS: Final = 3
@@ -91,7 +84,6 @@ class RunTooLong(DscheckError):  # noqa: N818 - it names a finding
 
 
 def convert_steps(steps: int, lines: int) -> float:
-    """Return the nominal seconds of these scheduling points, and of the counted lines of long calls."""
     return steps * _STEP_SECONDS + lines * _LINE_SECONDS
 
 
@@ -103,7 +95,6 @@ class Work:
         self.was_timed_out = False
         """Whether a clock, and not only the count of work, has shortened the search."""
         self.has_long_calls = False
-        """Whether some call ran so long that it lost scheduling points."""
         self.limit = inf
         """No run begins after this many real seconds."""
         self._runs, self._cpu_start, self._waited = 0, process_time(), 0.0
@@ -116,11 +107,9 @@ class Work:
 
     @property
     def is_slow(self) -> bool:
-        """Whether the runs are so slow that a report should say where the time went."""
         return self.was_timed_out or self.seconds > self._runs * _SLOW_RUN_SECONDS
 
     def add_run(self, steps: int, lines: int, *, has_loop: bool) -> None:
-        """Count one run of a program, with an event loop if `has_loop`. See `convert_steps`."""
         self.seconds += (
             _RUN_SECONDS + convert_steps(steps, lines) + (_EVENT_LOOP_SECONDS if has_loop else 0.0)
         )
@@ -128,30 +117,25 @@ class Work:
         self._runs += 1
 
     def add_fingerprint(self, items: int) -> None:
-        """Count the taking of a fingerprint, a flat copy of the object's state with this many items."""
+        """Count the taking of a fingerprint with this many items."""
         self.seconds += _FINGERPRINT_SECONDS + items * _ITEM_SECONDS
 
     def add_setup(self, calls: int, *, has_loop: bool) -> None:
-        """Count this many setup calls, which run before the clients and have no scheduling points."""
+        """Count this many setup calls."""
         self.seconds += calls * _SETUP_SECONDS * (4 if has_loop else 1)
 
     def add_instructions(self, count: int) -> None:
-        """Count the recording of this many bytecode instructions that a run has executed."""
         self.seconds += count * _INSTRUCTION_SECONDS
 
     def add_cases(self, count: int) -> None:
-        """Count the work of ranking this many pairs of calls by how likely they are to race."""
         self.seconds += count * _CASE_SECONDS
 
     def add_program(self) -> None:
-        """Count the generation of one program by Hypothesis."""
         self.seconds += _PROGRAM_SECONDS
 
     def add_sample(self, location: CodeLocation, cpu: float, waited: float) -> None:
-        """Note that some code has computed and waited for these real seconds.
-
-        The *watchdog*, a thread that samples the current run at intervals, calls this.
-        """
+        """Note that some code has computed and waited for these real seconds. The watchdog's thread calls
+        this."""
         self._seconds_by_location[location] += cpu + waited
         self._waited += waited
 
@@ -185,14 +169,12 @@ class Work:
         return not is_late
 
     def require_time(self) -> None:
-        """Raise OutOfTime if the test has reached its limit."""
         real = self._measure_real_time()
         if real > self.limit or min(real, self.seconds) > self.limit * _OVERRUN_SHARE:
             self.was_timed_out = True
             raise OutOfTime
 
     def describe_hot_spots(self) -> str:
-        """Return where the real time went, such as `90% in Index.add at index.py:12`."""
         samples = Counter(self._seconds_by_location.copy())  # the watchdog's thread may be adding one
         seconds_by_function: defaultdict[str, float] = defaultdict(float)
         hottest: dict[str, CodeLocation] = {}
@@ -227,5 +209,4 @@ class Budget:
 
 
 def convert_runs(runs: int) -> float:
-    """Return the nominal seconds of this many short runs."""
     return runs * _RUN_SECONDS

@@ -11,15 +11,7 @@
 Leaving the `with` block is a separate call, `EXIT`, so that other clients can run inside the block.
 
 Threads and asyncio tasks share this code, so its methods are coroutines. In a thread they never suspend, and
-one `send(None)` runs them to their end. `execution/` creates the clients, and calls `Client.call`.
-
-Terms:
-
-* A *member* is a method or attribute of the object. A *program* has the list of calls of each client.
-* Only one client runs at a time. A *scheduling point* is a place where the scheduler may switch to another.
-  `scheduler.step` is one, and code that runs under `run_traced(thread.trace_call, ...)` has many. Under
-  `run_traced(None, ...)` it has none.
-* A *replay* repeats the calls of a run one after another, to see whether that gives the same results.
+one `send(None)` runs them to their end.
 
 It is not known in advance which members need an event loop. So a client thread first calls each member
 directly. If the call turns out to need a loop, the client raises `NeedsLoop`. The test then starts again with
@@ -64,9 +56,7 @@ from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, run_traced
 
 _MAX_GENERATOR_ITEMS: Final = 1000
-"""A generator that a method returns is consumed up to this length."""
 _MAX_ITERATIONS: Final = 20
-"""An iteration over the object itself ends after this many items."""
 _COPIED: Final = (list, dict, set)
 
 _current_member: Final[ContextVar[str]] = ContextVar("current_member", default="")
@@ -82,8 +72,6 @@ class SetupBlockedError(DscheckError):
 
 
 class CallOutcome(NamedTuple):
-    """The result of a call, an immutable copy of it for comparisons, and its text for reports."""
-
     result: Any
     snapshot: Any
     text: str
@@ -93,10 +81,7 @@ class Client:
     """The state of one client. Its coroutines suspend only if the client is a task.
 
     Args:
-        instance: The shared object.
-        loop: The event loop of the run, if it has one.
         loop_members: For a client thread, the members that it calls in the loop. None for a task.
-        enters_contexts: Whether to enter the context managers that calls return.
         keeps_results: Whether some call takes an earlier result as an argument. If so, a returned context
             manager, such as a connection, is kept as the result and not entered. One from `contextlib` is
             entered in any case.
@@ -115,9 +100,7 @@ class Client:
         self._instance, self._loop, self._loop_members = instance, loop, loop_members
         self._enters_contexts, self._keeps_results = enters_contexts, keeps_results
         self.uncompared: set[str] = set()
-        """The classes and fields in its results whose data is not compared."""
         self.ids: set[str] = set()
-        """The fields in its results that are named like ids, and so are compared up to a renaming."""
         self._last_result: Any = LAST
         """The value that is passed for the argument `LAST`. It is `LAST` itself before the first result."""
         self._exits: dict[int, tuple[str, Callable[[], Any]]] = {}
@@ -138,11 +121,7 @@ class Client:
             self.thread.scheduler.step(self.thread)
 
     async def call(self, index: int, call: MethodCall, *, exits_at_once: bool) -> CallOutcome:
-        """Make the call with this index in the client's program, or leave the context that it entered.
-
-        An `EXIT` has the same `index` as the call that entered. With `exits_at_once`, a context manager that
-        the call enters is left within the same call.
-        """
+        """Make the call with this index in the client's program, or leave the context that it entered."""
         if call[0] == EXIT:
             # In a replay, the matching call may have entered nothing.
             name, leave = self._exits.pop(index, (EXIT, lambda: None))
@@ -166,7 +145,7 @@ class Client:
         current_inputs.set(CallInputs("setup"))  # the same random values in every run
         self._keeps_results = any(map(takes_result, calls))
         for call in calls:
-            self.thread.scheduler.note_progress()  # restarts the counts that detect endless loops
+            self.thread.scheduler.note_progress()
             if call[0] == PASS_TIME:
                 clock.now += call[1]
                 continue
@@ -226,9 +205,7 @@ class Client:
         """Return the result of a call, and the context manager that it came from, if any."""
         name, arguments, keywords = split_call(call)
         if self._last_result is LAST and takes_result(call):
-            return LAST, None  # the client has no result to pass yet
-        # Some names stand for statements: ITERATE for `for _ in obj`, AWAIT for `await obj`, a name that ends
-        # in SETTER for an assignment to a property, and ENTER for `with obj`.
+            return LAST, None
         if name == ITERATE:
             return self._iterate(), None
         if name == AWAIT:
@@ -276,7 +253,6 @@ class Client:
         return run_traced(None, deepcopy, argument) if is_among(type(argument), _COPIED) else argument
 
     def _should_enter(self, result: Any) -> bool:
-        """Return whether a result is a context manager, written in Python, that the client enters."""
         cls = type(result)
         enter = getattr(cls, "__aenter__", None) or getattr(cls, "__enter__", None)
         if not self._enters_contexts or not inspect.isfunction(enter) or result is self._instance:
@@ -304,7 +280,6 @@ def _is_in_loop() -> bool:
 
 
 def _require_loop() -> None:
-    """Raise NeedsLoop if a client thread is making a call outside the event loop."""
     if _current_member.get() and not _is_in_loop():
         raise NeedsLoop(_current_member.get())
 

@@ -84,5 +84,4 @@ def _format_acceptance(findings: Findings, limit: int) -> Iterator[str]:
 
 
 def _quote(outcome: RaceOutcome) -> str:
-    """Return the text of an outcome as a Python literal in double quotes."""
     return json.dumps(str(outcome), ensure_ascii=False)

@@ -7,12 +7,7 @@ This race shows in no result, only in `total`. But a final value, such as a coun
 depend on how the calls overlapped. So it is compared with those of sequential runs only if the run had the
 pattern of a lost update: one thread or task reads the attribute, another writes it, and the first writes it.
 
-`ProgramChecker` gets the values from `read_public_data`, and the pattern from `find_lost_updates`. Then
-`add_final_read` turns the value into one more call. The check then looks for a sequential order of the calls
-that gives all the recorded results, including that one.
-
-An *actor* is a thread or a task. An `ExecutedLine` is a line that an actor ran, with its accesses as pairs of
-an attribute's name and whether it was written. A `Program` has the list of calls of each client.
+The value then becomes the result of one more call, which a sequential order must reproduce like the others.
 """
 
 from __future__ import annotations
@@ -35,20 +30,12 @@ _STATISTIC: Final = re.compile(
 _MAPPINGS: Final = (dict, defaultdict, OrderedDict, Counter)
 _SEQUENCES: Final = (str, bytes, list, tuple, deque, set, frozenset)
 _MAX_ITEMS: Final = 20
-"""A container with more items than this is not compared."""
 
 
 @dataclass(frozen=True)
 class FinalValue:
-    """The value of an attribute after all calls."""
-
     snapshot: Any
-    """An immutable copy for comparisons: a pair of the class name and the contents, as `("builtins.int", 2)`.
-
-    The contents of a container are the snapshots of its items. A mapping's item is a pair of two snapshots.
-    """
     text: str = field(compare=False)
-    """The value as it is shown in a report."""
     is_mapping: bool = False
 
 
@@ -63,7 +50,7 @@ class Unordered:
         return bool(_count_items(self.snapshot) == _count_items(other))
 
     def __hash__(self) -> int:
-        return hash(self.snapshot[0])  # the class name, which does not depend on the order
+        return hash(self.snapshot[0])
 
 
 def _count_items(snapshot: Any) -> Any:
@@ -114,10 +101,8 @@ def _is_plain(value: Any, depth: int = 2) -> bool:
 
 
 def is_statistic(name: str) -> bool:
-    """Return whether an attribute is named like a figure that is commonly approximate, such as `hits`.
-
-    A lost update of such an attribute does not fail the test.
-    """
+    """Return whether an attribute is named like an approximate figure, whose lost updates do not fail the
+    test."""
     return _STATISTIC.search(name) is not None
 
 
@@ -154,7 +139,6 @@ def find_lost_updates(lines: Sequence[ExecutedLine], mappings: Container[str] = 
 def add_final_read(
     program: Program, operations: Sequence[CallRecord], name: str, final: FinalValue
 ) -> list[CallRecord]:
-    """Return completed operations, followed by the first client's read of an attribute."""
     event = 2 * len(operations)  # each call had two events: its invocation and its completion
     time = max(call.end_time for call in operations)
     read = CallRecord(

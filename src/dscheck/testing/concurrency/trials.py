@@ -1,21 +1,17 @@
 """The driver of a concurrency test: turns a function that returns an object into a pytest test.
 
-`build_test` is the entry point, which `@linearizable` and its siblings call. The test runs *programs*, each a
-list of calls for each client, under many schedules. For a cache with `put` and `get`, it runs in this order:
+For a cache with `put` and `get`, the stages are:
 
 1. The programs of the user's `@example`s.
-2. The *enumeration*: `put` against `put`, `put` against `get`, and so on, mostly with one preemption, in many
+2. The enumeration: `put` against `put`, `put` against `get`, and so on, mostly with one preemption, in many
    states of the cache. This gets most of the budget.
-3. Each *member* (a method, property or operator) against itself, with more preemptions.
+3. Each member against itself, with more preemptions.
 4. Larger programs that Hypothesis generates.
 
 A *phase* is one kind of client: threads, or asyncio tasks. An object with both plain and `async` methods may
 get both phases in each of these stages.
 
-The search goes on after a violation, so that it hides no other. At the end, the violations are shrunk and
-raised as `CheckFailed`. A pass prints what was checked (see `accounting`). Budgets count work
-rather than time, so that a test repeats exactly: each run and each step has a fixed cost in seconds. `Work`
-adds up these costs. It also has a generous limit on real time, at which it raises `OutOfTime`.
+The search goes on after a violation, so that it hides no other. The violations are shrunk at the end.
 """
 
 from __future__ import annotations
@@ -85,7 +81,6 @@ _DEFAULT_SECONDS: Final = 7.0
 _USUAL_MEMBERS: Final = 12
 """With more members, the default budget grows in proportion."""
 _MAX_DEFAULT_SECONDS: Final = 17.5
-"""The default budget is never raised beyond this."""
 _SIZED_SECONDS: Final = 300.0
 """The default budget of a test that sets the size of its search, by `settings` or `schedules`."""
 _MIN_PROGRAMS: Final = 20
@@ -106,7 +101,6 @@ _THREADS_ADVICE: Final = (
 SUMMARY_ATTRIBUTE: Final = "dscheck_summary"
 """The attribute of a test function that holds the account of its last pass, for the pytest plugin."""
 EXAMPLES_ATTRIBUTE: Final = "dscheck_examples"
-"""The attribute of a test function in which `example` stores programs."""
 
 
 class _Abort(ControlFlow):
@@ -114,14 +108,11 @@ class _Abort(ControlFlow):
 
 
 class _Phase(NamedTuple):
-    """A part of a test, with one kind of clients."""
-
     are_tasks: bool
     members: list[str]
 
 
 def build_test(criterion: Criterion, test: Test, options: Options) -> Test:
-    """Return the concurrency test that replaces `test`, a function that returns the object to test."""
     validate_options(options)
     check_strictness(strict=options.get("strict", False), allow_vacuous=options.get("allow_vacuous", False))
     accepted = [parse_outcome(entry) for entry in options.get("accept", ())]
@@ -149,8 +140,6 @@ def build_test(criterion: Criterion, test: Test, options: Options) -> Test:
 
 
 class _TestRunner:
-    """The state of one execution of a concurrency test."""
-
     def __init__(
         self,
         criterion: Criterion,
@@ -160,14 +149,12 @@ class _TestRunner:
         accepted: Sequence[RaceOutcome],
     ) -> None:
         options = self._options = DEFAULT_OPTIONS | given_options
-        # A test is *sized* if the user has set the size of the search, in the options or by a Hypothesis
-        # profile with more than its default of 100 examples. The usual budget should not cut such a search
-        # short.
+        # If the user has set the size of the search, in the options or by a Hypothesis profile with more than
+        # its default of 100 examples, the usual budget should not cut it short.
         is_sized = given_options.keys() & {"settings", "schedules"} or settings().max_examples > 100
         self._seconds = options.get("seconds", _SIZED_SECONDS if is_sized else _DEFAULT_SECONDS)
         subject.work.limit_time(self._seconds)
         self._coverage: list[Coverage] = []
-        # Whether the budget or the time limit ended the search early.
         self._was_cut = False
         self._subject, self._is_async_test = subject, inspect.iscoroutinefunction(test)
         self._id = "".join(
@@ -180,10 +167,8 @@ class _TestRunner:
         if first is None:
             raise DscheckError(f"{test.__name__} returned None: return the object that the clients share")
         create_instance(subject, partial(self._examine, first))
-        # With `enters_contexts`, a client enters and leaves a context manager that a call returns.
         subject.may_cancel, subject.enters_contexts = options["cancel"], "spec" not in options
         self._calls = CallStrategies(self._members, options["arguments"])
-        """For each member, a Hypothesis strategy and a few sample calls, or the reason why it is skipped."""
         # A member that cannot be called is an error if the user named the members, or if no other is left.
         for name, reason in self._calls.skipped.items():
             if options["methods"] or not self._calls.by_member:
@@ -227,19 +212,16 @@ class _TestRunner:
             instance, options["methods"], options["exclude"], is_awaited=subject.is_awaited
         )
         if "spec" in options:
-            # A member is *implicit* if it is an iteration, an in-place operator or a setter that `methods`
-            # does not name. A specification has no functions for these.
+            # A specification has no functions for implicit members.
             self._members = {name: member for name, member in self._members.items() if not member.is_implicit}
         elif not options["methods"]:
-            # By default, the final values of public attributes are checked for lost updates too. Setting this
-            # list, even to an empty one, turns that check on for the attributes that are not in it.
+            # Even an empty list turns on the check of final values.
             subject.ignored_attributes = options["exclude"]
         if "spec" in options and not options["methods"] and len(self._members) > 1:
             self._members.pop(ENTER, None)  # a specification has no such function
         subject.loop_members = {name for name, member in self._members.items() if member.is_async}
 
     def run(self, examples: Sequence[Program]) -> str | CheckFailed:
-        """Run the test, and return its account as text, or its failure."""
         self._validate_examples(examples)
         findings = self._findings
         for entry in findings.accepted:
@@ -260,8 +242,6 @@ class _TestRunner:
 
     def _search(self, examples: Sequence[Program]) -> tuple[list[_Phase], str]:
         """Run the stages. Return the phases, and the reason if the search of a failing test ended early."""
-        # The test starts again when a run shows that a member needs an event loop, or that a value in a
-        # result differs between equal runs, and so must be masked.
         while True:
             phases = self._plan_phases()
             try:
@@ -338,14 +318,11 @@ class _TestRunner:
                 raise DscheckError(f"{self._name} has no {name}: the @example is out of date")
 
     def _run_stages(self, phases: Sequence[_Phase], examples: Sequence[Program]) -> None:
-        """Run the four stages of the module docstring."""
         for phase in phases:
             self._check_examples(phase, examples, self._seconds / len(phases))
         self._coverage = list(self._enumerate(phases))
         reserve = self._seconds * (1 - _PAIRS_SHARE)  # a slow object may have overrun the budget
         self._budget = Budget(self._subject.work, max(self._budget.remaining, reserve))
-        # Stage 3 gets half of the rest. In stage 4, each phase gets an equal part of what is left at its
-        # start.
         share = self._budget.remaining / 2 / len(phases)
         for phase in phases:
             self._check_self_pairs(phase, share)
@@ -355,7 +332,7 @@ class _TestRunner:
     def _plan_phases(self) -> list[_Phase]:
         """Decide whether tasks, threads, or first tasks and then threads share the object.
 
-        The first row that applies decides. A *loop member* needs an event loop, and a *plain* one does not.
+        The first row that applies decides. A loop member needs an event loop, and a plain one does not.
 
             the test or the object                phases
             the test is `async def`               tasks, as the user has declared
@@ -365,8 +342,7 @@ class _TestRunner:
             has asyncio parts, or `cancel=True`   tasks, since it is meant for one event loop
             otherwise                             tasks, then threads with the plain members
 
-        A plain attribute or property does not count as a method: its `function` is None. A thread that calls
-        a loop member hands the call over to the event loop.
+        A plain attribute or property does not count as a method.
         """
         names, composition = list(self._calls.by_member), self._composition
         plain = [name for name in names if name not in self._subject.loop_members]
@@ -374,7 +350,7 @@ class _TestRunner:
         if not self._is_async_test and not self._subject.loop_members:
             return [_Phase(are_tasks=False, members=names)]
         if not self._is_async_test and any(self._members[name].function for name in plain):
-            if composition.has_thread_lock:  # it is meant for threads too
+            if composition.has_thread_lock:
                 return [tasks, _Phase(are_tasks=False, members=names)]
             is_bound_to_loop = composition.has_asyncio_parts or self._options["cancel"]
             if not is_bound_to_loop:
@@ -403,11 +379,7 @@ class _TestRunner:
         phase.members[:] = [name for name in phase.members if name in self._calls.by_member]
 
     def _check_examples(self, phase: _Phase, examples: Sequence[Program], seconds: float) -> None:
-        """Check the user's `@example` programs.
-
-        `max_single` is a higher limit for the schedules with one preemption. `check_as_pair` adds the
-        schedules that the enumeration would try, so that an example which it printed fails again.
-        """
+        """Check the user's `@example` programs."""
         self._enter(phase)
         schedules, work = self._options["schedules"], self._subject.work
         more_schedules = schedules * _SINGLE_PREEMPTION_FACTOR
@@ -434,9 +406,8 @@ class _TestRunner:
         """Run the enumeration. It gets at most as many runs as generated programs may have."""
         self._enter(phase)
         options, examples = self._options, self._calls.examples
-        # `warm_up` runs two clients that each make the member's simplest call, and checks that the results
-        # repeat. If they do not, only an attribute that the user did not name is skipped, and only if another
-        # member remains.
+        # If a member's results do not repeat, it is skipped only if it is an attribute that the user did not
+        # name, and another member remains.
         for name in list(phase.members):
             try:
                 self._checker.warm_up([[examples[name][0]]] * 2)
@@ -448,15 +419,11 @@ class _TestRunner:
         runs = options["schedules"] * (options.get("settings") or settings()).max_examples
         search = PairSearch(self._subject, self._checker, self._calls, phase.members, options["calls"])
         work, extension = self._subject.work, max(self._seconds / 2, _MIN_EXTENSION_SECONDS)
-        # `convert_runs` gives the nominal seconds of that many runs. The search uses the second, longer
-        # budget while too little has run for a verdict. It calls `_raise_budget` if most pairs are still
-        # uncovered at the end.
         budget = Budget(work, min(seconds, convert_runs(runs)))
         self._enter(phase, search.shrink)
         return search.run(budget, Budget(work, budget.remaining + extension), self._raise_budget)
 
     def _check_self_pairs(self, phase: _Phase, seconds: float) -> None:
-        """Check each member against itself, with more preemptions."""
         self._enter(phase)
         schedules = self._options["schedules"]
         for name in phase.members:
@@ -527,13 +494,7 @@ class _TestRunner:
             self._was_cut = True
 
     def _redo_lazy_initialization(self, phases: Sequence[_Phase]) -> None:
-        """Leave the lazily initialized globals initialized, because code after the test may rely on them.
-
-        During the search, `module_state` undoes an assignment such as `if _pool is None: _pool = Pool()`
-        after each run, so that every schedule can test it for a race. `stop_undoing` returns programs that
-        make these assignments again: under True for tasks, and under False for threads. An empty `Choices` is
-        the default schedule.
-        """
+        """Make the undone first uses again, because code after the test may rely on them."""
         programs = self._subject.scope.module_state.stop_undoing()
         for phase in phases:
             self._enter(phase)
@@ -542,7 +503,6 @@ class _TestRunner:
 
 
 def _import_traced(module: str | ModuleType) -> str:
-    """Return the name of a module of `trace`, after importing it."""
     with suppress(ImportError, ValueError, TypeError, AttributeError):
         return (module if isinstance(module, ModuleType) else import_module(module)).__name__
     raise DscheckError(f"trace= names {module!r}, which cannot be imported: give the name of a module")

@@ -4,26 +4,7 @@
     left out  the guards of release (the adapter never said whether it allows them)
     checked   101 runs; 2,004 steps; 6,012 comparisons
 
-A *path* is one way through the code of a model's method, and a *transition* is one step from one state.
-`measure_shares` gives the first row. `account_for_cover` lists the parts of the model that no run took, and
-`account_for_comparison` what the adapter did not let the test compare.
-
-Most omissions are only listed. Those with `may_hide_violation`, and every `Doubt`, make the verdict
-undecided. With `--strict`, so does every other omission, unless it is `ignored`, that is, left out on
-purpose.
-
-The inputs are:
-
-* The `walker` steps through the model. Its `methods` are the names of the actions and message handlers, and
-  its `faults` are those that the test may inject.
-* The `cover` plans the runs, and has the sets `taken_...` of what they took. Its `paths` and `actions` are
-  those that a search of the model has found. Its budget is the number of steps of all runs together.
-* `cover.search.first` is the breadth-first part of that search. It is *cut* if a limit stops it. The search
-  `is_complete` if it expanded every state within the user's depth limit, and `is_exhaustive` if it found
-  every reachable path, at any depth.
-* The `comparison` counts what was compared with the implementation after each step. The *adapter* is the
-  user's code that runs the steps on the implementation and reports its variables. It may also report whether
-  the implementation allows a step, which is compared with the model's guard. The `driver` calls the adapter.
+Most omissions are only listed. An action that is reachable but was not taken makes the verdict undecided.
 """
 
 from __future__ import annotations
@@ -46,8 +27,6 @@ _LISTED_NAMES: Final = 8
 
 @dataclass(frozen=True)
 class Share:
-    """How many actions, paths or transitions the runs took."""
-
     kind: str
     covered: int
     total: int
@@ -64,7 +43,6 @@ class Share:
 
 
 def measure_shares(walker: ModelWalker, cover: Cover) -> tuple[Share, ...]:
-    """Return the shares of actions, paths and transitions. Handlers and faults count as actions."""
     search = cover.search
     actions = cover.actions.keys() | cover.taken_actions
     faults = [fault for fault in list_possible_faults(walker) if fault in walker.faults]
@@ -81,7 +59,6 @@ def measure_shares(walker: ModelWalker, cover: Cover) -> tuple[Share, ...]:
 
 
 def account_for_cover(walker: ModelWalker, cover: Cover) -> Account:
-    """Return the account of the parts of the model that the runs left out."""
     depth = cover.options.depth
     omissions = (*_find_missed_actions(walker, cover), *_find_missed_share(walker, cover))
     return Account(
@@ -93,8 +70,7 @@ def account_for_cover(walker: ModelWalker, cover: Cover) -> Account:
 def _find_missed_actions(walker: ModelWalker, cover: Cover) -> Iterator[Omission]:
     """Yield the actions that no run took. One that is known to be reachable makes the verdict undecided."""
     options, search = cover.options, cover.search
-    # `call` is the action's nearest path, and its witness is a state from which that path can be taken. A run
-    # needs the steps to that state, and one more for the action.
+    # A run needs the steps to the witness of the action's nearest path, and one more for the action.
     for name, call in cover.actions.items():
         if name not in cover.taken_actions:
             length = len(search.witnesses[call].walk().calls) + 1
@@ -114,10 +90,8 @@ def _find_missed_actions(walker: ModelWalker, cover: Cover) -> Iterator[Omission
 
 
 def _find_missed_share(walker: ModelWalker, cover: Cover) -> Iterator[Omission]:
-    """Yield what is missing of the paths or the transitions, whichever the user chose to cover."""
     options = cover.options
     share = measure_shares(walker, cover)[COVER_KINDS.index(options.kind)]
-    # `_find_missed_actions` reports the actions.
     if options.kind == "actions":
         return
     if missed := share.total - share.covered:
@@ -146,13 +120,11 @@ def _find_unused_parts(walker: ModelWalker) -> Iterator[Omission]:
 
 
 def list_possible_faults(walker: ModelWalker) -> list[str]:
-    """Return the faults that the model enables. A partition can heal if it can happen."""
     layout = walker.model.layout
     return [fault for fault in FAULTS if can_happen(layout, "partition" if fault == "heal" else fault)]
 
 
 def account_for_comparison(comparison: Comparison) -> Account:
-    """Return the account of what was compared, and of the variables and guards that were not."""
     walker, counts = comparison.walker, comparison.counts
     # A model counts its faults in variables, in order to bound them. An implementation has no such variables.
     # Nor does it have those that record sharing and the order of keys.
@@ -163,8 +135,6 @@ def account_for_comparison(comparison: Comparison) -> Account:
         for name in walker.decode_variables(walker.initial[0])
         if name not in {*comparison.compared, *built_in}
     ]
-    # `SENT` is a pseudo-variable with the messages that the last step sent. It is expected only if the model
-    # has message handlers.
     if walker.model.declared("receive") and SENT not in comparison.compared:
         uncompared.insert(0, SENT)
     left_out = (
@@ -172,7 +142,6 @@ def account_for_comparison(comparison: Comparison) -> Account:
         if uncompared
         else []
     )
-    # `compared` has, for each variable, the number of steps after which the adapter reported it.
     if sometimes_missing := [name for name, count in comparison.compared.items() if count < counts["step"]]:
         missing = counts["step"] - min(comparison.compared.values())
         reason = (
@@ -180,7 +149,6 @@ def account_for_comparison(comparison: Comparison) -> Account:
         )
         remedy = "return the same variables every time, also if they are null, zero or empty"
         # A JSON encoder may omit an empty value, which is just where the implementation may be wrong.
-        # `may_drop_variables` is true for an adapter that is a separate program, and so replies in JSON.
         is_doubt = comparison.driver.may_drop_variables
         left_out.append(
             Omission(
@@ -201,7 +169,6 @@ def account_for_comparison(comparison: Comparison) -> Account:
 
 
 def _find_untested(comparison: Comparison) -> Iterator[Doubt]:
-    """Yield the reason, if any, why the test could hardly have found a mismatch."""
     if not comparison.counts["step"]:
         yield Doubt(
             "no step was taken",

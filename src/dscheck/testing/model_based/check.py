@@ -1,23 +1,11 @@
 """Runs a conformance test: drives an implementation along runs of a model, and compares their states.
 
-`check_conformance` first tries a *cover*, a few runs that are chosen to take every action, code path or
-transition of the model. Random runs follow. A mismatch is shrunk to a short run:
+The runs of a cover come first, and random runs follow. A mismatch is shrunk to a short run:
 
     Adapter differs from Lock after 2 steps
       1  acquire(c1)
       2  release(c1)
          holder = 'c1' in Adapter, but None in the model
-
-Terms:
-
-* A `Walk` is a run of the model: `calls[i]` is the step from `states[i]` to `states[i + 1]`. A call's `tree`
-  is the number of its method with its arguments.
-* The *adapter* is the user's code that performs a step in the implementation, and returns its state.
-* A *guard* is the condition under which a step is enabled. An adapter may also report which steps the
-  implementation allows. `driver.guards` has the kinds of step for which it does, such as "action".
-* A mismatch's `kind` is a phrase for the headline, such as "differs from". HANGS means that no reply came.
-* An `Account` lists what a test exercised, assumed and left out. It yields "holds" unless it has an
-  `obstacle`, a reason for doubt.
 """
 
 from __future__ import annotations
@@ -49,12 +37,8 @@ def check_conformance(
     """Test an implementation.
 
     Args:
-        walker: Steps through the model.
-        driver: Performs steps in the implementation, through the user's adapter.
-        options: What to cover, and the limits.
         search: Generates the random runs: with Hypothesis in `conforms`, or from a seed in the command.
-        strictness: An account without entries. It only carries the options `--strict` and `--allow-vacuous`,
-            which decide which entries are obstacles.
+        strictness: An account without entries, which carries the options `--strict` and `--allow-vacuous`.
 
     Raises:
         NeedsPrecision: If the caller must repeat the test with a more precise model.
@@ -72,7 +56,7 @@ def check_conformance(
         mismatch = next(filter(None, map(comparison.run, cover.generate_runs())), None)
         mismatch = mismatch or search(walker, length, compare)
     except ProtocolError as error:
-        if not comparison.position.calls:  # `position` is the current walk, up to the step in progress
+        if not comparison.position.calls:
             raise
         steps = (line.text for line in format_trace(walker.build_trace(comparison.position)))
         raise ProtocolError(*error.format_lines(), "", "the run so far:", *steps) from None

@@ -4,22 +4,15 @@
     def tick(self):
         self.n = 0 if self.n == 2 else self.n + 1
 
-This model has one action, and three *transitions* (steps from a particular state): from 0, from 1 and from 2.
-A *path* is one way through a method, identified by its arguments, the values that it read and its choices.
-Here each transition is its own path, but if the model had a second variable that `tick` does not read, there
-would be more transitions and the same three paths. A single run of three steps covers all of this.
+This model has one action, and three transitions: from 0, from 1 and from 2. Here each transition is its own
+path, but if the model had a second variable that `tick` does not read, there would be more transitions and
+the same three paths. A single run of three steps covers all of this.
 
-`Cover.generate_runs` is the entry point. Each run takes a shortest way to an uncovered item, and goes on
-while more uncovered items are near. Actions come first, then paths, then transitions, so a small budget is
-spent on what matters most. In the code, a path is a `Call`, a run is a `Walk`, and a path's *witness* is a
-state from which it can be taken. A witness has a `walk()` that leads to it, in `depth` steps.
+Each run takes a shortest way to an uncovered item, and goes on while more uncovered items are near. Actions
+come first, then paths, then transitions, so a small budget is spent on what matters most.
 
-The witnesses come from `PathSearch`. Its `first` search is breadth-first from the initial states. If that is
-*cut*, which means stopped by a limit, smaller searches go on from deeper states.
-
-A path that ends at a false guard is *disabled*. The *adapter* is the user's code that runs the steps on an
-implementation. If it can check guards, it also tests in each state of a run that the implementation refuses
-what the model disables. So a disabled path is covered by merely visiting a state that has it.
+An adapter that can check guards is tested in each state of a run on what the model disables. So a disabled
+path is covered by merely visiting a state that has it.
 """
 
 from __future__ import annotations
@@ -49,8 +42,6 @@ _LOOKAHEAD_STATES: Final = 12
 
 @dataclass(frozen=True, kw_only=True)
 class CoverOptions:
-    """What to cover, and the limits."""
-
     kind: CoverKind
     budget: int
     """The steps of all runs together. It also limits the search."""
@@ -69,10 +60,7 @@ class CoverOptions:
     Runs to paths may then be twice as long, if the first search is cut before depth `length`.
     """
     guards: Collection[Guard] = ()
-    """The kinds of guard that the adapter can check: of actions, of handlers, or of choices.
-
-    The paths that such a guard disables are to be covered too.
-    """
+    """The kinds of guard that the adapter can check. The paths that these disable are to be covered too."""
 
     def __post_init__(self) -> None:
         if self.kind not in COVER_KINDS:
@@ -84,8 +72,6 @@ class CoverOptions:
 
 
 class Cover:
-    """Generates the runs of a cover, and counts what they and any other runs have covered."""
-
     def __init__(self, walker: ModelWalker, options: CoverOptions) -> None:
         self._walker, self.options = walker, options
         max_states = max(_MIN_STATES, _STATES_PER_STEP * options.budget)
@@ -124,14 +110,12 @@ class Cover:
         self._add_state(walk.states[len(calls)])
 
     def _add_state(self, state: StateKey) -> None:
-        """Count the disabled paths of a state as covered: the adapter's guards are checked in each state."""
         if self.options.guards and state not in self._visited:
             self._visited.add(state)
             guarded = self._walker.list_guarded(state, self.options.guards)
             self.taken_paths.update(call for call in guarded if not call.is_enabled)
 
     def generate_runs(self) -> Iterator[Walk]:
-        """Yield the runs, and count each as covered."""
         options = self.options
         for walk in self._walk_to_actions():
             is_too_deep = options.depth is not None and len(walk.calls) > options.depth
@@ -204,7 +188,6 @@ class Cover:
     # -- their continuations
 
     def _continue_and_charge(self, walk: Walk) -> Walk:
-        """Extend a walk to nearby uncovered items, and charge it to the budget."""
         self.add(walk)
         self.spent += RESET_STEPS
         length = DEFAULT_LENGTH if self.max_length is None else self.max_length
@@ -234,7 +217,6 @@ class Cover:
         return ()
 
     def _select_uncovered(self, state: StateKey, calls: Iterable[Call]) -> Call | None:
-        """Return a call that covers a new action, else a new path, else a new transition."""
         options = self.options
         uncovered = [call for call in calls if (state, call) not in self.taken_transitions]
         new_paths = [call for call in uncovered if call not in self.taken_paths]

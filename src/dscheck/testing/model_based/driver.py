@@ -1,7 +1,6 @@
 """Drivers, which perform a model's steps in an implementation, and the comparison of the two along a run.
 
-The user writes an *adapter*, a Python class or a program, that translates steps into calls of the
-implementation. A `Driver` connects to it. For a run of the model (a `Walk`), `Comparison.run` does this:
+For each walk, `Comparison.run` does this, and returns the first difference as a `Mismatch`:
 
     driver.open_run(start)        a new implementation in the initial state
     driver.step(acquire(c1))
@@ -9,17 +8,6 @@ implementation. A `Driver` connects to it. For a run of the model (a `Walk`), `C
     driver.allows(acquire(c2))    False, which must match the model's guard (optional)
     driver.step(release(c1))
     ...
-
-The first difference is returned as a `Mismatch`, which `Comparison.shrink` then shortens.
-
-Terms:
-
-* A `Call` is one step of the model, with its arguments and choices. `call.footprint.run.sent` lists the
-  messages that the model sends in it.
-* A `StateKey` is an encoded state of the model. In a `Walk`, `calls[i]` leads from `states[i]` to `states[i +
-  1]`. The `ModelWalker` builds walks, and decodes states.
-* A *guard* is the condition under which the model enables a step. Its kinds (`Guard`) are "action" for taking
-  an action, "receive" for accepting a message, and "choice" for one choice within a step.
 """
 
 from __future__ import annotations
@@ -69,7 +57,6 @@ class Driver(ABC):
     """The connection to an adapter. Its methods may raise DriverError."""
 
     name: str
-    """The name of the adapter, for reports."""
     guards: Collection[Guard]
     """The kinds of guard for which the adapter can report whether the implementation allows a step."""
     may_drop_variables = False
@@ -108,17 +95,12 @@ class Driver(ABC):
 
 @dataclass(frozen=True)
 class Mismatch:
-    """The implementation fails at the end of a walk."""
-
     walk: Walk
     kind: str
-    """DIFFERS, CRASHED or HANGS."""
     details: Sequence[str]
 
 
 class Comparison:
-    """Drives an implementation along walks, and counts what was compared."""
-
     def __init__(self, walker: ModelWalker, driver: Driver) -> None:
         self.walker, self.driver = walker, driver
         self.counts: Counter[str] = Counter()
@@ -133,7 +115,6 @@ class Comparison:
         self._previous: Mapping[str, Any] = {}
         """The model's values of the variables that were compared last."""
         self._answers: set[bool] = set()
-        """The different answers that `allows` has given so far."""
         self._passed_starts: set[StateKey] = set()
         """The initial states in which the implementation has matched the model."""
         self.position = Walk(())
@@ -143,7 +124,6 @@ class Comparison:
         """
 
     def run(self, walk: Walk) -> Mismatch | None:
-        """Return the first mismatch along a walk, or None."""
         self.counts["run"] += 1
         length = 0
         try:
@@ -204,7 +184,6 @@ class Comparison:
     def _compare_variables(
         self, actual: Mapping[str, Any], state: StateKey, call: Call | None
     ) -> Iterator[str]:
-        """Yield a line for each variable whose value differs from the model's."""
         driver, expected = self.driver, self.walker.decode_variables(state)
         for variable, value in actual.items():
             if variable == SENT:
@@ -233,7 +212,6 @@ class Comparison:
             yield f"the model sent {self.driver.format(expected)}"
 
     def _query_allows(self, state: StateKey) -> dict[Call, bool]:
-        """Call `allows` for the steps of a state, enabled or not, and return the answers other than None."""
         calls = self.walker.list_guarded(state, self.driver.guards) if self.driver.guards else ()
         answers = {call: self.driver.allows(call) for call in calls}
         for call, answer in answers.items():
@@ -241,7 +219,6 @@ class Comparison:
         return {call: answer for call, answer in answers.items() if answer is not None}
 
     def _compare_guards(self, answers: Mapping[Call, bool]) -> Iterator[str]:
-        """Yield a line for each step on which the adapter's `allows` and the model disagree."""
         name = self.driver.name
         for call, answer in answers.items():
             if answer != call.is_enabled:

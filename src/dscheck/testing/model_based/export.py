@@ -1,9 +1,7 @@
 """Writes runs that cover a model to files in the Informal Trace Format, for another tool's test driver.
 
-The files are `run-1.itf.json`, `run-2.itf.json` and so on. Together, the runs form a *cover*: they take every
-action, every path through an action, or every transition of the model, as `options.kind` selects. A
-conformance test, which compares an implementation with the model, performs the same runs before its random
-ones.
+The files are `run-1.itf.json`, `run-2.itf.json` and so on. A conformance test performs the same runs before
+its random ones.
 """
 
 from __future__ import annotations
@@ -29,13 +27,7 @@ RUN_FILE: Final = re.compile(r"run-\d+\.itf\.json")
 def export_runs(walker: ModelWalker, options: CoverOptions, folder: Path, strictness: Account) -> Conformance:
     """Write a file for each run, in place of the folder's earlier ones. No implementation is tested.
 
-    The verdict is "holds" unless the *account*, which lists what the runs cover and leave out, has a reason
-    against it. The first such reason is its `obstacle`.
-
-    Args:
-        walker: computes the model's steps. A *walk* is one run, and its `calls` are its steps.
-        strictness: an account with only the user's options `strict` and `allow_vacuous`, which decide
-            what counts as such a reason.
+    `strictness` is an account with only the options `strict` and `allow_vacuous`.
     """
     model, cover = walker.model, Cover(walker, options)
     walks = list(cover.generate_runs())

@@ -6,9 +6,6 @@
 (True, False, False)
 
 A node or a member of an enum becomes its name. A record becomes an object, and a message also has `@type`.
-
-An *adapter* is the program through which a conformance test drives an implementation. A *record* is a value
-with named fields, such as a dataclass. `Items` is the form in which a state holds a list or a deque.
 """
 
 from __future__ import annotations
@@ -44,7 +41,6 @@ def to_json(value: Any) -> Any:
 
 
 def _list_parts(value: Any) -> Mapping[str, Any] | None:
-    """Return the fields of a dict, record or message, which is an object in JSON; otherwise None."""
     if isinstance(value, dict):
         return {_format_key(key): entry for key, entry in value.items()}
     fields = list_fields(value)

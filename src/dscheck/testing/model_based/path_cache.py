@@ -1,9 +1,7 @@
 """Finds the path that a method takes in a state, and runs the Python code only once for each path.
 
-An *instance* is a method or fault with fixed arguments, and `tree` is its index in `System.instances`. Each
-way through it has a *footprint*: what it read (its *observations*), chose and wrote. A test that covers paths
-must know which one each step took, but the engine reports only the next state. So the cache keeps a decision
-tree of its own for each instance. For `acquire(c1)`:
+A test that covers paths must know which one each step took, but the engine reports only the next state. So
+the cache keeps a decision tree of footprints for each instance. For `acquire(c1)`:
 
     observe holder -+- None   the footprint that writes holder = c1
                     +- c2     a disabled footprint
@@ -31,12 +29,9 @@ class _Branch:
 
 
 class PathCache:
-    """Finds the footprints of an instance in a state. Equal paths give the same list."""
-
     def __init__(self, system: System) -> None:
         self._system = system
         self.run_count = 0
-        """How often a method has been run."""
         self._roots: dict[int, _Branch | list[Footprint]] = {}
 
     def find(self, tree: int, state: State) -> list[Footprint]:
@@ -50,7 +45,6 @@ class PathCache:
         return self._learn(tree, state) if node is None else node
 
     def _learn(self, tree: int, state: State) -> list[Footprint]:
-        """Run an instance for each combination of choices, and add the footprints to its tree."""
         # The observations of all these runs with their results, in the order of their first use.
         observed: dict[int, tuple[Observation, int]] = {}
 

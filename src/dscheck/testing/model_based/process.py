@@ -22,7 +22,6 @@ _POLL_SECONDS: Final = 0.1
 _EXIT_SECONDS: Final = 2.0
 """How long a process has to exit by itself once a stream is closed."""
 _STDERR_BYTES: Final = 4096
-"""At most this much of the end of standard error is quoted in a report."""
 _STDERR_LINES: Final = 20
 
 
@@ -105,15 +104,12 @@ class LineProcess:
 
     @property
     def partial_line(self) -> bytes:
-        """Output that no newline has ended yet."""
         return bytes(self._buffer)
 
     def forget_stderr(self) -> None:
-        """Make `read_stderr` ignore what has been written so far."""
         self._stderr_start = os.fstat(self._stderr.fileno()).st_size
 
     def read_stderr(self) -> list[str]:
-        """Return the last lines of standard error since `forget_stderr`."""
         start = max(self._stderr_start, os.fstat(self._stderr.fileno()).st_size - _STDERR_BYTES)
         text = os.pread(self._stderr.fileno(), _STDERR_BYTES, start).decode(errors="replace")
         return [line.expandtabs(4) for line in text.splitlines() if line.strip()][-_STDERR_LINES:]

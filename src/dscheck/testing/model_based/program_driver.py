@@ -9,12 +9,6 @@
 A refused step, a crash or a hang raises `DriverError`, which is a finding about the implementation. An
 invalid reply raises `ProtocolError`, which is a mistake in the adapter. docs/implementations/conform.md has
 the protocol.
-
-A test has many *runs*, each a path through the model. For each, the caller enters `open_run`, and calls
-`step`, `read_state` and `allows` inside it. A `Call` is one step of the model: a method, its arguments, and
-the values that its calls of `choose` returned (`footprint.run.chosen`). A *guard* is a condition under which
-the model refuses an action, a message or a choice. `allows` finds out whether the implementation would pass
-a guard, without performing the step.
 """
 
 from __future__ import annotations
@@ -40,18 +34,15 @@ _EXPECTED: Final = {
     "state": '{"state": {"VARIABLE": VALUE, ...}}',
     "allows": '{"allows": true}, or with false or null',
 }
-"""The valid replies to each request."""
 
 
 class ProgramDriver(Driver):
     """Sends requests to one process for all runs, and starts another after a crash or a hang.
 
-    `guards` are the kinds of guard for which the adapter supports `allows`. `timeout` is the limit for each
-    reply, in seconds. `walker` decodes the states of the model.
+    `timeout` is the limit for each reply, in seconds.
     """
 
     may_drop_variables = True
-    """A variable may be missing from a state by accident, because JSON encoders can omit empty values."""
 
     def __init__(
         self, walker: ModelWalker, command: Sequence[str], timeout: float, guards: Collection[Guard]
@@ -59,13 +50,11 @@ class ProgramDriver(Driver):
         self.name = shorten(shlex.join(command), 60)
         self.guards = guards
         self.state_call = f"the state request to {self.name}"
-        """How messages refer to the source of the adapter's state."""
         self._walker, self._command, self._timeout = walker, command, timeout
         self._process: LineProcess | None = None
         self._has_stepped = False
 
     def close(self, *, wait: bool = True) -> None:
-        """End the process and its children."""
         process, self._process = self._process, None
         if process is not None:
             process.close(wait=wait)
@@ -107,17 +96,13 @@ class ProgramDriver(Driver):
         return state
 
     def allows(self, call: Call) -> bool | None:
-        """Return whether the implementation would pass the call's guard; None if the adapter does not know.
-
-        The choices are sent only if the guard is about them, and not about the step as a whole.
-        """
+        """The choices are sent only if the guard is about them, and not about the step as a whole."""
         choices = to_json(call.footprint.run.chosen) if call.guard == "choice" else []
         reply = self._request("allows", name=call.name, args=_encode_arguments(call), choices=choices)
         answer: bool | None = reply["allows"]
         return answer
 
     def matches(self, expected: Any, actual: Any) -> bool:
-        """Return whether the adapter's JSON value `actual` stands for the model's value `expected`."""
         return matches(expected, actual)
 
     def format(self, value: Any) -> str:
@@ -149,7 +134,6 @@ class ProgramDriver(Driver):
 
 
 def _encode_arguments(call: Call) -> Any:
-    """Return the field `args` of a request: the call's arguments by name."""
     return to_json(name_arguments(call.instance.kind, call.name, call.instance.source, call.args))
 
 

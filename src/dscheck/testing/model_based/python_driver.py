@@ -5,14 +5,7 @@
     its variables                    adapter.state()
     is acquire(c2) enabled?          adapter.allows("acquire", "c2")
 
-The *adapter* is the user's wrapper around the implementation. For each run of the model, the conformance test
-enters `open_run`, which creates an adapter. It calls `step` for each step, and compares the result of
-`read_state` with the model's variables by `matches`. With `allows`, it checks that the implementation refuses
-the same steps as the model.
-
-A `Call` is one step with its arguments and the values of its `choose` calls. Its `guard` says what may be
-refused: an action, the receipt of a message, or these choices of an otherwise enabled step. The `ModelWalker`
-generates the model's runs. *Plain* values are ordinary Python data, with each node replaced by its name.
+Each run has a new adapter. Its arguments are plain Python data, with each node replaced by its name.
 """
 
 from __future__ import annotations
@@ -42,14 +35,10 @@ _ALLOWS: Final[dict[Guard | None, str]] = {
     "receive": "allows_message",
     "choice": "allows_choice",
 }
-"""The adapter's optional method for each kind of guard."""
 _INITIAL: Final = "initial"
-"""The parameter of an adapter that gets the variables of the initial state."""
 
 
 class PythonDriver(Driver):
-    """Creates an adapter for each run, and calls its methods."""
-
     def __init__(self, model: Model, create: Callable[..., Any]) -> None:
         """`create` makes an adapter; usually it is a class. Raises DscheckError if a method is missing."""
         self.name = getattr(create, "__name__", type(create).__name__)
@@ -67,7 +56,6 @@ class PythonDriver(Driver):
             """The renamed steps of a catalogue model that the adapter has under their former names."""
             self._validate(model)
             self.guards = [guard for guard, method in _ALLOWS.items() if guard and self._has_hook(method)]
-            """The kinds of guard that the adapter can check."""
             if faults := [fault for fault in FAULTS if hasattr(self._adapter, fault)]:
                 self.walker = ModelWalker(model, faults)
 
@@ -144,7 +132,6 @@ class PythonDriver(Driver):
         return variables
 
     def allows(self, call: Call) -> bool | None:
-        """Return whether the implementation would take a step; None if the adapter leaves that open."""
         method = getattr(self._adapter, _ALLOWS[call.guard])
         args = call.plain_args  # the arguments, and then the values of `choose`
         if call.guard != "choice":
@@ -153,10 +140,7 @@ class PythonDriver(Driver):
         return None if answer is None else bool(answer)
 
     def matches(self, expected: Any, actual: Any) -> bool:
-        """Return whether the adapter's value `actual` equals the model's value `expected`.
-
-        `to_plain` leaves the nodes in a record, such as a dataclass. The second comparison covers those.
-        """
+        """`to_plain` leaves the nodes inside a record. The second comparison covers those."""
         return bool(actual == to_plain(expected) or _name_nodes(actual) == _name_nodes(expected))
 
     def format(self, value: Any) -> str:
@@ -198,7 +182,6 @@ class _BlockingAdapter:
         self._is_async = iscoroutinefunction(create) or any(map(iscoroutinefunction, members))
         """If so, plain methods run in the event loop too, because they may use it."""
         self._wrapped = self._call(partial(create, **keywords))
-        """The user's adapter itself."""
 
     def __getattr__(self, name: str) -> Any:
         member = getattr(self._wrapped, name)

@@ -1,9 +1,4 @@
-"""The result of a conformance test, and its reports.
-
-The test takes runs of a model, and has an *adapter*, a program of the user's, repeat their steps on the
-implementation. A *mismatch* is a step at which the implementation differs from the model. `report` builds the
-one tree of blocks from which both the text and the HTML page are made.
-"""
+"""The result of a conformance test, and its reports."""
 
 from __future__ import annotations
 
@@ -40,13 +35,10 @@ class Conformance(Outcome):
     """The names that the model and its members had in release 0.2.0, by their current names. The JSON
     lists them for programs that know the old names."""
     trace: Trace | None = None
-    """The steps of the model up to the mismatch."""
     reasons: tuple[str, ...] = ()
     """What went wrong at the end of the trace. Indented lines quote the adapter's standard error."""
     shares: tuple[Share, ...] = ()
-    """How many of the model's actions, paths and transitions the runs took."""
     account: Account = field(default_factory=Account)
-    """What was checked, assumed and left out."""
 
     def sentence(self) -> str:
         return self.headline
@@ -55,7 +47,6 @@ class Conformance(Outcome):
         steps = [] if self.trace is None else list(format_trace(self.trace))
         facts = [Fact("covered", "; ".join(map(str, self.shares)), "note")] if self.shares else []
         reasons = Preformatted([Line("plain", f"     {reason}") for reason in self.reasons])
-        # A page calls the function to draw the trace. The text report prints the `fallback` instead.
         evidence = Figure(
             lambda: render_block(reasons) + render_evidence(self.trace, None),
             fallback=[Preformatted(steps), reasons],
@@ -79,5 +70,4 @@ class Conformance(Outcome):
         return to_plain_json(data, self.former_names)
 
     def to_html(self) -> str:
-        """Return a page with the reasons and a sequence diagram of the trace."""
         return render_trace_page(self.report(), self.trace)

@@ -1,26 +1,14 @@
-"""Searches a model's states for a run to each *path*: each way through the code of each method.
+"""Searches a model's states for a witness of each path, with a run to it.
 
     @receive
     def on_vote(self, node, vote):
         if vote.term == node.term: ...
 
 A stale vote takes another path here than a current one, and may first be possible ten steps deep.
-`PathSearch` finds a *witness* for each such path: a state in which it is taken, with a run to that state.
-`cover` makes the test runs from them.
 
 The search is the engine's breadth-first search. The engine caches what methods do, and queries Python only if
 a method would read values that it has not read before. So each query shows a new path, and the state of the
-query is its witness. In the code, a path is a `Call`, and a run of the model is a `Walk`.
-
-Other terms:
-
-* A *method run* is one execution of a method in Python. Its *footprint* is what it read, chose and wrote.
-* An *instance* is a method with fixed arguments, such as `acquire(c1)`. Its number is called `tree`.
-* A path is *enabled* unless it ends at a false guard.
-* A search is *cut* if it ends at a limit. `report.stop` is then "states" or "depth", and otherwise
-  "exhausted" if no state is left.
-* A state is a list of integers. `trim_state` drops its trailing zeros, so that it stays equal when the model
-  gets more variables or messages.
+query is its witness.
 """
 
 from __future__ import annotations
@@ -59,9 +47,7 @@ class Round:
         self._starts = {walk.states[-1]: walk for walk in reversed(starts)}
         """The walks by their last state. Of several with the same one, the first is kept."""
         self._new_paths: dict[StateKey, list[Call]] = {}
-        """The new paths, by the state in which they were met."""
         self.error: ModelError | None = None
-        """The first exception of a step."""
         system = walker.system
         # Applying no writes pads a trimmed state to its full length.
         initial = [system.encoding.slots.apply(state, [], []) for state in reversed(self._starts)]
@@ -136,8 +122,6 @@ class Round:
 
 
 class Witness(NamedTuple):
-    """A stored state in which a step takes some path."""
-
     search: Round
     state: int
 
@@ -154,24 +138,20 @@ class PathSearch:
 
     If the breadth-first search is cut, smaller ones go on from the states after the newest paths. They reach
     steps that lie far deeper than one search could go.
+
+    Args:
+        states: The most states that the first search may store.
+        depth: Nothing deeper is to be covered.
+        length: Up to this depth, every path is to be covered. Beyond it, one enabled path of each method
+            is enough.
     """
 
     def __init__(self, walker: ModelWalker, states: int, depth: int | None, length: int | None) -> None:
-        """Run the search.
-
-        Args:
-            walker: Steps through the model.
-            states: The most states that the first search may store.
-            depth: Nothing deeper is to be covered.
-            length: Up to this depth, every path is to be covered. Beyond it, one enabled path of each
-                method is enough.
-        """
         self.witnesses: dict[Call, Witness] = {}
         self._untried: list[Call] = []
         """The enabled paths from which no further search has started yet, oldest first."""
         starts = [Walk((state,)) for state in walker.initial]
         self.first = last = self._add(Round(walker, starts, states, MAX_DEPTH if depth is None else depth))
-        """The search from the initial states."""
         # An exception of the model is ignored if it lies beyond the length that is to be covered.
         if self.first.error and (length is None or self.first.report.depth < length):
             raise self.first.error
@@ -193,7 +173,6 @@ class PathSearch:
                 self._add(Round(walker, walks, states // _ROUNDS, MAX_DEPTH // _ROUNDS))
 
     def _has_reached(self, names: Sequence[str]) -> bool:
-        """Return whether each of these methods or faults has an enabled path with a witness."""
         return {call.name for call in self.witnesses if call.is_enabled}.issuperset(names)
 
     def _add(self, search: Round) -> Round:

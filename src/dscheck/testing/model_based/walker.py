@@ -1,15 +1,10 @@
 """Builds runs of a model step by step, with the values of their arguments and variables.
 
-    walker = ModelWalker(Lock())
-    walk = Walk((walker.initial[0],))
-    calls = walker.list_calls(walk.states[-1])     # acquire(c1), acquire(c2)
-    walk = walker.extend(walk, calls[0])
-    walker.decode_variables(walk.states[-1])       # {"holder": c1}
-
-An *instance* is a method or fault with fixed arguments, such as `acquire(c1)`. The parameter `tree` is its
-index in the `instances` of the `System`, which is the compiled model. A *path* is one way through the code of
-an instance, and is represented by a `Call`. A sequence of calls is a `Walk`. An *adapter* is the user's
-wrapper around the implementation under test.
+walker = ModelWalker(Lock())
+walk = Walk((walker.initial[0],))
+calls = walker.list_calls(walk.states[-1])     # acquire(c1), acquire(c2)
+walk = walker.extend(walk, calls[0])
+walker.decode_variables(walk.states[-1])       # {"holder": c1}
 """
 
 from __future__ import annotations
@@ -55,13 +50,10 @@ stays the same.
 
 @dataclass(frozen=True, eq=False)
 class Call:
-    """One path through an action, handler or fault, with its arguments and choices."""
-
     tree: int
     instance: Instance
     footprint: Footprint
-    """What the path reads, chooses and writes. Its `leaf` is `DISABLED` if a `require` failed. Its `run` has
-    the options that were `chosen`, their indexes (`picks`), and the message that was `delivered`."""
+    """What the path reads, chooses and writes."""
     guard: Guard | None
     """The kind of guard that an adapter can check for this path.
 
@@ -112,15 +104,12 @@ class Walk(NamedTuple):
 
 
 class ModelWalker:
-    """Builds walks through a model's state graph, and caches what it computes for recent states."""
-
     def __init__(self, model: Model, faults: Collection[str] | None = None) -> None:
         """`faults` are those that may occur; None allows all that the model enables."""
         self.model, self.faults = model, FAULTS if faults is None else faults
         self.system = System(model, properties=(), only=self._is_allowed)
         self.initial = [trim_state(state) for state in self.system.initial]
         self.methods = [method.name for kind in ("action", "receive") for method in model.declared(kind)]
-        """The names of all actions and handlers."""
         self._bounds = self.system.trees("bound")
         self.paths = PathCache(self.system)
         self._calls: dict[int, list[Call]] = {}
@@ -171,7 +160,6 @@ class ModelWalker:
         ]
 
     def _can_arrive(self, message: Message | None, state: StateKey) -> bool:
-        """Return whether a message's receiver is up, and on the sender's side of any partition."""
         if message is None:
             return False
         layout, view = self.model.layout, self.system.view(state)
@@ -192,11 +180,9 @@ class ModelWalker:
         ]
 
     def list_calls(self, state: StateKey) -> list[Call]:
-        """Return the steps that are enabled in a state."""
         return [call for call in self._list_paths_cached(state) if call.is_enabled]
 
     def list_guarded(self, state: StateKey, guards: Collection[Guard]) -> list[Call]:
-        """Return the paths in a state, enabled or not, that have one of these guards."""
         return [call for call in self._list_paths_cached(state) if call.guard in guards]
 
     def is_within_bounds(self, state: StateKey) -> bool:
@@ -204,7 +190,6 @@ class ModelWalker:
         return all(self.paths.find(tree, state)[0].leaf > 0 for tree in self._bounds)
 
     def apply(self, state: StateKey, call: Call) -> StateKey:
-        """Return the state after a step."""
         return trim_state(self.system.encoding.slots.apply(state, *call.footprint.effects))
 
     # -- walks
@@ -251,7 +236,6 @@ class ModelWalker:
     # -- values
 
     def _decode_variables(self, state: StateKey) -> dict[str, Any]:
-        """Return every variable by name. A table is a dict."""
         variables: dict[str, Any] = {}
         # A cell is a whole variable, or the entry `key` of a table, which is a dict with fixed keys.
         for cell, value in read_variables(self.system, state).items():
@@ -264,7 +248,6 @@ class ModelWalker:
 
 
 def to_plain(value: Any) -> Any:
-    """Convert a model's value to plain Python data, with nodes replaced by their names."""
     value = unpack(value)
     if isinstance(value, Node):
         return value.name

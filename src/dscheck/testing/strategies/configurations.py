@@ -23,7 +23,6 @@ from dscheck.specifications.specification import Call, Specification
 from dscheck.testing.strategies.results import compute_successors
 
 Configuration = tuple[Hashable, frozenset[int]]
-"""A state, and the pending operations that have already been linearized."""
 
 
 class ConfigurationSet:
@@ -49,7 +48,6 @@ class ConfigurationSet:
 
         From each configuration, pending operations are linearized in every possible order, until this one is
         among them. Going further is unnecessary, since a later completion can still linearize the others.
-        `compute_successors` returns no state if a call's result is impossible, which ends that order.
         """
         stack, reached = list(self._configurations), set(self._configurations)
         while stack:

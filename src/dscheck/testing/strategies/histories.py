@@ -1,16 +1,11 @@
 """The `histories` strategy: valid histories, or ones with one anomaly, for testing readers and checkers.
 
-A history is made in two stages. Hypothesis draws *requests*: calls, each with the choices that decide whether
-it succeeds and how far it overlaps others. A `Simulation` then executes them one at a time on the data type's
-specification, so the result is linearizable. There are two ways to add an anomaly:
+Hypothesis draws requests, and a `Simulation` executes them one at a time on the data type's specification, so
+the result is linearizable. There are two ways to add an anomaly:
 
-* An *example* is a fixed group of transactions with dictated results, such as a write skew. It is inserted
-  among the requests, with keys and clients of its own. `EXAMPLES` has one for each isolation anomaly.
-* An anomalous *handling* makes the simulation execute one request wrongly, for example by acknowledging a
-  write without applying it.
-
-`UNOBSERVABLE_EXAMPLES` and `UNOBSERVABLE` list, for each anomaly, the data types in whose histories it would
-not show. `TRANSACTIONS` are the data types whose operations are transactions.
+* A fixed group of transactions with dictated results, such as a write skew, is inserted among the requests,
+  with keys and clients of its own.
+* The simulation executes one request wrongly, for example by acknowledging a write without applying it.
 """
 
 from __future__ import annotations
@@ -109,7 +104,6 @@ def histories(
     simulate = partial(Simulation, specification)
 
     def with_inserted_example(example: str) -> st.SearchStrategy[Simulation]:
-        """Return simulations that contain the fixed transactions of one isolation anomaly."""
         positions = st.lists(
             st.integers(0, operations), min_size=MAX_EXAMPLE_TRANSACTIONS, max_size=MAX_EXAMPLE_TRANSACTIONS
         )
@@ -146,7 +140,6 @@ def histories(
 
 
 def _resolve_datatype(datatype: str | Specification) -> tuple[str, Specification]:
-    """Return the canonical name of a data type, and the specification to simulate it with."""
     if isinstance(datatype, Specification):
         name, specification = datatype.name, datatype
     else:
@@ -168,14 +161,12 @@ def _draw_history(draw: st.DrawFn, simulations: st.SearchStrategy[Simulation], d
 
 
 def _format_operations(history: History) -> Iterator[str]:
-    """Yield a line for each operation, with its process and time interval: `c1  0-3  write 1`."""
     for operation in map(history.operation, range(len(history))):
         end = "" if operation.returned is None else operation.returned
         yield f"  {operation.process}  {operation.invoked}-{end}  {format_call(operation)}"
 
 
 def _resolve_anomaly(anomaly: str, datatype: str) -> str:
-    """Return the canonical name of an anomaly. Raises DscheckError if the data type cannot have it."""
     name = ALIASES.get(anomaly, anomaly.lower().replace(" ", "-").replace("_", "-"))
     if name not in (possible := anomalies(datatype)):
         raise DscheckError(f"{anomaly!r} is not an anomaly of {datatype}; choose from {', '.join(possible)}")

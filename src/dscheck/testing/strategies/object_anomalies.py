@@ -1,16 +1,9 @@
 """Injects an anomaly into a generated history by mishandling one request, so that it is not linearizable.
 
 For a lost write, the simulated system acknowledges `write(1)` but does not apply it. That alone is no
-violation, since no client has noticed. So *probes* are appended: final requests, such as a `read()` that
+violation, since no client has noticed. So probes are appended: final requests, such as a `read()` that
 returns None, until a linearizability check fails. If none has that effect, another request is mishandled
 instead.
-
-The entry point is `inject_anomaly`. A `Simulation` executes `Request`s on a sequential specification, and
-records them as `operations`. A request's `Handling` says how: the outcome that the client sees, the number of
-`effects` (normally 1), and whether the result `is_stale`, that is, taken from an earlier state.
-
-A *configuration* is a state that the object may have after the operations so far, with the pending calls that
-have taken effect. The operations are linearizable exactly if some configuration remains.
 """
 
 from __future__ import annotations
@@ -75,13 +68,10 @@ _MAX_PROBE_ROUNDS: Final = 4
 def inject_anomaly(
     specification: Specification, datatype: str, anomaly: str, requests: Sequence[Request], first: int
 ) -> Simulation | None:
-    """Return a simulation with one observably mishandled request, or None. Tries `requests[first]` first.
-
-    `datatype` is the name of the data type, and `anomaly` is a key of `ANOMALOUS_HANDLINGS`.
-    """
-    # The updates are the functions whose result is no observation of the state; `list_result_kinds` lists
-    # them. That needs declarations of the functions, from the specification or else from the data type of
-    # that name. Without any, and for transactions, every function counts as an update.
+    """Return a simulation with one observably mishandled request, or None. Tries `requests[first]` first."""
+    # The updates are the functions whose result is no observation of the state. Finding them needs
+    # declarations, from the specification or else from the data type of that name. Without any, and for
+    # transactions, every function counts as an update.
     model = specification if declared_functions(specification) else datatype
     is_declared = declared_functions(model) and "txn" not in specification.functions
     updates = list_result_kinds(model) if is_declared else specification.functions

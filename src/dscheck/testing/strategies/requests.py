@@ -1,8 +1,6 @@
 """Hypothesis strategies for the client requests that a simulated system turns into a history.
 
-A request is a call, such as `cas(1, 2)` by client 0, and the choices that decide its execution: whether it
-succeeds, fails or gets no reply, and how far it overlaps other calls. Its argument follows from the kind of
-argument that the data type declares for the function. The entry point is `requests`.
+A request's argument follows from the kind of argument that the data type declares for the function.
 """
 
 from __future__ import annotations
@@ -25,7 +23,6 @@ from dscheck.testing.strategies import versioned_kv
 from dscheck.testing.strategies.simulation import NORMAL, VALID_HANDLINGS, Handling, Request
 
 Arguments = Mapping[str, st.SearchStrategy[Any]]
-"""A strategy for the argument of each function, by name."""
 
 _VALUES: Final = st.integers(1, 5)
 _AMOUNTS: Final = st.integers(1, 3)
@@ -66,15 +63,9 @@ _WRITE_KINDS: Final = {"list-append": "append"}
 def requests(
     datatype: str, specification: Specification, user_arguments: Arguments, keys: Sequence[Any], clients: int
 ) -> st.SearchStrategy[Request]:
-    """Return a strategy for one request. Besides its call, its key and its client, it has these choices:
-
-    handling    whether it succeeds (`NORMAL`, the most frequent), is rejected, or is lost or loses its reply
-    choice      which response it gets, if the specification allows several
-    lead        how many other calls take effect between its invocation and its own effect
-    lag         how many other calls take effect between its own effect and its completion
-    """
+    """Return a strategy for one request."""
     if "txn" in specification.functions and not isinstance(specification, VersionedKeyValue):
-        # A step is (kind, key, value). `normalize_requests` fills in the values of the writes.
+        # `normalize_requests` fills in the values of the writes.
         steps = product(("r", _WRITE_KINDS.get(datatype, "w")), ("x", "y", "z"), (None,))
         transactions = st.lists(st.sampled_from(list(steps)), min_size=1, max_size=4).map(tuple)
         calls = [st.tuples(st.just("txn"), transactions)]
@@ -90,10 +81,7 @@ def requests(
 
 
 def _build_request(call: tuple[str, Any], variant: tuple[Handling, int, int, int, Any, int]) -> Request:
-    """Build a request.
-
-    All its choices come from one draw, because examples with fewer draws shrink faster.
-    """
+    """All choices come from one draw, because examples with fewer draws shrink faster."""
     handling, choice, lead, lag, key, client = variant
     return Request(*call, key, client, handling, choice, lead, lag)
 
@@ -101,9 +89,8 @@ def _build_request(call: tuple[str, Any], variant: tuple[Handling, int, int, int
 def normalize_requests(requests: Iterable[Request]) -> list[Request]:
     """Limit the number of indeterminate requests, and make transactional writes and log records unique.
 
-    An indeterminate request (outcome INFO) gets no reply. Such operations are expensive to check, because
-    each may take effect at any time. Unique values let a checker see which write a read has observed. `send`
-    is the function that appends a record to a log.
+    Indeterminate operations are expensive to check, because each may take effect at any time. Unique values
+    let a checker see which write a read has observed.
     """
     unique_values, indeterminate_count = count(1), count(1)
     normalized = []
@@ -122,10 +109,7 @@ def normalize_requests(requests: Iterable[Request]) -> list[Request]:
 
 
 def _list_strategies(model: str | Specification) -> Arguments:
-    """Return a strategy for the argument of each declared function, other than a transaction.
-
-    `model` is a data type, by its name or its specification.
-    """
+    """Return a strategy for the argument of each declared function, other than a transaction."""
     kinds = {name: function.argument for name, function in declared_functions(model).items()}
     has_text = ArgumentKind.TEXT in kinds.values() or ArgumentKind.MEMBER_AND_SCORE in kinds.values()
     by_kind = _TEXT_STRATEGIES if has_text else _STRATEGIES
@@ -137,20 +121,15 @@ _BY_NAME: Final = ChainMap(
 )
 """The built-in strategies by function name, for a user's specification that declares no kinds of argument.
 
-`DETECTION_ORDER` lists built-in data types. If several have a function of one name, the first one counts.
+If several data types have a function of one name, the first one counts.
 """
 
 
 def takes_no_argument(specification: Specification, function: str) -> bool:
-    """Return whether a function's generated argument is always None."""
     return (_list_strategies(specification) or _BY_NAME).get(function) is _NONE
 
 
 def _resolve_arguments(specification: Specification, user_arguments: Arguments) -> Arguments:
-    """Return an argument strategy for each function of a specification: the user's, or else the built-in.
-
-    Raises DscheckError if a function has neither.
-    """
     if isinstance(specification, VersionedKeyValue):
         return {**versioned_kv.ARGUMENTS, **user_arguments}
     strategies = {**_BY_NAME, **_list_strategies(specification), **user_arguments}

@@ -9,8 +9,6 @@ states, or REFUSED. So candidates are guessed, and then tested with `step`. Ther
 
 * The values that `step` compares the result with, by `call.returned(value)`. A `_ProbeCall` collects those.
 * Parts of the state before and after the operation, such as the 1 in the queue above.
-
-A *request* is a call whose result is UNKNOWN, which matches every result.
 """
 
 from __future__ import annotations
@@ -29,8 +27,6 @@ _ARBITRARY_RESULT: Final = "anything"
 
 
 class Response(NamedTuple):
-    """An allowed result, and the state after the operation."""
-
     result: Any
     next_state: Hashable
 
@@ -94,7 +90,7 @@ def list_responses(specification: Specification, state: Any, request: Call) -> l
 
 
 def _run_transaction(specification: Specification, state: Any, steps: tuple[Any, ...]) -> Response:
-    """Execute a transaction's steps in order. Its result is the tuple of the values read.
+    """Execute a transaction's micro-operations in order. Its result is the tuple of the values read.
 
     The state is a tuple of (key, value) pairs. A key that it lacks has the initial value, `beginning`. Each
     write is applied as a transaction of its own, which reads nothing.
@@ -109,7 +105,6 @@ def _run_transaction(specification: Specification, state: Any, steps: tuple[Any,
 
 
 def _list_slices(items: tuple[Any, ...]) -> list[tuple[Any, ...]]:
-    """Return all non-empty contiguous slices."""
     return [items[begin:end] for end in range(len(items) + 1) for begin in range(end)]
 
 

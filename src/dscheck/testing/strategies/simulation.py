@@ -9,10 +9,6 @@ invocation earlier, and its `lag` moves its completion later:
 
 Every effect lies inside its operation's interval, so the history is linearizable, unless some request has a
 `Handling` that a correct system would not use.
-
-Hypothesis generates the requests. A `Specification` is the sequential model of the data type, and each key is
-one object of that type. A `Response` is a result that the specification allows, with the state after it. A
-call whose result is UNKNOWN may have any result.
 """
 
 from __future__ import annotations
@@ -33,12 +29,9 @@ from dscheck.testing.strategies.results import Response, list_responses
 
 
 class Handling(NamedTuple):
-    """The way in which the simulated system handles a request."""
-
     outcome: int = OK
     """The outcome that the client sees: OK, FAIL, or INFO (indeterminate)."""
     effects: int = 1
-    """The number of times that the request takes effect."""
     is_stale: bool = False
     """Whether the result comes from an earlier state."""
     forced_result: Any = None
@@ -51,8 +44,6 @@ VALID_HANDLINGS: Final = (NORMAL, Handling(INFO), Handling(INFO, effects=0), Han
 
 
 class Request(NamedTuple):
-    """A client's request, and the generated choices that determine its execution."""
-
     function: str
     argument: Any
     key: Any = None
@@ -73,17 +64,12 @@ class Request(NamedTuple):
 
 
 class SimulatedOperation(NamedTuple):
-    """An executed request. Its invocation and completion times are counted in effects."""
-
     request: Request
     result: Any
     invoked: int
     returned: int
     process: str
-    """The process name.
-
-    As in Jepsen, a client continues under a new name after an indeterminate operation.
-    """
+    """As in Jepsen, a client continues under a new name after an indeterminate operation."""
 
     def to_call(self, specification: Specification) -> Call:
         """Return the call as a checker sees it.
@@ -101,8 +87,6 @@ class SimulatedOperation(NamedTuple):
 
 
 class Simulation:
-    """The objects of one data type, and the operations executed on them so far."""
-
     def __init__(self, specification: Specification, requests: Iterable[Request] = ()) -> None:
         self.specification = specification
         self.operations: list[SimulatedOperation] = []
@@ -165,7 +149,6 @@ class Simulation:
         ]
 
     def _complete_last_operation(self, client: int) -> int:
-        """Make the client's last operation complete by now, and return its completion time."""
         if client not in self._last_operation_index:
             return 0
         last = self.operations[self._last_operation_index[client]]
@@ -183,7 +166,6 @@ class Simulation:
         return new
 
     def with_drained_queues(self) -> Simulation:
-        """Return a copy with final dequeues that empty every queue."""
         new = self
         for key in self._states:
             while new._states[key][-1]:
@@ -191,7 +173,6 @@ class Simulation:
         return new
 
     def with_delays(self, delays: Sequence[int]) -> Simulation:
-        """Return a copy in which each client's recorded times are shifted by that client's delay."""
         new = copy(self)
         new.operations = []
         for operation in self.operations:
@@ -204,7 +185,6 @@ class Simulation:
     def compute_configurations(self, key: Any) -> ConfigurationSet:
         """Check one object's operations for linearizability. The result is falsy if that fails.
 
-        A *configuration* is a state that the object may have, with the pending calls that have taken effect.
         A failed operation is left out, and an indeterminate one is invoked but never completes.
         """
         configurations = ConfigurationSet(self.specification)
@@ -218,7 +198,6 @@ class Simulation:
         return configurations
 
     def build_history(self, datatype: str) -> History:
-        """Return the history that the clients would record."""
         # `beginning` is the initial value that the user gave, if any.
         hints = {"datatype": datatype, "initial": self.specification.beginning}
         builder = Builder(hints={name: value for name, value in hints.items() if value is not None})
@@ -226,8 +205,7 @@ class Simulation:
         for _, is_invocation, index in sort_events(self.operations):
             operation = self.operations[index]
             request, result, process = operation.request, operation.result, operation.process
-            # The argument of a transaction is its steps, which a history calls `micro`. `thaw` turns the
-            # frozen form of any other argument into the dicts that a history has.
+            # `thaw` turns the frozen form of an argument into the dicts that a history has.
             is_transaction = datatype in TRANSACTIONS
             if is_invocation:
                 invocation = (
@@ -244,7 +222,6 @@ class Simulation:
 
 
 def _fill_in_reads(steps: Iterable[Micro], values: Iterable[Any]) -> list[Micro]:
-    """Return a transaction's steps with the values that its reads returned."""
     results = iter(values)
     return [(kind, key, next(results) if kind == "r" else value) for kind, key, value in steps]
 

@@ -34,7 +34,6 @@ EXAMPLES: Final = {
 leading `!` aborts the transaction.
 """
 MAX_EXAMPLE_TRANSACTIONS: Final = max(map(len, EXAMPLES.values()))
-"""The number of transactions in the longest example."""
 VIOLATED_LEVELS: Final = {
     "dirty-write": {"read-uncommitted"},
     "aborted-read": {"read-committed"},
@@ -86,9 +85,8 @@ def insert_example(
 ) -> list[Request]:
     """Insert an example's transactions among the requests, with separate keys and clients.
 
-    A `Request` is a call that a simulated store will execute, in the order of the list. `positions` are
-    indices in `requests`, at least one for each transaction. The example gets the first client numbers, and
-    those of the other requests are shifted.
+    `positions` are indices in `requests`, at least one for each transaction. The example gets the first
+    client numbers, and those of the other requests are shifted.
 
     The store is correct, and would not produce the anomaly. So the example's requests are not executed
     (`effects=0`), and their results are dictated (`forced_result`).
@@ -103,8 +101,7 @@ def insert_example(
             FAIL if texts[number].startswith("!") else OK, effects=0, forced_result=values_read
         )
         argument = tuple((kind, key, None if kind == "r" else value) for kind, key, value in steps)
-        # The call is invoked `lead` effects of other requests before its turn, and completes `lag` effects
-        # after it. So the example's transactions can overlap.
+        # The lead and lag let the example's transactions overlap.
         overlap = len(texts)
         request = Request("txn", argument, client=number, handling=handling, lead=overlap, lag=overlap)
         mixed.insert(position, request)

@@ -44,7 +44,6 @@ def list_results(specification: VersionedKeyValue, state: Any, request: Call) ->
 
 
 def _abridge(result: Map) -> Map:
-    """Return a result without the fields in `_LEFT_OUT`, also in its nested entries and results."""
     return {
         name: tuple(map(_abridge, value)) if name in ("entries", "results") else value
         for name, value in result.items()

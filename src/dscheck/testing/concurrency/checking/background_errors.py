@@ -19,10 +19,7 @@ _MAX_ORDERS: Final = 50
 def find_errors_of_race(
     subject: Subject, program: Program, criterion: Criterion, operations: RecordedCalls
 ) -> Iterator[BaseException]:
-    """Yield each exception that ended a thread or task of the object, if no replay raises its class.
-
-    `collect_errors` replays one order, and adds the names of the classes that it sees to `sequential_errors`.
-    """
+    """Yield each exception that ended a thread or task of the object, if no replay raises its class."""
     for error in operations.background_errors:
         for order in islice(_iter_orders(operations, criterion), _MAX_ORDERS):
             if type(error).__qualname__ in subject.sequential_errors:
@@ -33,7 +30,6 @@ def find_errors_of_race(
 
 
 def _iter_orders(calls: Sequence[CallRecord], criterion: Criterion) -> Iterator[Order]:
-    """Yield the orders of the calls that the criterion allows."""
     if not calls:
         yield ()
     for call in calls:

@@ -1,7 +1,7 @@
 """Writes calls as Python code, for the `@example` line of a report.
 
-The calls that fill an object before the clients start may be hundreds of similar ones. So they are written in
-*series*: consecutive calls whose arguments are constant or count up.
+A setup may have hundreds of similar calls. So they are written in series: consecutive calls whose arguments
+are constant or count up.
 
 >>> [format_series(series) for series in split_series([("put", 2), ("put", 3), ("put", 4), ("get", 2)])]
 ["*(('put', n) for n in range(2, 5))", "('get', 2)"]
@@ -25,7 +25,6 @@ _COUNTERS: Final[dict[str, Callable[[int], object]]] = {"n": int, "str(n)": str,
 
 
 def split_series(calls: Sequence[MethodCall]) -> Iterator[Sequence[MethodCall]]:
-    """Yield the calls in series. A call that belongs to none is a series of one."""
     start = 0
     while start < len(calls):
         end, series_pattern = start + 1, None
@@ -41,7 +40,6 @@ def split_series(calls: Sequence[MethodCall]) -> Iterator[Sequence[MethodCall]]:
 
 
 def format_series(calls: Sequence[MethodCall]) -> str:
-    """Return Python code that stands for the calls of a series inside a list."""
     if len(calls) == 1:
         return format_argument(calls[0])
     if (start := _find_counter(*calls[:2])) is None:

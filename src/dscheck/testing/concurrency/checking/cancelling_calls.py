@@ -8,12 +8,8 @@
         self.task.cancel()
 
 If `close` overlaps `load`, then `load` raises CancelledError. No sequential order gives that result, yet it
-is what the class intends. So the check of the results treats `load` as cancelled: its result is not compared,
-and it may or may not have taken effect. `close` is recognised as the *canceller* because it used an attribute
-named `cancel`.
-
-The test's scheduler can also cancel a call itself. The `CallRecord` of such a call has `was_cancelled` set.
-`mark_if_cancelled` sets the same flag for a call like `load`.
+is what the class intends. So `load` is marked `was_cancelled`, like a call that the schedule cancels. `close`
+is recognised as the canceller because it used an attribute named `cancel`.
 """
 
 from __future__ import annotations
@@ -40,10 +36,7 @@ def find_cancellers(operations: RecordedCalls, lines: Sequence[ExecutedLine]) ->
     """Return the calls that may have cancelled an overlapping call on purpose.
 
     It is a bug if one call's cancellation, error or timeout spreads to other callers. So a call that ended in
-    one of these ways does not count.
-
-    A call that blocks forever, whose `completed` is None, does not count either. `operations` are the calls
-    of one run, and `lines` are the source lines that it executed.
+    one of these ways does not count, nor one that blocks forever.
     """
     cancelled_calls = list(filter(has_raised_cancellation, operations))
     return [
@@ -56,7 +49,6 @@ def find_cancellers(operations: RecordedCalls, lines: Sequence[ExecutedLine]) ->
 
 
 def mark_if_cancelled(call: CallRecord, cancellers: Sequence[CallRecord]) -> CallRecord:
-    """Return the call, marked as cancelled if it raised CancelledError and overlaps one of `cancellers`."""
     is_intended = has_raised_cancellation(call) and any(map(call.overlaps, cancellers))
     return replace(call, was_cancelled=True) if is_intended else call
 
@@ -64,11 +56,7 @@ def mark_if_cancelled(call: CallRecord, cancellers: Sequence[CallRecord]) -> Cal
 def _iter_callers_of_cancel(
     operations: Sequence[CallRecord], lines: Sequence[ExecutedLine]
 ) -> Iterator[CallRecord]:
-    """Yield the calls whose code read an attribute named `cancel`.
-
-    `lines` is the log of the run. Besides source lines, it has a mark wherever a call begins or ends. Calls
-    begin in the order of `operations`.
-    """
+    """Yield the calls that read an attribute named `cancel`. Calls begin in the order of `operations`."""
     not_begun = iter(operations)
     running: dict[str, CallRecord | None] = {}  # by client
     for line in lines:

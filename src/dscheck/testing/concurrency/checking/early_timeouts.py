@@ -1,10 +1,7 @@
-"""Check a run with an *early timeout*: one that expired although another client could still run.
+"""Checks a run with an early timeout.
 
-A sequential replay has no such timeout, so the run's results cannot be compared with one. The run is checked
-only for two specific bugs.
-
-A call's `invoked` and `completed` count events, and `completed` is None if it blocks forever. `start_time`
-and `end_time` are on the object's virtual clock, which advances only when a sleep or timeout ends.
+A replay has no such timeout, so the run's results cannot be compared with one. The run is checked only for
+two specific bugs.
 """
 
 from __future__ import annotations
@@ -27,12 +24,11 @@ from dscheck.testing.concurrency.objects.operations import CallRecord, format_ca
 def find_stuck_call(operations: RecordedCalls, criterion: Criterion, replays: Replays) -> Violation | None:
     """Detect a call that gets stuck after an early timeout. Raises SearchLimitError if that is undecided.
 
-    For example, a pool hands its slot to a waiter that has just timed out, and later calls wait for the
-    lost slot. A call is *stuck* if it blocks forever, or if it began after the early timeout and timed
-    out while nothing could run.
+    For example, a pool hands its slot to a waiter that has just timed out, and later calls wait for the lost
+    slot. A call is stuck if it blocks forever, or if it began after the early timeout and timed out while
+    nothing could run.
 
-    Replays have no early timeouts, so the results of the other calls cannot be compared. Instead, each
-    stuck call is replayed after every allowed sequence of some of the other calls that ended. If it gets
+    Each stuck call is replayed after every allowed sequence of some of the other calls that ended. If it gets
     stuck in the same way in one of those replays, the run passes. An object with background work always
     passes.
     """
@@ -88,8 +84,6 @@ def find_ignored_timeout(
         for dead_end in search.dead_ends
         for replayed in dead_end
     )
-    # An update is lost if a call read and then wrote an attribute, and another thread or task wrote it in
-    # between. Attributes that are named like statistics do not count, as they are often approximate.
     if not looks_successful or all(map(is_statistic, find_lost_updates(replays.trace(operations)))):
         return None
     text = f"A timeout of {format_call(call.call)} expired while other clients could run, but it went on."

@@ -27,7 +27,7 @@ def to_history_record(instance: Any, operation: CallRecord, *, timed: bool) -> H
     """
     name, arguments, keywords = split_call(operation.call)
     argument, key, details = None, None, WatchedCall()
-    if name.endswith(SETTER):  # an assignment to a property
+    if name.endswith(SETTER):
         argument = arguments[0]
     elif arguments or keywords:
         argument, key, _, details = Parameters(attrgetter(name)(instance), name).split(arguments, keywords)
@@ -47,7 +47,6 @@ def to_history_record(instance: Any, operation: CallRecord, *, timed: bool) -> H
 
 
 def _to_storable(value: Any) -> Any:
-    """Return the value, or its repr if a history cannot store it."""
     try:
         snapshot_json(value)
     except Exception:  # reading it may run any code

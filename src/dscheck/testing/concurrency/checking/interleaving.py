@@ -5,8 +5,8 @@
         client 2  test_cache.py:11  if key in self.items:  (reads items)
                   test_cache.py:13  self.items[key] = value  (reads items, writes items)
 
-An *actor* is a client or a background thread, and a *time slice* is the lines that one actor runs between two
-context switches. A long run is abridged, but keeps the lines in which two actors' accesses conflict.
+A time slice is the lines that one actor runs between two context switches. A long run is abridged, but keeps
+the lines in which two actors' accesses conflict.
 """
 
 from __future__ import annotations
@@ -22,7 +22,6 @@ from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 
 _T = TypeVar("_T")
 _MAX_LINES_PER_SLICE: Final = 10
-"""If a client runs more lines without a context switch, only the first and last few are shown."""
 _MAX_SLICES: Final = 24
 _MAX_REPEATS: Final = 10
 """Further repetitions of an access by one line of one client, as in a spin loop, may be abridged."""
@@ -35,7 +34,6 @@ class _Row(NamedTuple):
 
 
 def format_interleaving(lines: Sequence[ExecutedLine]) -> str:
-    """Return the executed source lines, grouped by context switch."""
     shown = _select_accesses(lines)
     slices = [list(group) for _, group in groupby(shown, key=lambda line: line.actor)]
     rows: list[_Row] = []
@@ -91,7 +89,6 @@ def _select_accesses(lines: Sequence[ExecutedLine]) -> Iterator[ExecutedLine]:
 
 
 def _find_conflicts(lines: Sequence[ExecutedLine]) -> set[str]:
-    """Return the names that one actor writes, and another reads or writes."""
     actors: dict[str, set[str]] = {}
     for line in lines:
         for name, _ in line.accesses:
@@ -100,7 +97,6 @@ def _find_conflicts(lines: Sequence[ExecutedLine]) -> set[str]:
 
 
 def _abridge_slices(slices: Sequence[list[ExecutedLine]]) -> Iterator[list[ExecutedLine] | int]:
-    """Abridge the time slices, but keep those with a conflicting access."""
     for is_kept, group in groupby(
         slices, key=lambda lines: any(line.accesses or line.follows_impossible_switch for line in lines)
     ):
@@ -109,7 +105,6 @@ def _abridge_slices(slices: Sequence[list[ExecutedLine]]) -> Iterator[list[Execu
 
 
 def _abridge_lines(lines: Sequence[ExecutedLine]) -> Iterator[ExecutedLine | int]:
-    """Abridge the lines of a time slice, but keep every cancellation, conflicting access and mark."""
     for is_kept, group in groupby(
         lines, key=lambda line: bool(line.is_cancellation or line.accesses or line.mark)
     ):

@@ -1,7 +1,7 @@
 """Brute-force search for a sequential order of calls that reproduces their concurrent results.
 
 Suppose that `put(1)` and `get()` overlap on a register that starts at 0, and `get()` returns 0. The search
-*replays* orders, that is, it makes the calls one at a time on a new object:
+replays orders:
 
     put(1), get()    get() returns 1: a dead end
     get(), put(1)    get() returns 0: the run is linearizable
@@ -10,10 +10,6 @@ Had `put(1)` returned before `get()` began, only the first order would be allowe
 
 This applies the definition directly (Herlihy and Wing, "Linearizability: a correctness condition for
 concurrent objects", 1990, section 2). Programs are small enough to replay every order on the object itself.
-
-A `CallRecord` has two kinds of time. `invoked` and `completed` are positions in the order of events, and
-`completed` is None if the call blocked forever. `start_time` and `end_time` are *virtual* times: the seconds
-that the object's clock showed. A call is *cancelled* if its asyncio task was, so it has no result.
 """
 
 from __future__ import annotations
@@ -34,11 +30,7 @@ It may go on with the calls of `remaining`, and cache their results for the long
 
 
 class Criterion(Enum):
-    """A correctness criterion, which determines the pairs of calls whose order must be preserved.
-
-    Linearizability preserves the real-time order of calls that do not overlap, and sequential consistency the
-    order of each client. Serializability accepts any order.
-    """
+    """A correctness criterion, which determines the pairs of calls whose order must be preserved."""
 
     LINEARIZABLE = "linearizable"
     SEQUENTIALLY_CONSISTENT = "sequentially consistent"
@@ -48,8 +40,7 @@ class Criterion(Enum):
         """Return whether `first` must come before `second`.
 
         A cancelled call may take effect at any later time. Under every criterion, a `with` block is entered
-        before it is left. Its exit is a record of the method `__exit__` (EXIT), which has the same client and
-        the same index in that client's calls as the record of its entry.
+        before it is left.
         """
         if first.was_cancelled:
             return False
@@ -82,7 +73,6 @@ class OrderSearch:
         self.has_missed_rendezvous = False
         """Whether an order was rejected only because the blocked calls would release one another."""
         self.dead_ends: list[Sequence[CallRecord]] = []
-        """The rejected sequential replays, each up to its first differing result."""
         self._criterion, self._replay, self._block_together = criterion, replay, block_together
         self._times = sorted({time for call in operations for time in (call.start_time, call.end_time)})
         """The virtual times to try, because a call may have read the clock at any time while it ran."""
@@ -92,7 +82,6 @@ class OrderSearch:
         self.order = self._search((), sorted(ended, key=lambda call: (call.was_cancelled, call.completed)))
 
     def _search(self, order: tuple[CallRecord, ...], remaining: list[CallRecord]) -> Order | None:
-        """Return a valid order that begins with `order` and goes on with `remaining`, or None."""
         is_complete = all(call.was_cancelled for call in remaining)  # those may have had no effect
         if is_complete and all(self._check_blocks(order, call) for call in self._blocked):
             if len(self._blocked) < 2 or self._block_together(order, self._blocked):
@@ -110,7 +99,6 @@ class OrderSearch:
         return None
 
     def _check_prefix(self, order: Order, others: Order) -> bool:
-        """Return whether replaying `order` reproduces its results. If not, record a dead end."""
         replayed = self._replay(order, others)
         matches = reproduces(replayed, order)
         if not matches:
@@ -118,15 +106,13 @@ class OrderSearch:
         return matches
 
     def _check_blocks(self, order: Order, call: CallRecord) -> bool:
-        """Return whether `call` also blocks forever after `order`. If not, record a dead end."""
         return self._check_prefix((*order, call), ())
 
 
 def reproduces(replayed: Sequence[CallRecord], order: Order) -> bool:
     """Return whether a replay gives the results of `order`, and blocks forever where that does.
 
-    A replay ends early at a call that blocks, so only its last call can be blocked. A cancelled call has no
-    result to compare. Results are compared up to a renaming of objects whose identity differs in every run.
+    A replay ends early at a call that blocks, so only its last call can be blocked.
     """
     if len(replayed) != len(order) or (replayed[-1].completed is None) != (order[-1].completed is None):
         return False

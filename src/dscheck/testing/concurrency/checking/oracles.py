@@ -1,22 +1,17 @@
 """Check a concurrent run's results against the object's own sequential behaviour.
 
-`SequentialOracle` needs no specification. It *replays* the run's calls (its `operations`) one at a time on a
-new object. If two overlapping calls of a counter's `next()` both returned 1, but the replays give 1 and 2 in
-either order, that is a violation.
+If two overlapping calls of a counter's `next()` both returned 1, but the replays give 1 and 2 in either
+order, that is a violation.
 
 Correct code can also give results that no plain replay does. So the oracle tries these too:
 
 1. It relaxes results that depend on overlap by design: a count of waits may be higher, and a call may raise
    CancelledError if an overlapping call cancels it on purpose.
 2. It delays the replayed calls until the times at which the originals read the clock, so that a duration
-   includes the wait for a lock (see `call_inputs`).
-3. If the object has background work (threads or tasks of its own), it varies how far that gets between the
-   calls. For example, a `get` may miss a `put` that a worker has yet to apply. Such replays are *variants*.
-4. If calls wait for each other, as at a barrier, it lets them overlap while they wait (`WaitingSearch`).
-
-The `Subject` creates and runs the object under test. An `OrderSearch` looks for an order that the
-`Criterion`, such as linearizability, allows, and whose replay gives the run's results. Its `order` is None if
-there is none, and its `dead_ends` are the rejected replays.
+   includes the wait for a lock.
+3. If the object has background work, it varies how far that gets between the calls. For example, a `get` may
+   miss a `put` that a worker has yet to apply.
+4. If calls wait for each other, as at a barrier, it lets them overlap while they wait.
 """
 
 from __future__ import annotations
@@ -55,8 +50,6 @@ from dscheck.testing.concurrency.objects.result_fields import relax_wait_statist
 
 
 class SequentialOracle:
-    """An oracle that allows the results that the object itself gives when it is used sequentially."""
-
     def __init__(self, subject: Subject, program: Program, criterion: Criterion) -> None:
         self.undecided = 0
         """The number of runs that were let pass only because a search for an explanation hit its limit."""
@@ -66,7 +59,6 @@ class SequentialOracle:
         subject.may_time_out_early = True  # only this oracle can check such runs
 
     def __call__(self, operations: Sequence[CallRecord]) -> Violation | None:
-        # Only `RecordedCalls` has the run's timeouts and background errors, besides its calls.
         if not isinstance(operations, RecordedCalls):
             return self._check_results(operations)
         if operations.early_timeout is not None:
@@ -78,7 +70,6 @@ class SequentialOracle:
         return violation
 
     def _check_early_timeout(self, operations: RecordedCalls) -> Violation | None:
-        """Check a run in which a timeout expired although another client could still run."""
         stuck = None
         try:
             stuck = find_stuck_call(operations, self._criterion, self._replays)
@@ -87,9 +78,6 @@ class SequentialOracle:
         return _join(find_ignored_timeout(operations, self._criterion, self._replays), stuck)
 
     def _check_results(self, operations: Sequence[CallRecord]) -> Violation | None:
-        """Look for a replay with the same results: first a plain one, then as the module docstring lists."""
-        # Calls that blocked forever might release one another, as at a barrier. So `block_together` must
-        # confirm that they can all stay blocked. If only that fails, the search sets `has_missed_rendezvous`.
         search = self._search(operations)
         if search.order is not None:
             return None
@@ -156,7 +144,7 @@ class SequentialOracle:
             if self._replays.remaining_variants < 0:
                 self.undecided += 1
                 return True
-        # Overlapping waits matter only if a call can wait. `has_waited` says that one did in some replay.
+        # Overlapping waits matter only if a call can wait.
         if subject.has_waited or any(call.was_cancelled or call.completed is None for call in operations):
             try:
                 return self._waiting.explains(operations)
@@ -167,7 +155,6 @@ class SequentialOracle:
 
 
 def _join(first: Violation | None, second: Violation | None) -> Violation | None:
-    """Return the first violation, with the symptoms and remarks of the second."""
     if not first or not second:
         return first or second
     return replace(
@@ -176,7 +163,6 @@ def _join(first: Violation | None, second: Violation | None) -> Violation | None
 
 
 def _delay(operations: Sequence[CallRecord]) -> list[CallRecord]:
-    """Return the calls with their readings as delays, where time had passed since the call began."""
     return [
         replace(call, delays=tuple(call.readings))
         if any(reading.time > call.start_time for reading in call.readings)

@@ -1,8 +1,7 @@
 """Measures which parts of results depend on something other than the calls and their order.
 
-A difference between a concurrent run and its *replays*, which make the same calls one at a time, proves a
-race only if the results are repeatable. So runs are repeated, at the start of a test and before a violation
-is reported:
+A difference between a concurrent run and its replays proves a race only if the results are repeatable. So
+runs are repeated, at the start of a test and before a violation is reported:
 
     the repetitions differ in    what then varies
     nothing                      process-wide counters, addresses, unseeded generators
@@ -52,7 +51,6 @@ def have_same_results(first: Run, second: Run) -> bool:
 
 
 def differ_only_in_fields(subject: Subject, first: Run, second: Run) -> bool:
-    """Return whether two runs have the same results, apart from the plain values of fields."""
     if have_same_results(first, second):
         return True
     places = find_variations([first, second], subject.variations)
@@ -79,8 +77,6 @@ def require_repeatable(subject: Subject, original: Run, repeat: Callable[[], Run
 
 
 def require_repeatable_replay(subject: Subject, program: Program, replay: Order) -> None:
-    """Repeat a replay, also on other threads, and raise as `require_repeatable` does."""
-
     def repeat() -> Run:
         return run_sequentially(subject, program, replay)
 
@@ -150,7 +146,6 @@ def _find(subject: Subject, runs: Sequence[Run], *, may_rename: bool = True) -> 
 
 
 def _is_answer(place: Place) -> bool:
-    """Return whether a place is a whole result that is True or False."""
     return len(place.path) == 1 and place.class_name == "builtins.bool"
 
 

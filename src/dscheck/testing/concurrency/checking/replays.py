@@ -1,11 +1,8 @@
-"""Replay the calls of a concurrent run one at a time, on a new object that the `Subject` creates.
+"""The cached replays of one program.
 
     replays.replay([put(1), get()], ())    # put(1) -> None, get() -> 1
 
-If the object has *background work* (threads or tasks of its own), a plain replay lets that settle before each
-call. A *variant* is a replay under another `Schedule`. Wherever several threads or tasks could run, the
-scheduler makes a *choice* among numbered options. A schedule lists a (choice, option) pair for each choice
-that does not take the default, option 0.
+A plain replay lets background work settle before each call. A *variant* is a replay under another schedule.
 """
 
 from __future__ import annotations
@@ -25,12 +22,9 @@ from dscheck.testing.concurrency.scheduling.schedules import Choices, Schedule
 
 _OrderKey = tuple[tuple[object, ...], ...]
 MAX_NEW_REPLAYS: Final = 200
-"""The limit of new replays in one search for an explanation of a run."""
 
 
 class Replays:
-    """The replays of one program. Each is run only once."""
-
     def __init__(self, subject: Subject, program: Program) -> None:
         self.subject, self._program = subject, program
         self._replays: dict[_OrderKey, Sequence[CallRecord]] = {}
@@ -42,11 +36,10 @@ class Replays:
 
     @property
     def count(self) -> int:
-        """The number of orders that were replayed, without their variants."""
         return len(self._replays)
 
     def replay(self, order: Order, remaining: Order) -> Sequence[CallRecord]:
-        """Replay an order, and let the background work settle before each call.
+        """Replay an order.
 
         The search will probably try to extend `order` by the `remaining` calls. So those are run too, and
         each prefix of the replay is cached.
@@ -70,7 +63,6 @@ class Replays:
         same way.
         """
         key = _get_key(order)
-        # `pending` is a stack of the schedules to try.
         pending, seen = [(), self._matching_schedules.get(key[:-1], ())], set[Schedule]()
         while pending:  # depth first, starting with the schedule that fitted the shorter order
             if (schedule := pending.pop()) in seen:
@@ -87,8 +79,7 @@ class Replays:
             if reproduces(replayed, order):
                 self._matching_schedules[key] = schedule
                 return replayed
-            # Only a choice before the first differing result can change that result. `choice_count` is the
-            # number of choices that had been made when a call completed.
+            # Only a choice before the first differing result can change that result.
             differing = (
                 call for n, call in enumerate(replayed, 1) if not reproduces(replayed[:n], order[:n])
             )
@@ -102,12 +93,10 @@ class Replays:
         return ()
 
     def trace(self, operations: RecordedCalls) -> list[ExecutedLine]:
-        """Repeat a concurrent run, and return the lines of code that it executed."""
         lines: list[ExecutedLine] = []
         run_concurrently(self.subject, self._program, Choices(operations.choices.schedule), lines)
         return lines
 
 
 def _get_key(order: Order) -> _OrderKey:
-    """Return a cache key that is equal for two orders if they are replayed alike, whatever their results."""
     return tuple(call.replay_key for call in order)

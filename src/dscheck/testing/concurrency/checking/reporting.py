@@ -1,20 +1,17 @@
 """Formats the report of one failing run. Here is one, abridged:
 
-    Cache is not linearizable: no sequential order of the calls gives these results.
-        client 1  add('a', 0) returned True
-        client 2  add('a', 0) returned True
+Cache is not linearizable: no sequential order of the calls gives these results.
+    client 1  add('a', 0) returned True
+    client 2  add('a', 0) returned True
 
-    Interleaving:
-        ...
+Interleaving:
+    ...
 
-    Sequential orders give:
-        add('a', 0) returned True, then add('a', 0) returned False
+Sequential orders give:
+    add('a', 0) returned True, then add('a', 0) returned False
 
-    To run this program first every time, add this decorator to the test:
-        @example([('add', 'a', 0)], [('add', 'a', 0)])
-
-A *program* has a list of calls for each client, and its *setup* is the calls before the clients start. A run
-is cut off after `HIGH_TIMER_LIMIT` sleeps and timeouts, so a call that `is_still_waiting` may only be slow.
+To run this program first every time, add this decorator to the test:
+    @example([('add', 'a', 0)], [('add', 'a', 0)])
 """
 
 from __future__ import annotations

@@ -95,7 +95,6 @@ def _format_value(value: Value) -> str:
 
 
 def _excerpt(text: str, position: int) -> str:
-    """Return a text, or if it is long, its part around a position."""
     start = max(position - _EXCERPT_LENGTH // 2, 0) if len(text) > _EXCERPT_LENGTH else 0
     end = start + _EXCERPT_LENGTH
     return f"{'...' if start else ''}{text[start:end]}{'...' if end < len(text) else ''}"

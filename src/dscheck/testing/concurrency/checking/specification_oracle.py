@@ -37,7 +37,7 @@ def create_specification_oracle(
         if (key := repr(converted)) not in cache:
             history = to_history([record.fields for record in converted])
             # The history may reorder the records. `history.line` has each row's position in `converted`, from
-            # 1. `with_watched` attaches the further arguments of the calls to their rows.
+            # 1.
             details = {row: converted[line - 1].details for row, line in enumerate(history.line.tolist())}
             history = with_watched(history, {row: call for row, call in details.items() if call.arguments})
             result = verify(history, model=specification, consistency=[consistency], allow_vacuous=True)

@@ -1,4 +1,4 @@
-"""Replays calls one *step* at a time. A call that has to wait is *parked* until its next step.
+"""Replays calls in steps. A call that has to wait is parked until its next step.
 
     the steps on a `Barrier(2)`         ended    woken
     Step(wait of client 1, Move.RUN)
@@ -7,8 +7,6 @@
 
 A call is parked only where it cannot go on without another call, so never at a sleep, or at a mutex that a
 running call holds. The exception is a call that was cancelled, which may be parked at any `await`.
-
-*Background work* is that of the object's own threads and tasks.
 """
 
 from __future__ import annotations
@@ -27,13 +25,11 @@ from dscheck.testing.concurrency.objects.operations import CallRecord, Program, 
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 
 _MAX_REPLAYS: Final = 1_000
-"""The limit of new replays for the results of one run."""
 CallId = tuple[int, int, str]
 """The client, the position in its program, and the member's name."""
 
 
 def identify(call: CallRecord) -> CallId:
-    """Return what a call has in common with its replays."""
     return call.client, call.index, call.member
 
 
@@ -61,21 +57,17 @@ Steps = tuple[Step, ...]
 
 
 def find_positions(steps: Steps, call: CallRecord) -> list[int]:
-    """Return the indexes of a call's steps."""
     wanted = identify(call)
     return [position for position, step in enumerate(steps) if identify(step.call) == wanted]
 
 
 class Progress(NamedTuple):
-    """The state of the calls after some steps."""
-
     ended: dict[CallId, CallRecord]
     """The calls that have ended, with their results in the reference run."""
     woken: frozenset[CallId]
     """The parked calls whose wait is over."""
 
     def matches(self, originals: Sequence[CallRecord]) -> bool:
-        """Return whether those of the calls that have ended here have their original results."""
         ended = [call for call in originals if identify(call) in self.ended and not call.was_cancelled]
         replayed = [self.ended[identify(call)] for call in ended]
         return all(call.completed is not None for call in ended) and are_equivalent(
@@ -88,8 +80,6 @@ class SearchLimitError(Exception):
 
 
 class Replayer:
-    """Replays steps of one program, each sequence on a new object, and caches the results."""
-
     def __init__(self, subject: Subject, program: Program) -> None:
         self._subject, self._program = subject, program
         self._cache: dict[tuple[object, ...], list[Progress]] = {}
@@ -113,11 +103,7 @@ class Replayer:
 
 
 class _StepwiseRun(SequentialRun):
-    """A sequential run in which a parked call does not run, even if it is woken, until its next step.
-
-    `_start_replay` gets a list of calls, each of which waits until `_give_turn` names its index. `_loop` is
-    the event loop, or None without asyncio.
-    """
+    """A sequential run in which a parked call does not run, even if it is woken, until its next step."""
 
     def __init__(self, subject: Subject, program: Program) -> None:
         super().__init__(subject, program)
@@ -147,14 +133,13 @@ class _StepwiseRun(SequentialRun):
             self.progress.append(Progress(ended, woken))
 
     def _take_step(self, call: CallRecord, move: Move, *, is_new: bool) -> None:
-        """Take a call as far as `move` says, and park it unless it ends. `is_new` marks its first step."""
+        """Take a call as far as `move` says, and park it unless it ends."""
         client, scheduler, loop = call.client, self.scheduler, self._loop
         if move is Move.CANCEL:
             self._cancel(client)
             return
-        scheduler.note_progress()  # restarts the limits on loops and timers
+        scheduler.note_progress()
         if self._awaiting_cancellation.isdisjoint(self._parked.values()):
-            # Background work may run before the step, up to the virtual time at which the step begins.
             time = call.start_time if is_new else scheduler.clock.now
             scheduler.pause(time, loop.list_steps if loop else lambda _: ())
         if move is Move.SUSPEND and has_raised_cancellation(call):
@@ -180,7 +165,6 @@ class _StepwiseRun(SequentialRun):
             self._hold_parked()
 
     def _hold_parked(self) -> None:
-        """Keep the scheduler and the event loop from running the parked clients."""
         self.scheduler.parked_actors = {name_client(client) for client in self._parked}
         if self._loop and self._subject.are_tasks:
             self._loop.parked_tasks = [self._calling_tasks[client] for client in self._parked]
@@ -219,10 +203,9 @@ class _StepwiseRun(SequentialRun):
             return True
         is_asleep = any(thread.is_asleep and thread.actor == name_client(client) for thread in threads)
         # Periodic background work always has a next sleep. So unless the client itself sleeps, it is parked
-        # once `timer_limit` timers have expired without progress, which `idle_timers` counts.
+        # once `timer_limit` timers have expired without progress.
         return not is_asleep and scheduler.clock.idle_timers >= scheduler.clock.timer_limit
 
 
 def _can_run(thread: ScheduledThread) -> bool:
-    """Return whether a thread is not blocked. `is_ready` is the condition that it waits for, if any."""
     return not thread.has_ended and (thread.is_ready is None or thread.is_ready())

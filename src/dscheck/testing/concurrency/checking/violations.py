@@ -20,14 +20,11 @@ from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 
 @dataclass(frozen=True)
 class Violation:
-    """Results that the oracle does not allow."""
-
     symptoms: Sequence[Symptom]
     """All that is wrong in the run. There is at least one."""
     remarks: Sequence[str] = ()
     """Paragraphs that explain it."""
     dead_ends: Sequence[Sequence[CallRecord]] = ()
-    """The sequential orders that were tried, each up to its first differing result."""
     confirm: Callable[[], None] = lambda: None
     """Raises VariationsFound or NondeterminismError if the results vary anyway. This takes further runs."""
     verification: Verification | None = None
@@ -36,8 +33,6 @@ class Violation:
 
 @dataclass(frozen=True)
 class FailedRun:
-    """A run that has repeated a violation, with its log."""
-
     program: Program
     operations: Sequence[CallRecord]
     lines: Sequence[ExecutedLine]
@@ -49,13 +44,11 @@ class FailedRun:
 
 
 Oracle = Callable[[Sequence[CallRecord]], Violation | None]
-"""Returns the violation in the operations of one run, or None."""
 
 
 def build_verification(
     subject: Subject, operations: Sequence[CallRecord], criterion: Criterion, explanation: str
 ) -> Verification:
-    """Return a violation in the form of a result of `verify`."""
     name = criterion.value.replace(" ", "-")
     anomaly = Anomaly(
         name=f"not {criterion.value}",
@@ -89,8 +82,6 @@ def build_verification(
 
 
 def add_detail(verification: Verification, text: str) -> Verification:
-    """Return a verification whose witnesses show one more text."""
-
     def extend(anomaly: Anomaly) -> Anomaly:
         return replace(anomaly, witness=replace(anomaly.witness, details=(*anomaly.witness.details, text)))
 

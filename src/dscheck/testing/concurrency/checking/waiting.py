@@ -1,19 +1,12 @@
 """Checks the results of calls that wait for one another, which no sequential order can reproduce.
 
 Two calls of `Barrier(2).wait()` both return, but in a sequential run the first would block forever. So this
-module searches for a *reference run*: a run that counts as correct, and gives the same results. It makes one
-*step* at a time, and a call that has to wait is *parked* until its next step:
+module searches for a reference run that counts as correct, and gives the results of the original, concurrent
+run:
 
     step 1   client 1 calls wait(), registers as a waiter, and is parked
     step 2   client 2 calls wait(), which wakes client 1 and returns
     step 3   client 1 resumes, and returns
-
-`stepwise_run` executes such steps, and `waiting_reasons` decides whether they count as correct.
-
-The *original* run is the concurrent one whose results are to be explained. In the `CallRecord` of one of its
-calls, `completed` is None if the call blocked forever. A call with `was_cancelled` may or may not have taken
-effect, so its result is not compared. Either the test's schedule cancelled its task, or another call
-cancelled its work. `has_raised_cancellation` is true only for the second kind.
 """
 
 from __future__ import annotations
@@ -43,10 +36,7 @@ _MAX_STEPS_PER_CALL: Final = 6
 
 
 class WaitingSearch:
-    """A backtracking search for a reference run. It caches the replays of one program.
-
-    The `criterion`, such as linearizability, says which calls of the original run must keep their order.
-    """
+    """A backtracking search for a reference run. It caches the replays of one program."""
 
     def __init__(self, subject: Subject, program: Program, criterion: Criterion) -> None:
         self._subject, self._criterion = subject, criterion
@@ -82,7 +72,6 @@ class WaitingSearch:
         return False
 
     def _search(self, steps: Steps, progress: Progress) -> bool:
-        """Return whether some reference run begins with these steps."""
         reasons = WaitingReasons(self._operations, self._criterion, self._replayer)
         if self._is_complete(steps, progress) and reasons.justify(steps, progress):
             return True
@@ -146,10 +135,9 @@ class WaitingSearch:
         return True
 
     def _is_complete(self, steps: Steps, progress: Progress) -> bool:
-        """Return whether the steps account for every call of the original run."""
         for call in self._operations:
             if not find_positions(steps, call):
-                if not call.was_cancelled:  # only a cancelled call may be left out
+                if not call.was_cancelled:
                     return False
             elif call.completed is not None and identify(call) not in progress.ended:
                 return False

@@ -1,4 +1,4 @@
-"""Decides whether a run in steps counts as correct, although some of its calls are not atomic.
+"""Decides whether a reference run counts as correct, although some of its calls are not atomic.
 
 A call is *split* if another call runs between its steps, as the first `wait()` at a barrier is. But splits
 can also reproduce real bugs:
@@ -12,8 +12,8 @@ can also reproduce real bugs:
 If two such calls wait, one `notify_all` lets both take the same permit. So each split needs one of these
 reasons, none of which applies to `take`:
 
-* Another call's result depends on its *registration* as a waiter. Without the first `wait()` at a barrier,
-  the second would block.
+* Another call's result depends on its registration as a waiter. Without the first `wait()` at a barrier, the
+  second would block.
 * The call was woken by an event that it would have missed, had it begun just afterwards. An example is a
   method that waits for the next announcement.
 * Another call, such as `close`, cancelled the task that it awaited, so that it raised CancelledError.
@@ -41,13 +41,10 @@ from dscheck.testing.concurrency.objects.operations import CallRecord
 
 
 class WaitingReasons:
-    """Tests for these reasons by further replays. `operations` are the calls of the concurrent run."""
-
     def __init__(self, operations: Sequence[CallRecord], criterion: Criterion, replayer: Replayer) -> None:
         self._operations, self._criterion, self._replay = operations, criterion, replayer.replay
 
     def justify(self, steps: Steps, progress: Progress) -> bool:
-        """Return whether every split and every blocked call has a reason."""
         for call in self._operations:
             positions = find_positions(steps, call)
             if call.completed is None:
@@ -89,7 +86,7 @@ class WaitingReasons:
         """Return whether another call, which ended while this one was parked, depends on its registration.
 
         The steps are replayed without this call. The other call depends on it if it then blocks, or has
-        another result. At a barrier, the second `wait()` blocks without the first.
+        another result.
         """
         positions, unchanged = find_positions(steps, call), self._replay(steps)
         ended_meanwhile = [

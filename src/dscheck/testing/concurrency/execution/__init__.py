@@ -1,5 +1,10 @@
-"""Runs a program, which lists the calls of each client, on a new instance of the object under test.
+"""Executes a program on a new instance of the object under test.
 
-`concurrent` runs it under a schedule, and `sequential` repeats its calls one at a time. Both build on `run`.
-`subject` has what the runs of one test share, and `instances` creates the object before the first of them.
+* `subject`: what the runs of one test share.
+* `run`: what concurrent runs and replays have in common.
+* `instances`: creates the object outside any program.
+* `concurrent`: runs the clients under a schedule.
+* `sequential`: replays their calls one at a time.
+
+The *factory* is the user's test function, which returns a new object.
 """

@@ -3,8 +3,7 @@
     program = [[("put", 1)], [("get",)]]
     run_concurrently(subject, program, Choices())    # put(1) returned None, get() returned 1
 
-The clients start all as threads or all as asyncio tasks, and only one runs at a time. Wherever another could
-run, the `Choices` decide. Without arguments, they take the default everywhere.
+The clients are all threads or all asyncio tasks.
 """
 
 from __future__ import annotations
@@ -51,18 +50,14 @@ def run_concurrently(
         subject.final_values = read_public_data(run.instance, subject.scope.written_names)
         choices.finish()
     run.operations.choices = choices
-    # Code after the test may rely on the undone first uses, so the program is kept to make them again.
     subject.scope.module_state.note_program(program, subject.are_tasks)
     return run.operations
 
 
 class _ConcurrentRun(ProgramRun):
-    """A run in which each client makes its calls as soon as it is scheduled."""
-
     _ended_clients = 0
 
     def run_clients(self) -> None:
-        """Run all clients until they have ended or are blocked forever."""
         self.scheduler.may_time_out_early = self._subject.may_time_out_early
         self.scheduler.on_timeout = self._note_timeout
         for number in range(len(self._program)):
@@ -70,7 +65,6 @@ class _ConcurrentRun(ProgramRun):
             self._start(partial(self._run_client, number))
             current_actor.reset(token)
         if self._loop and self._subject.are_tasks and self._subject.may_cancel:
-            # The loop offers these cancellations to the schedule, beside its ordinary steps.
             self._loop.list_cancellations = lambda: [
                 partial(self._cancel, client) for client in self._calling_tasks
             ]
@@ -79,23 +73,18 @@ class _ConcurrentRun(ProgramRun):
     async def _run_client(self, number: int) -> None:
         client = self._create_client(number)
         for index, call in enumerate(self._program[number]):
-            # The schedule chooses whether a task yields between two calls.
             if index and self._subject.are_tasks and self.scheduler.choices.pick(2):
                 await asyncio.sleep(0)
             await self._make_call(client, number, index, call)
-            # The call has entered a context manager. Others may run inside the `with` block, and leaving
-            # the block is recorded as a call of its own.
             if client.is_in_context:
                 await client.let_others_run()
                 await self._make_call(client, number, index, (EXIT,))
         self._ended_clients += 1
 
     def _note_timeout(self, actor: str, is_early: bool) -> None:
-        """Record that a client's timeout has expired. It is early if other clients could still run."""
         calls = self.operations
         running = [call for call in calls if actor == name_client(call.client) and call.completed is None]
         if is_early:
-            # A run has at most one early timeout, so no further one is allowed.
             calls.early_timeout, self.scheduler.may_time_out_early = next(self._events), False
             calls.timed_out_early = next(iter(running), None)
             self._subject.assumptions.add("a timeout expires beside a running call only where that was tried")

@@ -24,11 +24,7 @@ from dscheck.testing.concurrency.objects.operations import (
 
 
 def create_first_instance(subject: Subject) -> Any:
-    """Create an instance, and set `is_awaited`.
-
-    If the factory returns an awaitable, awaiting it usually gives the object. But if that blocks, or
-    gives a plain value such as None, then the awaitable itself is the object.
-    """
+    """Create an instance, and set `is_awaited`."""
     instance, failure = None, None
     try:
         instance = create_instance(subject)
@@ -52,8 +48,6 @@ def create_first_instance(subject: Subject) -> Any:
 def create_instance(subject: Subject, examine: Callable[[Any], Any] = lambda instance: instance) -> Any:
     """Create an instance, and return the result of `examine` for it, which runs under the scheduler."""
     create = partial(_create_instance, subject, examine)
-    # If first uses were undone, `run_checked` creates a second instance, to see that this still works.
-    # Only an exception counts as a difference between the two.
     return subject.scope.module_state.run_checked(create, are_alike=lambda *_: True)
 
 

@@ -8,10 +8,6 @@ If every client is blocked forever, the scheduler sets `is_over`, and unwinds ea
 `Abandoned`. In the test's thread, `activate` suppresses that exception. So the rest of the `with` block is
 skipped, and the blocked calls keep `completed = None`. A real error of the run is stored in
 `scheduler.failure`, and `activate` raises it.
-
-A record has two kinds of time. *Logical time* counts events, and so orders the calls. *Virtual time* is the
-seconds that the object's clocks show. *Background work* is the threads, tasks and timers that the object
-starts itself.
 """
 
 from __future__ import annotations
@@ -71,8 +67,6 @@ class Perturbation:
 
 
 class RecordedCalls(list[CallRecord]):
-    """The calls of a run in invocation order, with its schedule, timeouts and background errors."""
-
     def __init__(self) -> None:
         super().__init__()
         self.background_errors: list[BaseException] = []
@@ -80,15 +74,11 @@ class RecordedCalls(list[CallRecord]):
         self.early_timeout: int | None = None
         """The logical time at which a timeout expired while others could run. A run has at most one."""
         self.timed_out_early: CallRecord | None = None
-        """The call whose timeout expired at `early_timeout`."""
         self.choices = Choices()
-        """The schedule of the run."""
         self.timed_out: list[CallRecord] = []
         """The calls that timed out while nothing could run."""
         self.background_sites: set[Site] = set()
-        """The places at which the object's own threads and tasks have read the clock."""
         self.background_draws = 0
-        """How often they have used `random`."""
 
 
 class ProgramRun:
@@ -120,10 +110,7 @@ class ProgramRun:
 
     @contextmanager
     def activate(self) -> Iterator[None]:
-        """Create the instance, and end all threads and tasks after the block.
-
-        `module_state` then undoes the run's lazy initialization of globals, so that all runs start alike.
-        """
+        """Create the instance. After the block, end all threads and tasks, and undo lazy initialization."""
         if self._program:
             self._subject.work.require_time()
         random.seed(0)  # for the factory and the object's threads; each call has a generator of its own
@@ -144,7 +131,6 @@ class ProgramRun:
             yield
 
     def _start_inputs(self) -> None:
-        """From the end of the setup on, perturb the inputs, and record those of background work."""
         clock = self.scheduler.clock
         clock.background_sites, self.scheduler.shared_draws = self.operations.background_sites, 0
         clock.stretched_sites = self.perturbation.stretched_sites
@@ -200,7 +186,7 @@ class ProgramRun:
         """Return a key for the state of a loop, or None if a part of that state cannot be read.
 
         The state is all that the loop's `variables` reach, and the clock with its counts of timers and
-        callbacks. A loop that returns to its head with the same key *spins*: only another thread can end it.
+        callbacks.
         """
         state = take_fingerprint(variables, Locks(), self._subject.scope, is_thorough=True)
         clock = self.scheduler.clock
@@ -208,14 +194,12 @@ class ProgramRun:
         return (state.key, clock.now, clock.idle_timers, clock.idle_steps) if state.is_complete else None
 
     def _update_subject(self) -> None:
-        """At the end of the run, add its cost, background work and background errors to the subject."""
         subject, loop = self._subject, self._loop
         subject.work.add_run(self.scheduler.steps, self.scheduler.counted_lines, has_loop=bool(loop))
         subject.has_waited |= self.scheduler.is_sequential and any(
             call.completed is None or call.end_time > call.start_time for call in self.operations
         )
         for call in self.operations:
-            # If the run ended only because the clock is exhausted, the call may be slow rather than blocked.
             call.is_still_waiting = call.completed is None and self.scheduler.clock.is_exhausted
         subject.was_fast_forwarded |= self.scheduler.clock.was_fast_forwarded
         subject.background_work["thread"] += self.scheduler.background_count
@@ -275,7 +259,6 @@ class ProgramRun:
             loop=self._loop,
             loop_members=None if subject.are_tasks else subject.loop_members,
             enters_contexts=subject.enters_contexts,
-            # whether one of its calls takes the client's previous result as an argument
             keeps_results=any(map(takes_result, self._program[number])),
         )
 
@@ -291,8 +274,7 @@ class ProgramRun:
     ) -> None:
         """Make the call at `index` in the program of client `number`, and record it.
 
-        If the run ends during the call, the record stays without a completion. With `exits_at_once`, a
-        context manager that the call enters is left within the same call. A replay waits for its `delays`.
+        If the run ends during the call, the record stays without a completion.
         """
         clock = self.scheduler.clock
         if self.scheduler.is_over:
@@ -300,7 +282,7 @@ class ProgramRun:
         record = CallRecord(number, index, call, next(self._events), clock.now, exits_at_once=exits_at_once)
         self.operations.append(record)
         self._mark(record, "begins")
-        self.scheduler.note_progress()  # restarts the counts that detect polling and spinning
+        self.scheduler.note_progress()
         # The seed depends only on the client and the call, so the call gets the same random values in every
         # order of the calls.
         salt = self.perturbation.salts.get((number, index), "")
@@ -319,7 +301,7 @@ class ProgramRun:
             raise Abandoned
         cancellations = self._cancellations.pop(number, 0)
         if task:
-            for _ in range(cancellations):  # the client goes on with its next call
+            for _ in range(cancellations):
                 task.uncancel()
         if error is None:
             record.result, record.outcome, record.outcome_text = outcome
@@ -339,13 +321,11 @@ class ProgramRun:
         self._mark(record, record.outcome_text)
 
     def _mark(self, record: CallRecord, text: str) -> None:
-        """Log the beginning or end of a call, if lines are being logged."""
         if self.scheduler.lines is not None:
             mark = f"{format_call(record.call)} {text}"
             self.scheduler.lines.append(ExecutedLine(name_client(record.client), "", 0, mark=mark))
 
     def _cancel(self, number: int) -> None:
-        """Cancel a client's current call, and log the line in which it is waiting."""
         task = self._calling_tasks[number]
         if self.scheduler.lines is not None:
             frames = [frame for frame in _iter_frames(task) if self._subject.scope.get_points(frame)]
@@ -358,7 +338,6 @@ class ProgramRun:
 
 
 def _run_coroutine(coroutine: Any) -> None:
-    """Run a coroutine that never suspends, without an event loop."""
     next(coroutine.__await__(), None)
 
 

@@ -2,7 +2,7 @@
 
     run_sequentially(subject, program, [get, put])    # get() returned 0, put(1) returned None
 
-Such a *replay* makes each call in a thread or task of its original client, because a reentrant lock or a
+A replay makes each call in a thread or task of its original client, because a reentrant lock or a
 thread-local variable depends on the caller. So the test's thread lets the clients take turns:
 
     the test's thread    the clients
@@ -31,7 +31,6 @@ from dscheck.testing.concurrency.scheduling.threads import (
 )
 
 Order = Sequence[CallRecord]
-"""A sequential order of calls."""
 
 
 def run_sequentially(
@@ -49,10 +48,7 @@ def run_sequentially(
 
 
 def collect_errors(subject: Subject, program: Program, order: Order) -> None:
-    """Run calls sequentially and then the background work, to extend `sequential_errors`.
-
-    That set shows which errors of background work occur even without concurrent calls.
-    """
+    """Run calls sequentially and then the background work, to extend `sequential_errors`."""
     run = SequentialRun(subject, program)
     with run.activate():
         run.scheduler.is_sequential = True
@@ -61,8 +57,6 @@ def collect_errors(subject: Subject, program: Program, order: Order) -> None:
 
 
 class SequentialRun(ProgramRun):
-    """A run in which each call waits for its turn."""
-
     def __init__(self, subject: Subject, program: Program) -> None:
         super().__init__(subject, program)
         self._ended_calls = 0
@@ -72,10 +66,7 @@ class SequentialRun(ProgramRun):
         """If the clients are tasks, the future on which the call at each position waits for its turn."""
 
     def replay(self, order: Order) -> None:
-        """Make the calls of `order` one at a time, each at its original virtual time.
-
-        Before each turn, `pause` lets background work run as far as the schedule says, and sets the clock.
-        """
+        """Make the calls of `order` one at a time, each at its original virtual time."""
         loop = self._loop
         self._start_replay(order)
         for position, call in enumerate(order):
@@ -84,11 +75,9 @@ class SequentialRun(ProgramRun):
             self._wait_for_calls(position + 1)
 
     def finish_background_work(self) -> None:
-        """Run the object's threads and tasks until they have all ended or are blocked forever."""
         self._run_until(never)
 
     def _start_replay(self, order: Order) -> None:
-        """Start the clients, which make each call of `order` when it has its turn."""
         for number in sorted({call.client for call in order}):
             token = current_actor.set(name_client(number))
             start = partial(self._start, partial(self._replay_client, number, order))
@@ -113,8 +102,6 @@ class SequentialRun(ProgramRun):
                 await self._turn_futures.setdefault(position, self._loop.create_future())
             else:
                 client.thread.wait(partial(self._has_turn, position))
-            # A cancelled call may have taken effect, so it can be in the order. But no call follows that
-            # leaves its context manager, so the replay leaves it within the same call.
             exits_at_once = original.was_cancelled or original.exits_at_once
             await self._make_call(
                 client,

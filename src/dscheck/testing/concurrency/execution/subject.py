@@ -1,11 +1,8 @@
-"""The `Subject`: what all runs of one concurrency test share.
+"""What all runs of one concurrency test share.
 
     subject = Subject(factory=lambda: Cache(), scope=TraceScope(...))
 
 Each run calls the `factory` for a new object, follows the subject's settings, and adds what it has shown.
-*Background work* is the threads, tasks and timers that the object starts itself. Time is virtual. If many
-timers expire while no call begins or ends, as in a polling loop, the clock is *fast-forwarded* in growing
-jumps.
 """
 
 from __future__ import annotations
@@ -24,16 +21,12 @@ from dscheck.testing.concurrency.scheduling.virtual_time import TIMER_LIMIT
 
 @dataclass
 class Subject:
-    """The object under test: how to create it, how to run clients on it, and what the runs have shown."""
-
     factory: Callable[[], Any]
     scope: TraceScope
-    """The code that is traced, and so has scheduling points."""
 
     # -- how the object is created
 
     created_class: type = object
-    """The class of what the factory returns, which may be awaitable."""
     runs_own_loop: bool = False
     """Whether the factory runs an event loop, as with `asyncio.run`, and so must not see a running one."""
     is_awaited: bool = False
@@ -42,36 +35,27 @@ class Subject:
     If False, an awaitable result of the factory is awaited, and that gives the object.
     """
     has_loop: bool = True
-    """Whether the object is created in an event loop."""
 
     # -- how the clients run
 
     are_tasks: bool = True
-    """Whether clients are asyncio tasks instead of threads."""
     loop_members: set[str] = field(default_factory=set)
     """The object's methods that need the event loop. A client thread hands their calls over to it."""
     may_cancel: bool = False
-    """Whether the schedule may cancel a waiting task."""
     may_time_out_early: bool = False
-    """Whether the schedule may let a timeout expire while others can run."""
     enters_contexts: bool = True
-    """Whether a client enters and leaves a context manager that a call returns."""
     timer_limit: int = TIMER_LIMIT
-    """The number of timers that may expire, while no call ends, before the clock is fast-forwarded."""
 
     # -- what is compared
 
     variations: dict[Place, Variation] = field(default_factory=dict)
-    """The places in results that differ between equal runs, and so are masked."""
     ignored_attributes: Sequence[str] | None = None
     """The attributes whose final values are not compared, or None if none is compared."""
 
     # -- what the runs have shown
 
     work: Work = field(default_factory=Work)
-    """The cost of the test so far, for its budget."""
     was_fast_forwarded: bool = False
-    """Whether the clock was fast-forwarded in some run."""
     has_waited: bool = False
     """Whether a call has blocked, or let time pass, in a sequential run."""
     background_work: Counter[str] = field(default_factory=Counter)
@@ -81,10 +65,7 @@ class Subject:
     sequential_errors: set[str] = field(default_factory=set)
     """The class names of the exceptions that have ended the object's threads and tasks in sequential runs."""
     uncompared: set[str] = field(default_factory=set)
-    """The classes and fields in results whose data the outcomes lack, so that it is not compared."""
     ids: set[str] = field(default_factory=set)
-    """The fields in results that are named like ids, and so are compared up to a renaming."""
     assumptions: set[str] = field(default_factory=set)
-    """What had to be assumed to accept some run."""
     final_values: dict[str, FinalValue] = field(default_factory=dict)
     """The public data of the object after the last concurrent run."""

@@ -1,7 +1,6 @@
 """Compares the snapshots of two runs' results, up to a renaming of opaque objects.
 
-An object without `__eq__`, such as a connection, is *opaque*. Two runs never return the same one, so what
-matters is where the same object appears again:
+Two runs never return the same opaque object, so what matters is where the same one appears again:
 
 >>> from dscheck.testing.concurrency.objects.snapshots import take_snapshot
 >>> a, b, c = object(), object(), object()
@@ -27,7 +26,6 @@ The key of an opaque object is its id, and that of a `Renamed` is its group and 
 
 
 def are_equivalent(first: Sequence[Any], second: Sequence[Any]) -> bool:
-    """Return whether snapshots are equal up to a renaming of opaque objects, which differ in every run."""
     return _unify(tuple(first), tuple(second), {})
 
 
@@ -44,7 +42,6 @@ def list_identities(snapshot: Any) -> list[Hashable]:
 
 
 def _unify(first: Any, second: Any, renaming: _Renaming) -> bool:
-    """Extend a bijection between opaque objects so that two snapshots are equal; False if there is none."""
     pending, unordered = [(first, second)], []
     while pending:
         match pending.pop():
@@ -71,7 +68,6 @@ def _unify(first: Any, second: Any, renaming: _Renaming) -> bool:
 
 
 def _rename(left: Hashable, right: Hashable, renaming: _Renaming) -> bool:
-    """Make two keys partners, and return False if one of them has another partner."""
     image, preimage = renaming.setdefault(("left", left), right), renaming.setdefault(("right", right), left)
     return (image, preimage) == (right, left)
 
@@ -88,8 +84,8 @@ def _pair_entries(left: frozenset[Any], right: frozenset[Any]) -> list[tuple[Any
 def _match_members(left: frozenset[Any], right: frozenset[Any], renaming: _Renaming) -> bool:
     """Return whether each member of the set `left` matches a different member of `right`.
 
-    The *candidates* of a member are those that it could match. They are tried on a `ChainMap`, which leaves
-    the renaming unchanged. There are three conditions:
+    A member's candidates are those that it could match. They are tried on a `ChainMap`, which leaves the
+    renaming unchanged. There are three conditions:
 
     * Each member of `right` is a candidate of some member.
     * No group of candidates is shared by more members than it has. If a and b can both match only x, this

@@ -40,13 +40,11 @@ def cache_by_class(function: Callable[[type], bool]) -> Callable[[type], bool]:
 
 
 def is_under_test(definition: Any) -> bool:
-    """Return whether a class or function belongs neither to the standard library nor to a test tool."""
     package = str(definition.__module__).partition(".")[0]
     return package not in sys.stdlib_module_names and package not in TEST_TOOLS
 
 
 def get_attributes(value: object) -> dict[str, Any]:
-    """Return the instance attributes and slots of an object."""
     attributes: dict[str, Any] = {}
     with suppress(AttributeError, TypeError, ValueError):
         if not isinstance(vars(type(value)).get("__dict__"), property):  # a property would run code
@@ -56,6 +54,6 @@ def get_attributes(value: object) -> dict[str, Any]:
             continue
         for name, slot in vars(base).items():
             if type(slot) is MemberDescriptorType:
-                with suppress(AttributeError):  # the slot is not set
+                with suppress(AttributeError):
                     attributes[name] = slot.__get__(value)
     return attributes

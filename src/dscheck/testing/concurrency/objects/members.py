@@ -1,6 +1,4 @@
-"""Finds the *members* of an object, which clients can use: methods, properties, operators and `with`.
-
-The clients are the threads or tasks of a concurrency test, which call these members on one shared object.
+"""Finds the members of an object: methods, properties, operators and `with`.
 
 >>> class Stack:
 ...     def push(self, item: int) -> None: ...
@@ -14,10 +12,8 @@ Iteration, in-place operators and property setters are *implicit* members. Often
 atomic, so they are used by default only if the object's own class defines them, and their docstring does not
 warn against concurrent use.
 
-Some names stand for statements: `ITERATE` ("__iter__.run") for a whole loop over the object, `ENTER` for a
-`with` or `async with` block, and `AWAIT` for awaiting it. A property's name plus `SETTER`, as in
-"size.setter", stands for an assignment. Any other dotted name, such as "stats.hits", is a member of an
-attribute.
+A dotted name such as "stats.hits" is a member of an attribute, unless it is one of the names for statements
+in `operations`.
 """
 
 from __future__ import annotations
@@ -58,7 +54,6 @@ _CONSUMING_NAMES: Final = list_names(lambda meaning: meaning.takes_element) | {
 }
 """Methods that remove an item or wait, such as `pop`. An `__iter__` that uses one is not a single read."""
 _RETURNS: Final = ("RETURN_VALUE", "RETURN_CONST")
-"""The bytecode instructions that return from a function."""
 _STANDARD_METHODS: Final = (
     ((threading.Condition, asyncio.Condition), ("acquire", "release", "locked")),
     ((asyncio.Future,), ("set_result", "cancel", "cancelled", "done", "result", "exception")),
@@ -67,30 +62,21 @@ _STANDARD_METHODS: Final = (
 
 
 class Member(NamedTuple):
-    """Something that a client can call or read."""
-
     function: Callable[..., Any] | None
     """The bound method. None for an attribute, a property, or a statement such as `with`."""
     is_async: bool = False
     """Whether its definition shows that it needs an event loop."""
     is_implicit: bool = False
-    """Whether it is an iteration, in-place operator or setter that `methods` does not name."""
+    """Whether it is an implicit member that `methods` does not name."""
 
 
 def find_members(
     instance: Any, methods: Sequence[str] = (), exclude: Sequence[str] = (), *, is_awaited: bool = False
 ) -> dict[str, Member]:
-    """Return the members to use, by name.
+    """Return the members to use, by name. Raises DscheckError if there is none, or a name does not exist.
 
-    Args:
-        instance: A sample of the object under test.
-        methods: The methods and attributes to use. The default is all public methods and properties, plus the
-            public attributes if none of those returns a value.
-        exclude: The names to leave out.
-        is_awaited: Whether awaiting the object is a call, and not a part of its creation.
-
-    Raises:
-        DscheckError: If there is nothing to call, or the object lacks one of the names.
+    Without `methods`, they are all public methods and properties, plus the public attributes if none of those
+    returns a value. `is_awaited` says that awaiting the object is a call, and not a part of its creation.
     """
     public = dict(_iter_public_members(instance))
     if is_awaited or asyncio.isfuture(instance):
@@ -119,7 +105,6 @@ def find_members(
 
 
 def has_member(instance: Any, name: str) -> bool:
-    """Return whether a client can use this name, which may have dots."""
     first = name.partition(".")[0]
     names = (first, "__aenter__") if name == ENTER else (first,)
     return any(hasattr(type(instance), spelling) or hasattr(instance, spelling) for spelling in names)
@@ -163,7 +148,6 @@ def _iter_public_members(instance: Any, *, with_views: bool = True) -> Iterator[
 
 
 def _iter_implicit_members(instance: Any) -> Iterator[tuple[str, Member]]:
-    """Yield the iteration, in-place operators and setters that the object's class itself offers."""
     cls = type(instance)
     for name, definition in vars(cls).items():
         is_setter = isinstance(definition, property) and name[0] != "_"
@@ -183,7 +167,6 @@ def _iter_implicit_members(instance: Any) -> Iterator[tuple[str, Member]]:
 
 
 def _only_reads(iterate: Any) -> bool:
-    """Return whether an `__iter__` shows no sign of removing items, waiting or raising on purpose."""
     code = getattr(inspect.unwrap(iterate), "__code__", iterate.__code__)
     return _CONSUMING_NAMES.isdisjoint(code.co_names) and not has_assertions(Member(iterate))
 
@@ -206,7 +189,7 @@ def list_unused_members(instance: Any) -> list[str]:
 def _find_view(instance: Any, name: str) -> dict[str, Member]:
     """Return the members of a property's value if that is a view of the object, or else nothing.
 
-    A *view* is another interface to the same state, such as `queue.sync_q` and `queue.async_q`. It is
+    A view is another interface to the same state, such as `queue.sync_q` and `queue.async_q`. It is
     recognised as an attribute of `instance` all of whose own attributes refer back to `instance`.
     """
 
@@ -222,7 +205,6 @@ def _find_view(instance: Any, name: str) -> dict[str, Member]:
 
 
 def _build_member(instance: Any, name: str) -> Member:
-    """Return the member with this name, which may have dots."""
     if name in (ITERATE, AWAIT):
         return Member(None, is_async=name == AWAIT)
     if name.endswith(SETTER):
@@ -268,7 +250,6 @@ def _is_decorated_function(value: Any) -> bool:
 
 
 def _is_method(definition: Any) -> bool:
-    """Return whether a class attribute is an instance method in Python, perhaps behind a decorator."""
     if isinstance(definition, staticmethod | classmethod | type):
         return False
     if inspect.isfunction(definition) or isinstance(definition, partialmethod | singledispatchmethod):
@@ -297,7 +278,6 @@ def _returns_value(definition: Any) -> bool:
 
 
 def has_assertions(member: Member) -> bool:
-    """Return whether a member's own code has an `assert` or `raise` statement."""
     code = getattr(member.function and inspect.unwrap(member.function), "__code__", None)
     return code is not None and any(
         instruction.opname == "RAISE_VARARGS" for instruction in dis.get_instructions(code)

@@ -14,20 +14,8 @@ to None after each run lets every schedule test it.
 Only a *first use* is undone: a change that gives a value to a variable that was missing, None or False, or
 that fills an empty container. Any other change is *kept*, like that of a counter.
 
-A *program* is the sequence of calls that each client makes, and a *run* executes it under one schedule. The
-test harness uses `ModuleState` in this order:
-
-1. `isolate` surrounds each run. Within it, `save` is called once the object has been created, so that what
-   the test's own setup wrote is not undone.
-2. Before `get_pool` first runs, `watch` gets its frame, and saves the value None of `_pool`.
-3. At the end of the run, `isolate` finds that `_pool` has changed, and resets it. The first runs go through
-   `run_checked`, which tests that the code still works after that.
-4. `note_program` remembers the program of that run.
-5. After the last schedule, `stop_undoing` returns such programs, and the harness runs them once more. `_pool`
-   is then initialized, as code after the test may expect.
-
-Code is *under test* unless it belongs to the standard library or to a test tool. Variables are read and
-written through the built-in types, as in `dict.values(value)`, so that no code under test runs meanwhile.
+Variables are read and written through the built-in types, as in `dict.values(value)`, so that no code under
+test runs meanwhile.
 """
 
 from __future__ import annotations
@@ -67,7 +55,6 @@ _T = TypeVar("_T")
 _MISSING: Final = object()
 _BASE_CONTAINERS: Final = (dict, list, set, deque)
 _CONTAINERS: Final = (*_BASE_CONTAINERS, OrderedDict, defaultdict, Counter)
-"""The containers whose first use can be undone."""
 _WRAPPERS: Final = (
     threading.Event,
     Queue,
@@ -106,7 +93,6 @@ class _Variable:
         self.save()
 
     def save(self) -> None:
-        """Remember the current value, and a summary of its contents if it is a container."""
         value = self._read()
         if value is not self._value or self._contents is not None:
             self._value, self._contents = value, _list_contents(value)
@@ -147,7 +133,6 @@ class _Variable:
 
 
 def _bind(owner: Any, name: str, label: str) -> _Variable:
-    """Return a variable of a namespace, a class, a cell or an object with slots, without running its code."""
     if type(owner) is dict:
         return _Variable(label, partial(owner.get, name, _MISSING), partial(_write_item, owner, name))
     write = partial(_write_attribute, owner, name)
@@ -174,7 +159,7 @@ def _write_attribute(owner: Any, name: str, value: Any) -> None:
 
 
 def _read_cell(cell: CellType) -> Any:
-    with suppress(ValueError):  # it is empty
+    with suppress(ValueError):
         return cell.cell_contents
     return _MISSING
 
@@ -239,9 +224,7 @@ class ModuleState:
 
     def __init__(self) -> None:
         self.undone: set[str] = set()
-        """The labels of the variables whose first use has been undone."""
         self.kept: set[str] = set()
-        """The labels of the variables whose changes could not be undone."""
         self._has_finalizers = False
         """Whether a watched class has a `__del__`.
 
@@ -257,7 +240,6 @@ class ModuleState:
         The outer key is True if the clients are asyncio tasks, and False if they are threads.
         """
         self._calls: set[str] = set()
-        """The text of each call in those programs."""
         self._is_undoing = True
 
     def watch(self, frame: FrameType, written: Container[str]) -> None:
@@ -311,7 +293,6 @@ class ModuleState:
                 self._watch_variable(holder, inner, label, item, depth + 1)
 
     def note_program(self, program: Program, are_tasks: bool) -> None:
-        """Store the program of the latest run for `stop_undoing`, if its first uses were undone."""
         if self._last_undo:
             programs = self._programs[are_tasks]
             calls = {repr(call) for client in program for call in client}
@@ -320,22 +301,17 @@ class ModuleState:
                 self._calls |= calls
 
     def stop_undoing(self) -> dict[bool, list[Program]]:
-        """Keep all later changes, and return programs whose runs will make the undone first uses again.
-
-        Code after the test may rely on them. The programs for tasks have the key True, those for threads
-        False.
-        """
+        """Keep all later changes, and return programs whose runs will make the undone first uses again."""
         self._is_undoing = False
         return {are_tasks: list(programs.values()) for are_tasks, programs in self._programs.items()}
 
     def save(self) -> None:
-        """Take the current values as those to return to."""
         for variable in self._variables.values():
             variable.save()
 
     @contextmanager
     def isolate(self) -> Iterator[None]:
-        """Undo the first uses in the block, if they are its only changes.
+        """Surround a run, and undo its first uses if they are its only changes.
 
         Nothing is undone either if the block has imported or registered something, or has changed a variable
         whose earlier change was kept, or if there are finalizers. All changed variables are then added to

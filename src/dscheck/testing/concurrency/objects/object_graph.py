@@ -1,8 +1,5 @@
 """Walks the objects that the object under test refers to, to decide what to trace and which clients to use.
 
-A concurrency test calls the object from several *clients*, which are threads or asyncio tasks. Threads can
-switch only inside the modules that are *traced*.
-
 For example, if the object holds a `collections.UserDict`, then `collections` is traced too, so that threads
 can switch inside that dict's methods. If it holds a `threading.Lock`, it is meant for threads, even if it
 also has `async` methods.
@@ -34,18 +31,13 @@ _NEVER_TRACED: Final = frozenset({"builtins", "abc", "typing"})
 
 @dataclass(frozen=True)
 class Composition:
-    """A summary of the classes that an object is made of."""
-
     standard_modules: frozenset[str]
     """The modules of the standard library to trace: those that define its base classes and its parts."""
     has_thread_lock: bool
-    """Whether a part is a lock of `threading`. During a test, such locks are created as `PatchedLock`."""
     has_asyncio_parts: bool
-    """Whether a part comes from asyncio or anyio, or is the test's own event loop, a `ScheduledLoop`."""
 
 
 def analyze(instance: object) -> Composition:
-    """Summarize an object and everything that it refers to."""
     classes = {id(type(part)): type(part) for part in iter_parts(instance)}.values()
     bases = {str(base.__module__) for base in type(instance).__mro__}
     modules = {str(base.__module__) for cls in classes for base in cls.__mro__}
@@ -61,7 +53,7 @@ def analyze(instance: object) -> Composition:
 
 
 def iter_parts(instance: object) -> Iterator[object]:
-    """Yield the *parts*: the object and those that it refers to, nearest first, up to `_MAX_OBJECTS`.
+    """Yield the object and those that it refers to, nearest first, up to `_MAX_OBJECTS`.
 
     The walk skips classes, modules, loggers and frames. It yields the objects of asyncio and of test tools,
     such as pytest, but does not enter them. Through any of these it would reach most of the process.

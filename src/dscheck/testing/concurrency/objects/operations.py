@@ -1,15 +1,10 @@
 """The calls that clients make on the object under test, and the record of each call.
 
-A call is a tuple, and a *program* has a list of calls for each client:
-
 >>> program = [[("put", "a", 1), ("__len__",)], [("take", Keywords(amount=2))]]
 >>> [[format_call(call) for call in calls] for calls in program]
 [["put('a', 1)", 'len(obj)'], ['take(amount=2)']]
 
 A few names, such as `ENTER` and `ITERATE`, stand for statements instead of methods.
-
-A *client* is a thread or an asyncio task. A *run* executes a program under one schedule. Its results are then
-compared with those of *replays*, which repeat its calls one after another.
 """
 
 from __future__ import annotations
@@ -24,25 +19,19 @@ MethodCall = tuple[Any, ...]
 """A method name and its arguments, as in `("put", "a", 1)`, or an attribute name, as in `("size",)`."""
 
 Program = Sequence[Sequence[MethodCall]]
-"""The sequence of calls of each client."""
 
 
 class ProgramWithSetup(list[Sequence[MethodCall]]):
-    """A program whose clients start after other calls, the *setup*, whose results are not checked."""
-
     def __init__(self, clients: Program, setup: Sequence[MethodCall]) -> None:
         super().__init__(clients)
         self.setup = setup
 
 
 def get_setup(program: Program) -> Sequence[MethodCall]:
-    """Return the calls that are made before the clients of a program start."""
     return program.setup if isinstance(program, ProgramWithSetup) else ()
 
 
 class _Last:
-    """The type of `LAST`."""
-
     def __repr__(self) -> str:
         return "LAST"
 
@@ -68,7 +57,6 @@ ITERATE: Final = "__iter__.run"
 Its items are not compared, since an iterator need not show the object as it was at any one moment.
 """
 AWAIT: Final = "__await__"
-"""The call that awaits the object itself."""
 PASS_TIME: Final = "time passes"
 """In a setup, the call that moves the virtual clock, as in `("time passes", 60)`."""
 IN_PLACE_OPERATORS: Final = ("__iadd__", "__isub__", "__imul__", "__ior__", "__iand__", "__ixor__")
@@ -77,7 +65,6 @@ SETTER: Final = ".setter"
 
 
 def split_call(call: MethodCall) -> tuple[str, list[Any], dict[str, Any]]:
-    """Return the name, the positional arguments and the keyword arguments of a call."""
     name, *arguments = call
     keywords = arguments.pop() if arguments and isinstance(arguments[-1], Keywords) else {}
     return name, arguments, keywords
@@ -96,9 +83,8 @@ class CallRecord:
     """
 
     client: int
-    """The number of the client, from 0."""
     index: int
-    """The position of the call in the client's program."""
+    """The position of the call in the client's program. An `EXIT` has that of the call that entered."""
     call: MethodCall
     invoked: int
     """The logical time of the invocation, counted in events."""
@@ -113,9 +99,7 @@ class CallRecord:
     outcome: Any = None
     """An immutable snapshot of the result, or the name of the exception's class."""
     outcome_text: str = ""
-    """The outcome for reports, such as `returned 3` or `raised KeyError()`."""
     result: Any = None
-    """The object that was returned."""
     error: BaseException | None = None
     was_cancelled: bool = False
     """A cancelled call is indeterminate: it may or may not have taken effect."""
@@ -130,26 +114,19 @@ class CallRecord:
     This is set in the replay of a cancelled call, since the original has no `EXIT` that would leave it.
     """
     readings: Sequence[Reading] = ()
-    """The call's readings of the clock."""
     delays: tuple[Reading, ...] = ()
     """The readings that a replay of the call waits for, so that it measures the same durations."""
     draws: int = 0
-    """How often the call has asked for random values."""
     instructions: frozenset[Hashable] = frozenset()
     """The bytecode instructions that the call has executed, if they were recorded."""
 
     @property
     def member(self) -> str:
-        """The name of the method or attribute."""
         return self.call[0]  # type: ignore[no-any-return]
 
     @property
     def replay_key(self) -> tuple[object, ...]:
-        """The fields that determine how a replay repeats the call.
-
-        The client and the index determine its arguments. The member distinguishes a call from its `EXIT`,
-        which has the same index.
-        """
+        """The fields that determine how a replay repeats the call. The first three identify it."""
         return (
             self.client,
             self.index,
@@ -160,7 +137,6 @@ class CallRecord:
         )
 
     def overlaps(self, other: CallRecord) -> bool:
-        """Return whether neither call ended before the other began."""
         pairs = ((self, other), (other, self))
         return all(first.completed is None or second.invoked < first.completed for first, second in pairs)
 
@@ -171,18 +147,15 @@ class CallRecord:
 
 
 def name_client(number: int) -> str:
-    """Return the name of a client in reports and in the scheduler. Number 0 is "client 1"."""
     return f"client {number + 1}"
 
 
 def takes_result(call: MethodCall) -> bool:
-    """Return whether an argument of a call is the client's last result."""
     _, arguments, keywords = split_call(call)
     return any(value is LAST for value in (*arguments, *keywords.values()))
 
 
 def format_call(call: MethodCall) -> str:
-    """Format a call as Python code, such as `put('a', 1)` or `[2]`."""
     name, arguments, keywords = split_call(call)
     texts = [*map(repr, arguments), *_format_keywords(keywords)]
     match name, texts:

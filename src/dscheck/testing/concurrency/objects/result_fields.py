@@ -1,9 +1,7 @@
 """Relaxes the fields of results that measure how calls overlap, which no sequential run can show.
 
-A *statistic of waits*, such as `stats().wait_count`, may be 2 in a correct concurrent run. In a sequential
-run no call waits, so it is 0. `relax_wait_statistics` replaces the 2 by "any number up to 2".
-
-Results are compared as *snapshots*, whose forms `snapshots` lists.
+A statistic of waits, such as `stats().wait_count`, may be 2 in a correct concurrent run. In a sequential run
+no call waits, so it is 0. The 2 is therefore replaced by "any number up to 2".
 """
 
 from __future__ import annotations
@@ -46,8 +44,6 @@ def _map_fields(snapshot: Any, change: Callable[[str, Any], Any]) -> Any:
 
 @dataclass(frozen=True, eq=False)
 class _Range:
-    """Equals the snapshot of any number between two limits."""
-
     lowest: float
     highest: float
 

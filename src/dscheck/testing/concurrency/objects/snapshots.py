@@ -5,8 +5,7 @@ The snapshot of a value is a pair of its class name and its contents, so that Tr
 >>> take_snapshot([1, True])
 ('builtins.list', (('builtins.int', 1), ('builtins.bool', True)))
 
-An object without `__eq__`, such as a connection, is *opaque*. Its snapshot has its identity, which
-`equivalence` compares up to a renaming, and its public data. These are all forms:
+The snapshot of an opaque object has its identity and its public data. These are all forms:
 
     value                        snapshot
     2                            ("builtins.int", 2)
@@ -76,8 +75,6 @@ _MAX_DESCRIBED: Final = 20
 
 @dataclass(frozen=True, eq=False)
 class Opaque:
-    """The snapshot of an object that is compared by identity, such as a connection or a lock."""
-
     value: object
     contents: Any = None
     """A snapshot of its public data. None matches anything."""
@@ -88,9 +85,7 @@ class Renamed:
     """A plain value that is compared up to a renaming: the ids 1, 2, 1 match 2, 1, 2, but not 1, 1, 1."""
 
     group: Hashable
-    """Values are renamed together if they have the same group."""
     value: Any
-    """Its snapshot."""
     is_random: bool = False
     """Whether the values follow no order, so that even a race is unlikely to repeat one."""
 
@@ -100,18 +95,14 @@ class Anonymous:
 
 
 def _build_wildcard() -> Opaque:
-    """Return the snapshot of data that is not compared."""
     return Opaque(Anonymous())
 
 
 def _build_anonymous(contents: Any) -> Opaque:
-    """Return a snapshot that is compared only by these contents, and not by identity."""
     return Opaque(Anonymous(), contents)
 
 
 class Field(NamedTuple):
-    """The snapshot of an attribute of a result."""
-
     name: str
     """Such as `Statistics.waits`."""
     value: Any
@@ -119,8 +110,6 @@ class Field(NamedTuple):
 
 @dataclass(frozen=True, eq=False)
 class CustomValue:
-    """A value that is compared by an `__eq__` of its own. It may be unhashable."""
-
     value: object
 
     def __eq__(self, other: object) -> bool:
@@ -133,12 +122,10 @@ class CustomValue:
 
 
 def take_snapshot(value: Any) -> Any:
-    """Return an immutable, comparable copy of plain data."""
     return ResultReader(None).read(value)
 
 
 def read_public_fields(value: object) -> Opaque | None:
-    """Return a snapshot of an object's public data, to compare in place of its `__eq__`, if it has any."""
     if not _list_data(value):
         return None
     return _build_anonymous(ResultReader(None)._read_parts(value, type(value).__name__))
@@ -154,9 +141,7 @@ class ResultReader:
 
     def __init__(self, instance: object) -> None:
         self.uncompared: set[str] = set()
-        """The classes and fields whose data is not in the snapshot."""
         self.ids: set[str] = set()
-        """The fields that are compared up to a renaming, because they are named like ids."""
         self._instance = instance
         self._opaque: dict[int, object] = {}
         """The opaque objects so far, by id. Each is read only once."""
@@ -165,11 +150,9 @@ class ResultReader:
 
     @cached_property
     def _shared(self) -> set[int]:
-        """The ids of the objects that the object under test still refers to."""
         return set(map(id, iter_parts(self._instance)))
 
     def read(self, value: Any) -> Any:
-        """Return the snapshot of a value."""
         name = name_class(value)
         if is_among(type(value), _ATOMS):
             return name, value
@@ -237,9 +220,8 @@ class ResultReader:
         """Use a class's own `__eq__`, unless that compares opaque objects, which differ in every run.
 
         A `Lease` whose `__eq__` compares its connection would never equal the lease of another run. So it is
-        compared by its public data instead. `inner` only collects the opaque objects in the attributes. It
-        does so for the user's classes (`is_under_test`), and not for those of the standard library or of test
-        tools.
+        compared by its public data instead. `inner` only collects the opaque objects in the attributes of a
+        class under test.
         """
         inner = ResultReader(self._instance)
         inner._path = self._path
@@ -276,7 +258,6 @@ class ResultReader:
         return _build_anonymous(self._descend(value, label, partial(self._read_parts, value, label)))
 
     def _read_parts(self, value: Any, label: str) -> Any:
-        """Return the class, items and public attributes of a value, without running its code."""
         cls, read = type(value), partial(self._read_data, label=label)
         items: Any = None
         if issubclass(cls, dict):
@@ -287,7 +268,7 @@ class ResultReader:
             items = (frozenset if base in (set, frozenset) else tuple)(map(read, base.__iter__(value)))
         data = sorted(_list_data(value), key=lambda item: item[0])
         # Nothing could be read, so the report should say that the value was not compared. A bare `object()`
-        # has no data to miss, and neither has `LAST`, the placeholder for a client's last result.
+        # and `LAST` have no data to miss.
         if items is None and not data and value is not LAST and cls is not object:
             self.uncompared.add(label)
         named = (
@@ -296,7 +277,6 @@ class ResultReader:
         return name_class(value), items, *named
 
     def _read_entry(self, label: str, key: Any, value: Any) -> tuple[Any, Opaque]:
-        """Return the snapshots of the key and the value of a dict's entry inside an opaque object."""
         key_snapshot = self._read_data(key, label)
         item = self._read_named(label, key, value) if type(key) is str else self._read_data(value, label)
         if is_among(type(key), _ATOMS) and key_snapshot.contents:
@@ -304,11 +284,10 @@ class ResultReader:
         return key_snapshot, item
 
     def _read_named(self, owner: str, name: str, value: Any) -> Opaque:
-        """Return the snapshot of an attribute, or of the value of a string key, inside an opaque object."""
         label = f"{owner}.{name}"
         snapshot = self._read_data(value, label)
-        # `ID_WORDS` mark a name as that of an id, as in `connection_id`. Overlapping calls may take their ids
-        # in another order than they take effect, which no sequential run shows.
+        # Overlapping calls may take their ids in another order than they take effect, which no sequential run
+        # shows.
         if ID_WORDS.isdisjoint(name.lower().split("_")) or value is None or not _is_immutable(type(value)):
             return snapshot
         self.ids.add(label)
@@ -331,7 +310,6 @@ def _list_data(value: object) -> list[tuple[str, Any]]:
 
 
 def _is_immutable(cls: type) -> bool:
-    """Return whether a class has plain values, which no other call can change."""
     if is_among(cls, _ATOMS) or issubclass(cls, Enum):
         return True
     return any(base is known for base in cls.__mro__ for known in _IMMUTABLE) and not is_under_test(cls)

@@ -9,8 +9,6 @@ Suppose that `sell` returns a receipt, and that runs of the same two calls, each
 
 The total repeats, so it is compared exactly. The number is new in each run, so from now on it is compared up
 to a renaming: 7, 8 matches 9, 10, but not 9, 9. The clerk follows neither rule, and is not compared.
-
-Results are *snapshots*, whose forms `snapshots` lists. A *run* is here a list of them, one for each call.
 """
 
 from __future__ import annotations
@@ -46,8 +44,6 @@ Path = tuple[str, ...]
 
 
 class Place(NamedTuple):
-    """A position in the results of one member."""
-
     path: Path
     class_name: str = ""
     """The class of the plain values that are meant. If it is empty, all that is there is meant."""
@@ -64,8 +60,6 @@ class Place(NamedTuple):
 
 
 class Variation(Enum):
-    """How the values at a place differ between equal runs."""
-
     COUNTER = auto()
     """They grow from run to run, as those of a process-wide counter do."""
     FRESH = auto()
@@ -84,8 +78,6 @@ class VariationsFound(ControlFlow):
 
 
 def mask(member: str, snapshot: Any, variations: Variations) -> Any:
-    """Return the snapshot of a member's result, with its varying values renamed or left out."""
-
     def change(place: Place, node: Any) -> Any:
         variation = variations.get(Place(place.path)) or variations.get(place)
         if variation is None:
@@ -104,8 +96,6 @@ def mask(member: str, snapshot: Any, variations: Variations) -> Any:
 
 
 class Value(NamedTuple):
-    """A part of a result."""
-
     class_name: str
     plain: Any
     """The contents of its snapshot, or `...` for a container, whose items have paths of their own."""
@@ -194,12 +184,10 @@ def _get_class_name(snapshot: Any) -> str:
 
 
 class _Sample:
-    """What one run has at each place."""
-
     def __init__(self, run: Sequence[CallRecord], known: Variations) -> None:
         self.values: defaultdict[tuple[int, Place], Counter[Any]] = defaultdict(Counter)
-        """By the position of a call and a place: the plain values, or without a class name the *shapes*,
-        which are classes and lengths."""
+        """By the position of a call and a place: the plain values, or without a class name the shapes, which
+        are classes and lengths."""
         self.containers: defaultdict[tuple[int, Place], list[Any]] = defaultdict(list)
         """The snapshots of the containers and objects, with the same keys."""
         self._uses: defaultdict[Place, defaultdict[Any, list[int]]] = defaultdict(lambda: defaultdict(list))
@@ -222,7 +210,6 @@ class _Sample:
         return node
 
     def list_equalities(self) -> dict[Place, list[list[int]]]:
-        """Return, for each place of renamed values, the groups of calls that have the same value there."""
         return {place: sorted(uses.values()) for place, uses in self._uses.items()}
 
 
@@ -270,7 +257,6 @@ def _find_rearranged(samples: Sequence[_Sample]) -> list[Place]:
 
 
 def _classify(series: Sequence[Counter[Any]], *, may_rename: bool) -> Variation:
-    """Return the variation of the values that one call has at one place in successive runs."""
     if all(isinstance(value, CustomValue) and read_public_fields(value.value) for value in series[0]):
         return Variation.IN_FIELDS
     if not may_rename or any(first == second for first, second in combinations(series, 2)):
@@ -291,7 +277,6 @@ class Evidence(IntEnum):
 
 
 def weigh_evidence(snapshot: Any) -> Evidence:
-    """Return how much is compared in the masked snapshot of a result other than None."""
     return max(_iter_evidence(snapshot), default=Evidence.VALUE)
 
 

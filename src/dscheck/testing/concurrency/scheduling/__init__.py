@@ -1,9 +1,29 @@
 """Deterministic schedulers for threads and asyncio tasks, and the replacements for locks and clocks.
 
-For the duration of a test, `patching` installs the replacements of `patched_locks`, `patched_clocks` and
-`own_threads`, so that all waiting goes through the scheduler. In a run, `threads` lets one thread run at a
-time, and may switch at the instructions that `scheduling_points` finds. `tasks` does the same for the
-callbacks of an event loop. Both take their choices from `schedules`, and their time from `virtual_time`.
-`executed_lines` is the log of a run. `long_calls`, `watchdog` and `stack_frames` deal with code that is slow
-or never ends.
+* `schedules`: the choices of a run, and their preemption-bounded search.
+* `scheduling_points`: the instructions before which threads may switch.
+* `virtual_time`: the clock of a run.
+* `call_inputs`: a call's random values and clock readings.
+* `threads`: runs one thread at a time, on those of `thread_pool`.
+* `tasks`: the event loop, which does the same for asyncio callbacks.
+* `executed_lines`: the log of a run.
+* `gil`: marks the switches in that log that CPython would not make.
+* `long_calls`: cheap tracing of long loops, and the detection of spinning.
+* `watchdog`, `stack_frames`: interrupt a run that takes too long.
+* `patched_locks`, `patched_clocks`, `own_threads`: replacements that wait in the scheduler.
+* `patching`: installs them during a test, in the places that `bindings` finds.
+
+Terms:
+
+* A *scheduling point* (a `step` in the code) is a place at which the running thread may be preempted.
+  *Traced*
+  code is followed with `sys.settrace`, and has such points; a call of any other code is atomic.
+* Wherever several things could run, the scheduler makes a *choice* among numbered options. Option 0 is the
+  default, which keeps the current thread running if it can. A *schedule* lists the deviations from it.
+* A *timer* is a sleep or a timeout. A sleep may end at any moment. A timeout expires when nothing else can
+  run; if the schedule lets it expire before, it is *early*.
+* If many timers expire while no call begins or ends, the clock is *fast-forwarded* in growing jumps. After
+  the
+  last one it is *exhausted*, and the remaining calls count as blocked forever.
+* A client is *parked* while a replay holds its call at a wait, so that another call can run first.
 """

@@ -1,4 +1,4 @@
-"""Finds the *bindings* of a module: the places that hold a value, so that a lock in one can be replaced.
+"""Finds the variables and items of a module that hold a value, so that a lock in one can be replaced.
 
     _lock = Lock()              # a global
     class Pool:
@@ -6,8 +6,7 @@
     def get(lock=Lock()): ...   # a default argument
 
 The search must not run the code under test, which could have side effects. That is why it calls
-`dict.items(x)` and not `x.items()`, and tests `type(x)` without `isinstance`. For the same reason it uses
-`is_among(cls, classes)`, which is `cls in classes` without calling a metaclass.
+`dict.items(x)` and not `x.items()`, and tests `type(x)` without `isinstance`.
 """
 
 from __future__ import annotations
@@ -30,7 +29,6 @@ _ATOMS: Final = (str, int, float, bool, bytes, type(None))
 _MAX_OBJECT_DEPTH: Final = 3
 """Locks are found up to this many attributes away from a module or class."""
 MAX_CONTAINER_SIZE: Final = 1_024
-"""A larger container is not searched for locks."""
 
 
 def iter_bindings(names: dict[str, Any], visited: dict[int, object]) -> Iterator[_Bindings]:
@@ -73,7 +71,7 @@ def iter_bindings(names: dict[str, Any], visited: dict[int, object]) -> Iterator
             if value.__kwdefaults__:
                 yield value.__kwdefaults__.__setitem__, value.__kwdefaults__.items()
             for cell in value.__closure__ or ():
-                with suppress(ValueError):  # an empty cell
+                with suppress(ValueError):
                     pending.append((cell.cell_contents, depth))
                     yield partial(setattr, cell), [("cell_contents", cell.cell_contents)]
         elif is_among(cls, (property, staticmethod, classmethod)):
@@ -87,7 +85,6 @@ def iter_bindings(names: dict[str, Any], visited: dict[int, object]) -> Iterator
 
 
 def _iter_data_bindings(value: Any) -> Generator[_Bindings, None, list[Any]]:
-    """Yield the attributes and the items of an object, each group with a setter. Return their values."""
     cls, inner = type(value), list[Any]()
     if cls.__module__ != "builtins":  # a plain list or dict has only items
         attributes = get_attributes(value)

@@ -1,14 +1,13 @@
 """What a call gets from outside the object under test: random values, and readings of the clock.
 
-A *replay* repeats the calls of a concurrent run one at a time. It must give each call the same inputs, or a
-correct call would return something else:
+A replay must give each call the same inputs, or a correct call would return something else:
 
     start = time.monotonic()           reads 0.0
     with self._lock:                   waits 0.5 s for another call, but not in a replay
         server = random.choice(...)    draws from a generator that only this call uses
     return time.monotonic() - start    reads 0.5
 
-So random values depend only on which call draws them. And a replay can be *delayed*: before each reading, its
+So random values depend only on which call draws them. And a replay can be delayed: before each reading, its
 clock moves on to the time that the original call read at the same place, as on a slow machine.
 """
 
@@ -31,8 +30,6 @@ Site = tuple[tuple[str, int], ...]
 
 
 class Reading(NamedTuple):
-    """One reading of the clock."""
-
     site: Site
     time: float
 
@@ -48,7 +45,6 @@ class CallInputs:
     def __init__(self, seed: str, delays: Iterable[Reading] = ()) -> None:
         self.readings: list[Reading] = []
         self.draws = 0
-        """How often the call has asked for random values."""
         self.has_ended = False
         """Whether the call has ended. A task that it started may still use these inputs."""
         self._seed, self._byte_draws = seed, 0
@@ -58,7 +54,6 @@ class CallInputs:
 
     @cached_property
     def generator(self) -> Random:
-        """The generator behind the functions of `random`."""
         return Random(self._seed)
 
     def draw_bytes(self, size: int) -> bytes:

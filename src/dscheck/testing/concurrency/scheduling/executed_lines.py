@@ -23,12 +23,9 @@ MUTATORS: Final = frozenset(
     for name in set(vars(mutable)) - set(vars(immutable)) - {"copy"}
     if not name.startswith("__")
 ) | {"setdefault", "popitem", "appendleft", "popleft", "move_to_end"}
-"""The methods that change a built-in container, such as `append` and `discard`."""
 
 
 class Access(NamedTuple):
-    """A read or write of an attribute or a non-local variable."""
-
     name: str
     is_write: bool
 
@@ -52,7 +49,6 @@ class ExecutedLine(NamedTuple):
     """Whether the actor resumes here after a preemption that the interpreter would not make."""
 
     def add_access(self, frame: FrameType, points: SchedulingPoints) -> ExecutedLine:
-        """Return this line with the access, if any, that the frame's next instruction makes."""
         offset, code = frame.f_lasti, frame.f_code
         written = points.writes.get(offset) or find_mutations(code).get(offset)
         name = written or points.reads.get(offset)

@@ -42,7 +42,6 @@ _MAX_OBJECTS: Final = 5_000
 
 
 def has_known_switch_points() -> bool:
-    """Return whether the running interpreter is one that this module describes."""
     has_gil = getattr(sys, "_is_gil_enabled", lambda: True)()
     return sys.implementation.name == "cpython" and sys.version_info < (3, 15) and has_gil
 
@@ -65,7 +64,6 @@ class SwitchLog:
         self.note_exit()
 
     def note_exit(self) -> None:
-        """Note a return or an exception."""
         self.was_preempted, self._may_switch, self._marked = False, True, None
 
     def note_instruction(self, frame: FrameType, lines: list[ExecutedLine], *, is_point: bool) -> None:

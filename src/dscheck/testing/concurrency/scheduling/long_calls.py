@@ -6,25 +6,17 @@
     while self.busy:            # spins
         pass
 
-A *scheduling point* is an instruction at which threads may switch. The first loop has too many to try. So
-once a call has passed `LONG_CALL_STEPS` of them, it is *long*: from then on, a line has scheduling points
-only the first two times that it runs. In addition, other threads get their turn after each *time slice* of
-about 1,000 lines.
+The first loop has too many scheduling points to try. So once a call has passed `LONG_CALL_STEPS` of them, it
+is *long*: from then on, a line has scheduling points only the first two times that it runs. In addition,
+other threads get their turn after each time slice of about 1,000 lines.
 
 The second loop *spins*: it comes back to its head with the same local variables and the same shared state, so
 only another thread can end it. The scheduler then treats each round as a short sleep. A loop that cannot be
 shown to spin is merely slow, and never counts as blocked.
 
-The *tracer*, which follows a thread through `sys.settrace`, drives a `LongCall`. At the start of each line:
-
-1. It calls `count_line`, and turns off the line's scheduling points if the result is false.
-2. If `is_slice_over` is then set, it lets the other threads run.
-3. If `samples` is not 0, it calls `is_spinning`, and puts the thread to sleep if the result is true.
-
-A *sample* is one comparison of the state at a loop's head. In the second loop above, the first sample stores
+A sample is one comparison of the state at a loop's head. In the second loop above, the first sample stores
 the state, and the second finds it again. A `while` loop that computes uses up its samples instead. Then
-nothing is due until the slice ends, so `count_line` moves the rest of the slice, except its last line, into
-`free_lines`. The tracer counts those lines down itself, without the three steps.
+nothing is due until the slice ends, so the rest of the slice, except its last line, becomes `free_lines`.
 """
 
 from __future__ import annotations
@@ -41,7 +33,6 @@ _PREEMPTIBLE_PASSES: Final = 2
 SLICE_LINES: Final = 997
 """Other threads get priority after this many lines. As a prime, it ends slices at varying lines of a loop."""
 _MAX_SAMPLES: Final = 6
-"""The number of states that are compared in one attempt to show that a loop spins."""
 _GENERATOR_FLAGS: Final = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
 """A generator may repeat its state while its consumer makes progress, so it never counts as spinning."""
 
@@ -53,11 +44,8 @@ It returns None if a part of the state cannot be inspected, so that spinning can
 
 
 class LongCall:
-    """The lines that one thread has run since its call became long."""
-
     def __init__(self, describe_state: DescribeState) -> None:
         self.is_slice_over = False
-        """Whether the latest line ended a time slice."""
         self.samples = _MAX_SAMPLES
         """The number of states that `is_spinning` may still compare in this time slice."""
         self._describe_state = describe_state

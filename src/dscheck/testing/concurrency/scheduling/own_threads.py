@@ -1,14 +1,10 @@
 """Replacements that put the threads, timers and executors which the object starts under the scheduler.
 
-The *object* is the one under test. The *scheduler* runs one thread at a time, so that a test can choose how
-they interleave. `ScheduledThread.running` has the threads that it controls, by thread id.
-
 When the object calls `Thread(target=work).start()`, that thread never really starts. A thread of the
 scheduler runs `work` in its place, whenever the schedule says so. The `Thread` object is made to look
 started, so that `join`, `is_alive`, `ident` and `current_thread` behave as usual.
 
-The module `patching` installs `METHOD_PATCHES` and `start_function` during a run. A thread that the scheduler
-does not control still starts real threads through them.
+A thread that the scheduler does not control still starts real threads through these replacements.
 """
 
 from __future__ import annotations
@@ -31,7 +27,6 @@ _SCHEDULED: Final = "_dscheck_thread"
 _NATIVE_QUEUE: Final = queue.SimpleQueue
 """The queue in C, whose waits the scheduler cannot see. During a run, one in Python replaces it."""
 _STARTING: Final[dict[Thread, Thread]] = threading._limbo  # type: ignore[attr-defined]
-"""The threads that `threading.enumerate` lists although they have not run yet."""
 
 _real_start: Final = Thread.start
 _real_join: Final = Thread.join
@@ -40,7 +35,6 @@ _real_submit: Final = ThreadPoolExecutor.submit
 
 
 def _start(thread: Any) -> None:
-    """Replace `Thread.start`."""
     caller = ScheduledThread.running.get(get_ident())
     if caller is None:
         _real_start(thread)
@@ -49,7 +43,6 @@ def _start(thread: Any) -> None:
         raise RuntimeError("threads can only be started once")
     name = f"thread {caller.scheduler.background_count + 1}"
     scheduled = caller.scheduler.spawn(partial(_run, thread, name), is_background=True)
-    # Set the private fields of `threading` by which a thread counts as started.
     vars(thread).update({_SCHEDULED: scheduled, "_ident": scheduled.ident})
     thread._started._flag = True
     _STARTING[thread] = thread
@@ -70,13 +63,12 @@ def start_function(function: Callable[..., Any], args: tuple[Any, ...], keywords
 
 
 def _run(thread: Thread, name: str) -> None:
-    """Run the body of `thread` in the scheduled thread that stands in for it."""
     scheduled: ScheduledThread = vars(thread)[_SCHEDULED]
     active: dict[int, Thread] = threading._active  # type: ignore[attr-defined]
     # `current_thread` looks in this table, and must return `thread` instead of the scheduler's `worker`.
     worker, active[scheduled.ident] = active[scheduled.ident], thread
     del _STARTING[thread]
-    current_actor.set(name)  # the name under which reports show its lines
+    current_actor.set(name)
     try:
         run_traced(scheduled.trace_call, thread.run)
     except SystemExit:
@@ -132,4 +124,3 @@ METHOD_PATCHES: Final[tuple[tuple[type, str, Callable[..., Any]], ...]] = (
     (ThreadPoolExecutor, "submit", _submit),
     (SemLock, "_make_methods", bind_semaphore),  # schedules each new lock of `multiprocessing`
 )
-"""Each class, the name of its method, and the replacement."""

@@ -2,7 +2,7 @@
 
 In a thread that dscheck schedules, `time.sleep(60)` takes no real time: other threads may run, and then
 `time.monotonic()`, `time.time()` and `datetime.now()` are 60 s later. All other threads get the real
-functions. The module `patching` installs the replacements.
+functions.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class _Replacement:
 
 
 def _sleep(thread: ScheduledThread, seconds: float) -> None:
-    thread.wait(never, seconds, is_sleep=True)  # `never` is always false, so the timeout ends the wait
+    thread.wait(never, seconds, is_sleep=True)
 
 
 def _read_seconds(origin: int, thread: ScheduledThread) -> float:
@@ -79,7 +79,6 @@ _real_urandom: Final = os.urandom
 
 
 def build_function_patches() -> Iterator[tuple[Any, Any]]:
-    """Yield each real function with its replacement."""
     yield time.sleep, _Replacement(time.sleep, _sleep)
     yield os.urandom, _Replacement(os.urandom, _generate_bytes)
     for function in (getattr(random, name) for name in random.__all__):

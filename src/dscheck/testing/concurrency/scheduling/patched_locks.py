@@ -32,23 +32,19 @@ class PatchedLock:
         self._lock = lock or self._create_lock()
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
-        """Acquire the lock, and return whether that succeeded."""
         thread = ScheduledThread.running.get(get_ident())
         if thread is None:
             return self._lock.acquire(blocking, timeout)  # type: ignore[no-any-return]
         while not self._lock.acquire(False):
-            # A background thread is one that the tested object has started, such as a `Timer`. It sleeps by
-            # `event.wait(seconds)`, which gets here through `Condition.wait`. The scheduler may end a sleep
-            # while other threads can still run, but such a thread's timeout only when none can.
+            # A background thread, such as a `Timer`, sleeps by `event.wait(seconds)`, which gets here through
+            # `Condition.wait`. As a timeout, that would expire only when no other thread can run.
             is_sleep = thread.is_background and sys._getframe(1).f_code is Condition.wait.__code__
             seconds = None if timeout < 0 else timeout
-            # `wait` runs other threads until the lock is free. It returns False if the time runs out first.
             if not blocking or not thread.wait(self._is_free, seconds, is_sleep=is_sleep):
                 return False
         return True
 
     def release(self) -> None:
-        """Release the lock."""
         self._lock.release()
 
     def _is_free(self) -> bool:
@@ -59,7 +55,7 @@ class PatchedLock:
         return type(self._lock)  # for `isinstance`
 
     def __getattr__(self, name: str) -> Any:
-        return getattr(self._lock, name)  # the rest needs no patching
+        return getattr(self._lock, name)
 
     def __enter__(self) -> bool:
         return self.acquire()
@@ -69,8 +65,6 @@ class PatchedLock:
 
 
 class PatchedRLock(PatchedLock):
-    """A replacement for `threading.RLock`."""
-
     _create_lock = staticmethod(_thread.RLock)
 
     def _is_free(self) -> bool:
@@ -98,7 +92,6 @@ class PatchedSemLock(PatchedLock):
     """A replacement for the semaphore inside the locks, conditions and events of `multiprocessing`."""
 
     def acquire(self, block: bool = True, timeout: float | None = None) -> bool:
-        """Acquire the semaphore, and return whether that succeeded."""
         if get_ident() not in ScheduledThread.running:
             return self._lock.acquire(block, timeout)  # type: ignore[no-any-return]
         return super().acquire(block, -1 if timeout is None else max(timeout, 0))

@@ -1,7 +1,5 @@
 """Installs the replacements for locks, threads and clocks under every name that refers to the originals.
 
-In a concurrency test, dscheck's *scheduler* decides which thread runs, so a thread must not block or sleep
-by itself. The *primitives* that would do so get replacements, or *patches*, that go through the scheduler.
 Assigning to `time.sleep` and `threading.Lock` is not enough, because modules were imported before the test:
 
     from time import sleep       # a second name for the real function
@@ -74,7 +72,6 @@ class Patcher:
         """The objects that were searched, by id. Keeping them alive prevents the reuse of their ids."""
 
     def patch_globals(self) -> None:
-        """Replace the primitives that any module has imported, and the locks of the user's modules."""
         self._undo.callback(self._restore_new_modules, set(sys.modules))
         namespaces = list(_iter_namespaces(sys.modules))
         for names in namespaces:
@@ -84,18 +81,16 @@ class Patcher:
             # A module without a file is built in. It gets the name "<frozen", which counts as a library.
             if not is_library_file(str(names.get("__file__") or "<frozen")):
                 self.patch_namespace(names)
-        for owner, name, method in METHOD_PATCHES:  # methods of classes, such as `Thread.start`
+        for owner, name, method in METHOD_PATCHES:
             self._assign(partial(setattr, owner), name, getattr(owner, name), method)
 
     def patch_package(self, package: str) -> None:
-        """Replace the locks and clocks that the modules of a package hold."""
         for names in _iter_namespaces(
             name for name in list(sys.modules) if f"{name}.".startswith(f"{package}.")
         ):
             self.patch_namespace(names)
 
     def patch_namespace(self, names: dict[str, Any]) -> None:
-        """Replace the locks and clocks in a module's globals, classes, objects and functions."""
         for setter, items in iter_bindings(names, self._visited):
             for name, value in list(items):
                 if (patch := self._find_replacement(value)) is not value:

@@ -1,8 +1,6 @@
 """Schedules, and their preemption-bounded search (as in CHESS): first with 0, then 1, then 2 preemptions.
 
-Wherever more than one thread or task could run, the scheduler makes a *choice* among numbered options. Option
-0 is the default, which keeps the current thread running if it can. A *schedule* lists the deviations from
-that. This one takes option 1 at choice 1, and can be extended at any later choice:
+This schedule takes option 1 at choice 1, and can be extended at any later choice:
 
 >>> choices = Choices(((1, 1),))
 >>> [choices.pick(options) for options in (2, 2, 3)]
@@ -15,9 +13,6 @@ testing of multithreaded programs", PLDI 2007, section 2; Emmi, Qadeer and Rakam
 scheduling", POPL 2011), and such schedules are the easiest to understand. Here, every deviation counts as a
 preemption. Deeper schedules are sampled with PCT (Burckhardt, Kothari, Musuvathi and Nagarakatte, "A
 randomized scheduler with probabilistic guarantees of finding bugs", 2010).
-
-`explore_schedules` makes one `Choices` for each run of the test. The scheduler calls its `start`, then `pick`
-at each choice, and then `finish`. A *client* is a thread or task of the test that calls the shared object.
 """
 
 from __future__ import annotations
@@ -53,7 +48,7 @@ EVENT: Final = "(event)"
 
 
 class Choices:
-    """Makes the scheduling choices of one run according to a schedule, and logs the alternatives."""
+    """Makes the choices of one run. The scheduler calls `start`, `pick` at each choice, and `finish`."""
 
     on_instruction: Callable[[FrameType, SchedulingPoints], None] | None = None
     """A hook for subclasses. If set, the scheduler calls it before each instruction that it traces."""
@@ -61,7 +56,6 @@ class Choices:
     def __init__(self, schedule: Schedule = ()) -> None:
         self.schedule = schedule
         self.option_counts: list[int] = []
-        """The number of options at each choice so far."""
         self.operations: Sequence[CallRecord] = ()
         self._deviations = dict(schedule)
 
@@ -74,7 +68,7 @@ class Choices:
         """Note that all clients have ended."""
 
     def pick(self, options: int, actors: Sequence[str] = ()) -> int:
-        """Return the index of the option to take. Option 0 is the default.
+        """Return the index of the option to take.
 
         `options` is their number. `actors[i]` names the client or thread that option i runs, or is SLEEPER
         or EVENT. The last options may have no entry in `actors`. Only subclasses use it.
@@ -95,7 +89,7 @@ class Choices:
 
 
 class GuidedChoices(Choices, ABC):
-    """Makes choices by a *policy*, the method `choose`. It records them in `schedule`, to repeat the run."""
+    """Makes choices by a policy, the method `choose`. It records them in `schedule`, to repeat the run."""
 
     def pick(self, options: int, actors: Sequence[str] = ()) -> int:
         if option := self.choose(options, actors):
@@ -108,7 +102,6 @@ class GuidedChoices(Choices, ABC):
         """Return the option that the policy takes."""
 
     def limit(self, option: int) -> int:
-        """Return this option, or the default one if the run has deviated too often."""
         return option if len(self.schedule) < _MAX_DEVIATIONS else 0
 
 
@@ -149,7 +142,7 @@ def explore_schedules(
             bounded search has schedules, so a test that has run out of schedules gets none.
         seed: Shuffles the schedules where not all may be run, so that the sample is spread but repeatable.
     """
-    frontier: list[Schedule] = [()]  # the current level: the schedules with `preemptions` deviations
+    frontier: list[Schedule] = [()]
     most_choices = 0
     for preemptions in range(PREEMPTION_BOUND + 1):
         limit = max(max_runs, max_single if preemptions == 1 else 0)

@@ -7,10 +7,6 @@ A switch matters only before an instruction that may access shared state. For `s
     LOAD_ATTR step      no, as long as no client writes `step`
     BINARY_OP +=        yes: it may run any code, or change a shared list
     STORE_ATTR count    yes
-
-`SchedulingPoints` classifies the instructions of one function, and `TraceScope` decides which functions are
-*traced* at all, that is, followed with `sys.settrace`. A call of any other function is one atomic step. A
-*client* is a thread or task of the test that calls the object under test.
 """
 
 from __future__ import annotations
@@ -85,15 +81,11 @@ The Python version of `SimpleQueue` stands in for the one in C."""
 
 
 def is_library_file(file: str) -> bool:
-    """Return whether a file belongs to the standard library or an installed package."""
     return file.startswith(_LIBRARY_PREFIXES)
 
 
 class SchedulingPoints:
-    """The instructions of a function, by offset, before which a thread may be preempted.
-
-    Reading a name is a scheduling point only if some client writes that name.
-    """
+    """The instructions of a function, by offset, before which a thread may be preempted."""
 
     def __init__(self, code: CodeType) -> None:
         self.code = code
@@ -109,7 +101,6 @@ class SchedulingPoints:
         self.truth_tests: set[int] = set()
         """Instructions that test a truth value. For a shared container, that reads whether it is empty."""
         self.hides_state = False
-        """Whether the function has an import statement, or uses one of `OPAQUE_BUILTINS`."""
         follows_read = False
         for instruction in dis.get_instructions(code):
             name, offset = instruction.opname, instruction.offset
@@ -162,15 +153,12 @@ class TraceScope:
         `location` of each called function to this set too.
         """
         self.module_state = ModuleState()
-        """The globals of the traced modules, which are restored between runs."""
         self.used_names: dict[str, None] = {}
         """The names of the traced functions, and of the attributes and globals that they mention."""
         self.function_names: set[str] = set()
-        """The names of the traced functions alone."""
         self.namespaces: dict[int, dict[str, Any]] = {}
         """The globals of the traced functions, by id."""
         self.hides_state = False
-        """Whether a traced function has an import statement, or uses one of `OPAQUE_BUILTINS`."""
         self._prepare = prepare
         self._included: set[str] = set()
         self._cache: dict[int, tuple[SchedulingPoints | None, CodeType]] = {}
@@ -178,11 +166,9 @@ class TraceScope:
 
     @property
     def name_count(self) -> int:
-        """A number that grows whenever more is known about the code."""
         return len(self.written_names) + len(self.used_names)
 
     def include(self, module: str) -> None:
-        """Trace a module and its submodules, even if they belong to the standard library."""
         self._included.add(module)
         self._cache.clear()
         self._add_package(module)
@@ -211,7 +197,6 @@ class TraceScope:
         self.get_points(frame)
 
     def _admit(self, module: str, file: str) -> bool:
-        """Return whether a module is traced. Prepare its package if that is new."""
         package = module.partition(".")[0]
         # The methods that `namedtuple` generates have a module name such as `namedtuple_Point`.
         if package in TEST_TOOLS or module.startswith("namedtuple_"):

@@ -1,11 +1,9 @@
 """Finds the code under test in the stack of a run that takes too long.
 
-    execution.run      ProgramRun._make_call    the search of the stack ends here
-    cache              Cache.put                the function that `find_location` names
-    cache              Cache._evict             the line that it gives
-    heapq              nsmallest                the innermost frame; the standard library is skipped
-
-The *watchdog* ends such a run by raising an exception in the running thread, if that `is_interruptible`.
+execution.run      ProgramRun._make_call    the search of the stack ends here
+cache              Cache.put                the function that `find_location` names
+cache              Cache._evict             the line that it gives
+heapq              nsmallest                the innermost frame; the standard library is skipped
 """
 
 from __future__ import annotations
@@ -23,7 +21,6 @@ _RUN_PACKAGE: Final = "dscheck.testing.concurrency.execution."
 """The frames of the code under test are those that this package has called, directly or not."""
 _SCHEDULER_MODULES: Final = (_RUN_PACKAGE, "dscheck.testing.concurrency.scheduling.", ModuleState.__module__)
 _CALLERS_OF_TESTED_CODE: Final = ("run_traced", "run_handle")
-"""The functions of the scheduler that call the code under test."""
 
 
 def find_location(innermost: FrameType | None) -> CodeLocation:
@@ -39,7 +36,7 @@ def find_location(innermost: FrameType | None) -> CodeLocation:
             frames.append(frame)
         frame = frame.f_back
     if not frames and innermost and get_package(innermost) != "dscheck" and is_interruptible(innermost):
-        frames = [innermost]  # the standard library
+        frames = [innermost]
     if not frames:
         return CodeLocation("dscheck", "")
     return CodeLocation(frames[-1].f_code.co_qualname, f"{frames[0].f_code.co_filename}:{frames[0].f_lineno}")

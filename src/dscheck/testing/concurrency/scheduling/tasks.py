@@ -13,28 +13,12 @@ on that order, so this loop keeps it. The schedule decides only what the outside
 * whether a timer expires while callbacks are ready;
 * whether a waiting client is cancelled.
 
-`ScheduledLoop._run_once` lists these options, and takes one. The loop itself runs in a thread of the thread
-scheduler, so that it can be interleaved with the threads of executors.
+The loop itself runs in a thread of the thread scheduler, so that it can be interleaved with the threads of
+executors.
 
-A timer that is a *sleep* may end at any moment. Any other timer, such as a client's *timeout*, usually
-expires only when nothing else can run, because sequential runs could not reproduce its result otherwise.
-
-Terms:
-
-* The *object* is the shared object under test, and a *client* is a task or thread that calls its methods.
-* A *run* executes the clients' calls once, and its *schedule* is the sequence of options that it takes. In a
-  *sequential run*, one call follows another. Sequential runs define which results are correct.
-* A *handle* is asyncio's record of a callback. It is *ready* while it is in `_ready`, asyncio's own queue.
-* An *actor* is the name of the client or background thread for which code runs. A task inherits its
-  creator's. Code that the object's constructor started has none.
-* A client is *parked* while a sequential run holds its call at a wait, so that another call can run first.
-* Tasks *spin* if many callbacks run while no call begins or ends. `clock.idle_steps` counts these callbacks,
-  and `clock.timer_limit` is the number of timers that may expire in such a stretch. After that, the virtual
-  clock is *fast-forwarded* in growing jumps. After the last jump it is *exhausted*, and the remaining calls
-  count as blocked forever.
-
-A run enters `activate`, calls `start_client` for each client that is a task, and calls `run_until` until they
-have finished. If the run ends earlier, the exception `Abandoned` unwinds it.
+A timeout usually expires only when nothing else can run, because replays could not reproduce its result
+otherwise. Tasks spin if many callbacks run while no call begins or ends; time then passes as if timers had
+expired.
 """
 
 from __future__ import annotations
@@ -78,7 +62,6 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         super().__init__()
         self.scheduler = scheduler
         self.list_cancellations: Callable[[], Sequence[Action]] = list
-        """Returns the cancellations that the schedule may choose at the moment."""
         self.on_foreign_thread: Action = lambda: None
         """Called when another thread uses the loop in a way that is not thread-safe."""
         self.is_discovering = False
@@ -86,7 +69,6 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         self.has_background_work = False
         """Whether the object has used the loop outside of a call."""
         self.tasks: list[asyncio.Task[Any]] = []
-        """Every task that was created."""
         self.parked_tasks: list[asyncio.Task[Any]] = []
         """The tasks of the parked clients, which must not run even if they are woken. The caller sets it."""
         self._timers: list[asyncio.TimerHandle] = []
@@ -139,7 +121,6 @@ class ScheduledLoop(asyncio.BaseEventLoop):
 
     @contextmanager
     def activate(self) -> Iterator[None]:
-        """Be the running loop during the block. Then end the run, and cancel all tasks."""
         outer_loop = asyncio._get_running_loop()
         asyncio._set_running_loop(self)
         self._thread_id: int | None = get_ident()
@@ -174,7 +155,6 @@ class ScheduledLoop(asyncio.BaseEventLoop):
                 handle._run()
 
     def start_client(self, coroutine: Any) -> asyncio.Task[None]:
-        """Create a task whose first step the schedule may put anywhere."""
         task = self.create_task(coroutine)
         self._starts.add(id(self._ready[-1]))
         return task
@@ -187,7 +167,6 @@ class ScheduledLoop(asyncio.BaseEventLoop):
             self.run_handle(self._ready[-1])
 
     def run_until(self, is_done: Callable[[], bool]) -> None:
-        """Run callbacks until `is_done()`. Raises Abandoned if the run ends first."""
         while not is_done():
             self._run_once(is_done)
 
@@ -206,11 +185,9 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         return [] if self._is_spinning() else steps
 
     def list_wake_ups(self, task: asyncio.Task[Any]) -> list[asyncio.Handle]:
-        """Return the ready callbacks that resume a task."""
         return [handle for handle in self._ready if _get_task(handle) is task]
 
     def has_ready_handles(self) -> bool:
-        """Return whether a callback is ready, other than those of parked tasks."""
         return any(not self._is_parked(handle) for handle in self._ready)
 
     def list_timers(self) -> list[tuple[float, bool]]:
@@ -221,7 +198,6 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         return bool(self.parked_tasks) and any(_get_task(handle) is task for task in self.parked_tasks)
 
     def _iter_timers(self) -> Iterator[asyncio.TimerHandle]:
-        """Yield the timers in order of time, except cancelled ones and the timeouts of parked clients."""
         parked = self.scheduler.parked_actors
         for timer in self._timers:
             if not timer.cancelled() and not (_get_actor(timer) in parked and _is_client_timeout(timer)):
@@ -251,8 +227,6 @@ class ScheduledLoop(asyncio.BaseEventLoop):
             raise Abandoned
         handles = self._list_eligible()
         steps: list[Action] = [partial(self.run_handle, handle) for handle in handles]
-        # `pick` gets the actors of the first options, so that a schedule can prefer a client. `SLEEPER`
-        # stands for the option that ends a sleep.
         actors = list(map(_get_actor, handles))
         timer = self._get_next_timer()
         if not steps:
@@ -305,8 +279,6 @@ class ScheduledLoop(asyncio.BaseEventLoop):
     def _wait(
         self, thread: ScheduledThread, timer: asyncio.TimerHandle | None, is_done: Callable[[], bool]
     ) -> None:
-        """Let other threads run until a callback is ready, `is_done()`, or the timer expires."""
-
         def has_work() -> bool:
             return self.has_ready_handles() or is_done()
 
@@ -318,7 +290,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
             self._enqueue(timer)
 
     def _expire_early(self, timer: asyncio.TimerHandle) -> None:
-        """Let a client's timeout expire although callbacks are ready. True marks it as early for the run."""
+        """Let a client's timeout expire although callbacks are ready."""
         self.scheduler.on_timeout(_get_actor(timer), True)
         self._expire(timer)
 
@@ -339,7 +311,6 @@ class ScheduledLoop(asyncio.BaseEventLoop):
             self._ready.append(timer)
 
     def run_handle(self, handle: asyncio.Handle) -> None:
-        """Run a ready callback."""
         self._ready.remove(handle)
         self._yielded.discard(id(handle))
         self._starts.discard(id(handle))
@@ -358,18 +329,16 @@ class ScheduledLoop(asyncio.BaseEventLoop):
 
 
 def create_event_loop(create_real: Callable[[], asyncio.AbstractEventLoop]) -> asyncio.AbstractEventLoop:
-    """Return a new loop, which is a scheduled one if the calling thread is."""
     thread = ScheduledThread.running.get(get_ident())
     return ScheduledLoop(thread.scheduler) if thread else create_real()
 
 
 def _get_task(handle: Any) -> object:
-    """Return the task that a callback resumes, or something else if it resumes none."""
     return getattr(handle._callback, "__self__", None)
 
 
 def _get_actor(handle: Any) -> str:
-    """Return the name of the client or thread that scheduled a callback, or ""."""
+    """Return the client or thread that scheduled a callback, or "" if the object's constructor did."""
     return str(handle._context.get(current_actor, ""))
 
 

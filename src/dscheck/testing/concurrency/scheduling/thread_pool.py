@@ -30,7 +30,6 @@ class PooledThread(Thread):
     def __init__(self) -> None:
         super().__init__(name="client", daemon=True)
         self.gate = allocate_lock()
-        """Released by the scheduler to let this thread run."""
         self.gate.acquire()
         self.job: Callable[[], None]
         self._is_retired = False
@@ -38,7 +37,6 @@ class PooledThread(Thread):
 
     @classmethod
     def acquire(cls, job: Callable[[], None]) -> PooledThread:
-        """Return an idle or new thread, which will run `job` when its gate is released."""
         worker = _idle.pop() if _idle else cls()
         worker.job = job
         return worker

@@ -1,8 +1,7 @@
 """A deterministic thread scheduler: one thread runs at a time, and a schedule decides when to switch.
 
-The threads are real, but each waits at its own *gate*, a lock, until it is chosen. The running one is traced
-with `sys.settrace`. Before each *scheduling point*, an instruction that may access shared state, this
-happens:
+The threads are real, but each waits at its own gate, a lock, until it is chosen. Before each scheduling point
+of the running one, this happens:
 
     ScheduledThread.trace_call     sees the instruction, and calls `step`
     ThreadScheduler.schedule_next  lists the runnable threads, say [client 1, client 2]
@@ -12,10 +11,6 @@ happens:
 A thread that would block, on a patched lock or in `sleep`, calls `ScheduledThread.wait` instead. Time is
 virtual: when a sleeping thread is chosen, the clock jumps to the end of its sleep. If no thread can run and
 no timer is set, the run is over, and each remaining thread is unwound by the exception `Abandoned`.
-
-Three kinds of thread are scheduled: the test's thread (`main`), the *clients*, which call the methods of the
-object under test, and the *background* threads that this object starts. An *actor* is the name of one of the
-last two. A *sequential run* makes the calls one at a time, to get the results that count as correct.
 """
 
 from __future__ import annotations
@@ -75,7 +70,6 @@ class Abandoned(ControlFlow):
 
 
 def never() -> bool:
-    """Return False: the wake-up condition of a sleeping thread."""
     return False
 
 
@@ -83,12 +77,8 @@ class ThreadScheduler:
     """Runs threads one at a time: the test's thread, the clients, and those that the object starts.
 
     Args:
-        scope: The code in which threads may be preempted.
-        clock: The virtual time.
-        describe_state: Returns a key of the current state, to recognise a loop that returns to its head
-            in the same state. Such a loop *spins*: only another thread can end it.
-        limit: The seconds after which the run is stopped. They are estimated from the numbers of steps and
-            lines, so that the result does not depend on the machine.
+        describe_state: Lets long calls recognise a loop that spins.
+        limit: The nominal seconds after which the run is stopped.
     """
 
     def __init__(
@@ -96,25 +86,19 @@ class ThreadScheduler:
     ) -> None:
         self.scope, self.clock, self.describe_state, self._limit = scope, clock, describe_state, limit
         self.steps = 0
-        """The number of scheduling points that all threads have passed."""
         self.counted_lines = 0
-        """The number of lines that long calls have run."""
         self.choices = Choices()
-        """Decides what runs next whenever there are several options."""
         self.lines: list[ExecutedLine] | None = None
-        """If set, each executed line is appended to it."""
         self.is_sequential = False
         """Whether this is a sequential run, in which threads switch only where they wait."""
         self.is_over = False
         """Once this is set, a thread is abandoned at its next wait."""
         self.failure: BaseException | None = None
-        """An exception that ended the run and is not the outcome of a call."""
         self.main = ScheduledThread(self, None)
         self.threads = [self.main]
         """The clients, then the test's thread, then the background threads."""
         self.background_count = 0
         self.background_errors: list[BaseException] = []
-        """The exceptions that ended background threads."""
         self.resources: dict[object, Any] = {}
         """For each executor that was created before the run, the substitute whose threads are scheduled."""
         self.shared_draws = 0
@@ -126,13 +110,12 @@ class ThreadScheduler:
         self.on_timeout: Callable[[str, bool], None] = lambda actor, is_early: None
         """Called with a client's name when its timeout expires, and with whether others could run."""
         self.parked_actors: set[str] = set()
-        """The clients that must neither run nor time out, while the check of waiting calls holds them."""
+        """The parked clients, which must neither run nor time out."""
         self.current = self.main
         self._is_paused = False
         self._is_unwinding = False
         """Whether `activate` is ending the remaining threads."""
         self._consecutive_steps = 0
-        """The steps of the current thread since it last waited or was switched to."""
 
     @contextmanager
     def activate(self) -> Iterator[None]:
@@ -158,7 +141,6 @@ class ThreadScheduler:
             raise self.failure from self.failure.__cause__  # hides the Abandoned that ended the block
 
     def spawn(self, body: Action, *, is_background: bool) -> ScheduledThread:
-        """Add a thread, which starts when it is first scheduled."""
         if self.is_over:
             raise Abandoned
         thread = ScheduledThread(self, body, is_background=is_background)
@@ -168,7 +150,6 @@ class ThreadScheduler:
         return thread
 
     def note_progress(self) -> None:
-        """Restart the limits of loops, because a call began or ended."""
         self.clock.note_progress()
         self._end_long_calls()
 
@@ -182,7 +163,6 @@ class ThreadScheduler:
             self.failure, self.is_over = error, True
 
     def step(self, thread: ScheduledThread) -> None:
-        """Handle a scheduling point, at which `thread` may be preempted."""
         self.steps += 1
         self._consecutive_steps += 1
         if not self.steps % _TIME_SLICE_STEPS:
@@ -191,7 +171,6 @@ class ThreadScheduler:
             self.schedule_next(thread)
 
     def end_slice(self, thread: ScheduledThread) -> None:
-        """Give the other threads priority over a long call."""
         self.counted_lines += SLICE_LINES
         self._require_time(thread)
         if thread.is_preemptible:
@@ -199,7 +178,6 @@ class ThreadScheduler:
             self.schedule_next(thread)
 
     def _require_time(self, thread: ScheduledThread) -> None:
-        """Stop a run that is too long, and a thread that goes on although its run is over."""
         if (seconds := convert_steps(self.steps, self.counted_lines)) > self._limit:
             self.fail(RunTooLong(find_location(sys._getframe()), seconds))
         if self.is_over and (self._consecutive_steps > _TIME_SLICE_STEPS or not thread.is_preemptible):
@@ -208,7 +186,6 @@ class ThreadScheduler:
     def wait(
         self, thread: ScheduledThread, is_ready: Callable[[], bool], wake_time: float, *, is_sleep: bool
     ) -> None:
-        """Block `thread` until `is_ready()`, or until the virtual time reaches `wake_time`."""
         thread.is_ready, thread.wake_time, thread.is_asleep = is_ready, wake_time, is_sleep
         try:
             self.schedule_next(thread)
@@ -218,7 +195,6 @@ class ThreadScheduler:
             thread.abandon()
 
     def finish(self, thread: ScheduledThread) -> None:
-        """Mark a thread as finished, and schedule the next one."""
         thread.has_ended = True
         if not self.is_over:
             self.schedule_next(thread)
@@ -259,8 +235,6 @@ class ThreadScheduler:
         # During a pause, control returns to the loop in `pause`, which makes the next choice.
         if self._is_paused and self.main.is_ready is None:
             runnable = [self.main]
-        # The clock is exhausted once so many timers have expired, without a call beginning or ending, that
-        # the remaining calls count as blocked forever.
         if not runnable or self.clock.is_exhausted:
             self.is_over, runnable = True, [self.main]
         picked = 0
@@ -294,9 +268,7 @@ class ThreadScheduler:
             self.lines.append(thread.current_line)
 
     def _watch_others(self) -> None:
-        """Block the test's thread until its turn, or until `failure` is set, as when the run hangs in real
-        time.
-        """
+        """Block the test's thread until its turn, or until the watchdog sets `failure`."""
         while not self.main.gate.acquire(timeout=_UNWIND_SECONDS) and not self.failure:
             pass
 
@@ -335,28 +307,19 @@ class ThreadScheduler:
 
 
 def _name_option(thread: ScheduledThread) -> str:
-    """Return the thread's name if it can run; otherwise, whether choosing it ends a sleep or a timeout."""
     if thread.is_ready is None or thread.is_ready():
         return thread.actor
     return SLEEPER if thread.is_asleep else EVENT
 
 
 def _is_due(thread: ScheduledThread, time: float) -> bool:
-    """Return whether a thread can run now, or wakes up by this virtual time."""
     return thread.is_ready is None or thread.wake_time <= time or thread.is_ready()
 
 
 class ScheduledThread:
-    """A thread and its scheduling state.
-
-    Args:
-        scheduler: The scheduler of the run.
-        body: The function to run, or None for the calling thread.
-        is_background: Whether the object under test started the thread.
-    """
+    """A thread that runs `body`, or the calling thread if that is None."""
 
     running: Final[dict[int, ScheduledThread]] = {}
-    """The running threads, by thread id."""
 
     def __init__(
         self, scheduler: ThreadScheduler, body: Action | None, *, is_background: bool = False
@@ -378,7 +341,7 @@ class ScheduledThread:
         """The number of its scheduling points since a call began or ended."""
         self.long_call: LongCall | None = None
         """Set once `recent_steps` has reached `LONG_CALL_STEPS`. The call is then traced by lines, which is
-        cheaper, and other threads get priority after each slice of `SLICE_LINES` lines."""
+        cheaper."""
         self._repeated_lines: defaultdict[int, dict[int, LongCall]] = defaultdict(dict)
         """By the id of a function's code and a line's offset, the long call in which the line has run so
         often that it has no more scheduling points."""
@@ -391,9 +354,7 @@ class ScheduledThread:
         self.is_preemptible = True
         """False while it is traced only to log its lines."""
         self._is_in_atomic_call = False
-        """Whether it is in a library function that counts as one step, such as an import or `put` of a simple
-        queue. `ATOMIC_FUNCTIONS` lists these, and nothing in them is traced.
-        """
+        """Whether it is inside one of the `ATOMIC_FUNCTIONS`, where nothing is traced."""
         if body is None:
             self.ident, self.gate = get_ident(), allocate_lock()
             self.gate.acquire()
@@ -448,7 +409,6 @@ class ScheduledThread:
         return True
 
     def abandon(self) -> NoReturn:
-        """Unwind this thread, which is the calling one, because its run is over."""
         self._abandonments += 1
         if self._abandonments > _MAX_ABANDONMENTS:
             # The code under test keeps catching the exception, so it is raised again in each handler.
@@ -458,14 +418,12 @@ class ScheduledThread:
         raise Abandoned
 
     def trace_call(self, frame: FrameType, event: str, argument: Any) -> Callable[..., Any] | None:
-        """Return the trace function for a new frame, or None if it is not under test. See `sys.settrace`."""
         del event, argument
         scheduler, code = self.scheduler, frame.f_code
         if scheduler.lines is not None:
             self.switches.note_call(scheduler.lines)
         if self._is_in_atomic_call:
             return None
-        # The function's scheduling points, by bytecode offset; None if it is not under test.
         points = scheduler.scope.get_points(frame)
         if points is None:
             if scheduler.is_sequential and self.is_background and code in _QUEUE_READS:
@@ -474,16 +432,12 @@ class ScheduledThread:
                 self._is_in_atomic_call = True
                 return self._trace_atomic_call
             return None
-        # `trace_step` runs for every instruction, so what it needs is put in local variables. `steps` has
-        # the offsets that are always scheduling points. `reads` and `writes` map offsets to the names of
-        # attributes and non-local variables. A read is a scheduling point only if its name is in `written`,
-        # that is, if traced code has been seen to write it.
+        # `trace_step` runs for every instruction, so what it needs is put in local variables.
         steps, reads, writes = points.unconditional, points.reads, points.writes
         written, lines = scheduler.scope.written_names, scheduler.lines
         on_instruction = scheduler.choices.on_instruction
         repeated = self._repeated_lines[id(code)]
-        # Since Python 3.12, a function's first call may lack opcode events, so later runs have more
-        # scheduling points. The search restarts whenever `written` grows, so the function is entered there.
+        # A function's first call may lack opcode events; see `TraceScope.written_names`.
         if sys.version_info >= (3, 12):
             written.add(points.location)
         if lines is not None:
@@ -508,8 +462,7 @@ class ScheduledThread:
                         self.switches.note_instruction(frame, lines, is_point=is_point)
             elif event == "line":  # these events are on only in a long call, or to log lines
                 call = self.long_call
-                # The fast path is for a line that has lost its scheduling points. `free_lines` is the number
-                # of lines that may still pass before the next test for spinning or the end of the slice.
+                # The fast path is for a line that has lost its scheduling points.
                 if (
                     call
                     and call.free_lines
@@ -540,11 +493,9 @@ class ScheduledThread:
             outer.f_trace_lines = True
 
     def _pass_line(self, call: LongCall, frame: FrameType) -> bool:
-        """Handle a line of a long call, and return whether it has scheduling points."""
         has_points = call.count_line(frame)
         if call.is_slice_over:
             self.scheduler.end_slice(self)
-        # `samples` is the number of states that may still be compared in this slice.
         if call.samples and self.is_preemptible and call.is_spinning(frame):
             try:
                 self.wait(never, _SPIN_SECONDS, is_sleep=True)
@@ -573,14 +524,12 @@ class ScheduledThread:
 
 
 def _abandon_in_handler(frame: FrameType, event: str, _: Any) -> Any:
-    """Raise Abandoned again at the first line of the `except` clause that has caught it."""
     if event == "line":
         raise Abandoned
     return frame.f_trace
 
 
 def run_traced(trace: Callable[..., Any] | None, function: Callable[..., Any], *args: Any) -> Any:
-    """Call a function with `trace` as the thread's trace function."""
     previous = sys.gettrace()
     sys.settrace(trace)
     try:

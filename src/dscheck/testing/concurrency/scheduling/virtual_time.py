@@ -1,11 +1,10 @@
 """The virtual clock of a run, with the limits that end polling loops and periodic work.
 
-A *run* executes concurrent *calls* of the methods of an object under test. A *timer* is a sleep or a timeout
-in that code. The scheduler does not wait for a timer, but calls `advance` with the time at which it expires.
+The scheduler does not wait for a timer, but calls `advance` with the time at which it expires.
 
 A loop that polls every 10 ms until a deadline of one hour needs 360,000 timers, and one without a deadline
 never ends. So once `timer_limit` timers have expired while no call began or ended, the clock is
-*fast-forwarded*: with each further timer it jumps ahead, four times as far as before.
+fast-forwarded: with each further timer it jumps ahead, four times as far as before.
 
 >>> clock = VirtualClock(timer_limit=2)
 >>> for _ in range(5):
@@ -28,9 +27,7 @@ from typing import Final
 from dscheck.testing.concurrency.scheduling.call_inputs import Site, current_inputs, find_site
 
 TIMER_LIMIT: Final = 25
-"""The number of timers that may expire, while no call begins or ends, before the clock is fast-forwarded."""
 HIGH_TIMER_LIMIT: Final = 1_000
-"""The limit for a run that confirms a result which was found with a fast-forwarded clock."""
 _JUMPS: Final = 14
 """The number of growing jumps of the clock. Together they exceed two years."""
 
@@ -42,11 +39,8 @@ MONOTONIC_ORIGIN: Final = ceil(time.monotonic())
 
 
 class VirtualClock:
-    """The time of one run, which all its threads and tasks share. It passes when a timer expires."""
-
     def __init__(self, timer_limit: int = TIMER_LIMIT) -> None:
         self.now = 0.0
-        """The seconds since the start of the run."""
         self.was_read = False
         """Whether the code under test has read the time. The search inspects and resets this flag."""
         self.background_sites: set[Site] = set()
@@ -55,7 +49,6 @@ class VirtualClock:
         """The places at which time seems to pass faster, to find the values that depend on them."""
         self.timer_limit = timer_limit
         self.was_fast_forwarded = False
-        """Whether the clock has jumped, so that the results may differ from those of a real run."""
         self.idle_timers = 0
         """The number of timers that have expired since a call began or ended."""
         self.idle_steps = 0
@@ -73,7 +66,6 @@ class VirtualClock:
         return self.now * _STRETCH if site in self.stretched_sites else self.now
 
     def note_progress(self) -> None:
-        """Restart the limits, because a call began or ended."""
         self.idle_timers = self.idle_steps = 0
 
     def advance(self, wake_time: float, *, is_idle: bool = True) -> None:
@@ -86,5 +78,4 @@ class VirtualClock:
 
     @property
     def is_exhausted(self) -> bool:
-        """Whether the remaining calls count as blocked forever."""
         return self.idle_timers > self.timer_limit + _JUMPS

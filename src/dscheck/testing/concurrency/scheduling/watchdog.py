@@ -7,10 +7,6 @@ that loops without `await`, in the function that creates the object, or in a cal
 So this thread samples the running thread's stack every 50 ms. If a run is overdue, it makes `RunTooLong` the
 run's failure, and raises `Abandoned` in the running thread to unwind it. For the main thread it does so with
 a signal, which also ends a blocking system call.
-
-A *run* is one execution of the test's threads or tasks, and has a scheduler of its own. Only one thread runs
-at a time. `Work` holds the test's time limits and its profile. A frame is *interruptible* if an exception
-there cannot corrupt the scheduler, which excludes the scheduler's own code.
 """
 
 from __future__ import annotations
@@ -40,7 +36,6 @@ _SIGNAL: Final = getattr(signal, "SIGURG", None)
 
 @contextmanager
 def watch_runs(work: Work) -> Iterator[None]:
-    """Watch the runs that the calling thread makes during the block."""
     watchdog = _Watchdog(work)
     with ExitStack() as stack:
         with suppress(ValueError):  # only the main thread can handle signals
@@ -73,7 +68,6 @@ class _Watchdog:
                 cpu_start, wall_start = process_time(), monotonic()
                 if self._stop_lock.acquire(timeout=_INTERVAL_SECONDS):
                     return
-                # Between two runs, the test's thread is under no scheduler, and there is nothing to sample.
                 if main := ScheduledThread.running.get(self._test_thread):
                     self._sample(main.scheduler, process_time() - cpu_start, monotonic() - wall_start)
         finally:
@@ -88,7 +82,7 @@ class _Watchdog:
 
         `cpu` and `wall` are the interval's length in CPU seconds of the process, and in real seconds.
         """
-        if scheduler is not self._scheduler:  # a new run has begun
+        if scheduler is not self._scheduler:
             self._scheduler, self._seconds, self._waited = scheduler, 0.0, 0.0
         thread = scheduler.current.ident
         frame = sys._current_frames().get(thread)
@@ -125,7 +119,6 @@ def _raise_in(thread: int) -> None:
 
 
 def _abandon(_: int, frame: FrameType | None) -> None:
-    """Handle the watchdog's signal."""
     thread = ScheduledThread.running.get(get_ident())
     if thread and thread.scheduler.failure and is_interruptible(frame):
         raise Abandoned

@@ -1,11 +1,25 @@
 """Chooses the programs and schedules: first races of two calls in many states, then generated programs.
 
-1. `programs` supplies arguments, and so a few calls of each method.
-2. `exploration` finds states worth testing, such as a full cache. In each state, `probes` runs every call
-   alone, and learns what it reads, changes and locks (`footprint_recording`, `operands`, `fingerprints`).
-3. `enumeration` races pairs of calls in those states (`race_kinds`, `races`, `pairs`), with the preemptions
-   first that are likeliest to fail (`footprints`). `streams` shares the budget among the pairs.
-4. `programs` also has the strategy by which Hypothesis then generates larger programs.
+* `program_check`: runs one program under schedules, and passes each run to the oracle.
+* `findings`: collects the distinct outcomes of the failing runs.
+* `statistics`, `lines`: count what was covered.
+* `programs`: arguments, calls, and the strategy for larger programs.
+* `pairs`: the schedules of two clients with one preemption.
+* `fingerprints`: comparable copies of the object's state.
+* `footprints`: what a call accesses, and which preemptions are likely to fail.
+* `operands`, `footprint_recording`: estimate those accesses.
+* `probes`: runs each call alone in a state.
+* `exploration`: finds states worth testing, such as a full cache.
+* `races`, `race_kinds`: run the races of one case.
+* `enumeration`: chooses the cases, and shares the budget among them by `streams`.
 
-Every run goes through `program_check`. `statistics` and `lines` collect what a passed test reports.
+Terms:
+
+* A call is given by its *number*, an index into `Prober.calls`. A state is given by its *prefix*, the numbers
+  of the calls that lead to it.
+* A *probe* runs one call alone in a state. Its *behaviour* is the instructions that it ran, the attributes
+  that
+  it changed, and its kind of outcome.
+* A *point* is a place inside a call at which the other client could run.
+* A *case* is a prefix and the calls of two clients, the first of which is preempted.
 """

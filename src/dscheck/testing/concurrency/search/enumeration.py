@@ -1,19 +1,16 @@
 """The systematic search: races of two or three calls, in each state that `exploration` has found.
 
-A *case* is a state and two calls. For a cache, one might be:
+For a cache, a case might be:
 
     prefix (the state)   put("a", 0)
     client 1             get("a"), preempted between `if key in self.items` and `self.items[key]`
     client 2             clear(), which runs at that point
 
-Each call has first run alone in that state (a *probe*). That shows which preemptions are likely to fail. It
-also gives the call's *behaviour*, mainly the branches that it took, such as "hit" or "miss". Cases whose
-calls have the same behaviours are probably redundant, so most kinds of race try only the first few of them.
+The probes of its calls show which preemptions are likely to fail. Cases whose calls have the same behaviours,
+such as "hit" or "miss", are probably redundant, so most kinds of race try only the first few of them.
 
-`race_kinds` runs the races, and this module shares the budget among them. Each part of the search is a
-*stream*, a generator that yields after a few runs, and the streams take turns. The budget, in seconds of
-counted work, is shared first among the kinds of race, then equally among the pairs of methods, and then among
-their behaviours. A pair of methods is *covered* once the likely preemptions of one of its cases have run.
+The budget is shared first among the kinds of race, then equally among the pairs of methods, and then among
+their behaviours. A pair of methods is covered once the likely preemptions of one of its cases have run.
 """
 
 from __future__ import annotations
@@ -54,8 +51,6 @@ _FOLLOW_UP_WEIGHT: Final = 6
 
 
 class _Kind(NamedTuple):
-    """A kind of race, and its share of the search."""
-
     weight: int
     cases: slice
     """Which of the cases with the same behaviours it tries."""
@@ -63,13 +58,7 @@ class _Kind(NamedTuple):
 
 
 class PairSearch:
-    """Races the calls of some methods.
-
-    Calls are identified by their index in `Prober.calls`.
-
-    `members` has the names of the methods, and `strategies` supplies example calls of each. `subject` is the
-    object under test, `checker` runs and checks programs, and `max_calls` limits the calls of one client.
-    """
+    """Races the calls of `members`. `max_calls` limits the calls of one client."""
 
     def __init__(
         self,
@@ -94,13 +83,11 @@ class PairSearch:
         self._streams = Streams(self._work)
         self._streams_by_kind: dict[Hashable, Streams] = {}
         self._seen: set[tuple[Probe, Probe]] = set()
-        """The pairs of probes that already have a case."""
         self._grouped_states = 0
         """The number of the explorer's states whose cases have been listed."""
         self._uncovered: dict[tuple[str, ...], _Group] = {}
         """The ordered pairs of methods whose likely preemptions have run in no case, with their cases."""
         self._pairs: set[frozenset[str]] = set()
-        """The pairs of methods that have a case."""
 
     def run(self, budget: Budget, extended: Budget, raise_budget: Callable[[], float]) -> Coverage:
         """Search until `budget` is spent, and return how far the search got.
@@ -114,8 +101,6 @@ class PairSearch:
         self._streams.add(self._advance(_cap_seconds(budget, _MAX_EXPLORATION_SECONDS)), _MAIN_WEIGHT)
         while not self._streams.has_ended:
             if (extended if self._is_short else budget).is_spent:
-                # The budget is spent. It is raised only if under half of the pairs are covered, and
-                # `extended` was not already in use.
                 is_behind = 2 * self._count_covered() < len(self._pairs)
                 more = raise_budget() if is_behind and not self._is_short else 0.0
                 if not more:
@@ -160,7 +145,6 @@ class PairSearch:
         ]
 
     def _add_stream(self, kind: Hashable, weight: int, stream: Stream) -> None:
-        """Add a stream to those of its kind, which together have this weight."""
         streams = self._streams_by_kind.setdefault(kind, Streams(self._work))
         # `_streams` drops a stream that has ended. So an empty `streams` is not in it, whether new or used
         # up.
@@ -170,7 +154,6 @@ class PairSearch:
 
     @property
     def _is_short(self) -> bool:
-        """Whether too little has run for a verdict."""
         return self._checker.statistics.is_short or not self._pairs
 
     def _mark_covered(self, names: tuple[str, ...]) -> None:
@@ -206,7 +189,6 @@ class PairSearch:
         return [[first, *reversed(rest)] for first, *rest in map(dict.values, groups.values())]
 
     def _cover(self, group: _Group) -> Stream:
-        """Run the likely preemptions of one case for each pair of behaviours."""
         yield from self._spread(partial(self._racer.check_pair, Rank.LIKELY), group, slice(1))
         self._mark_covered(self._racer.name_calls(group[0][0]))
 
@@ -219,10 +201,8 @@ class PairSearch:
             yield
 
     def _spread(self, check: Check, group: _Group, cases: slice) -> Stream:
-        """Check a slice of each list of cases in a group. The lists take turns."""
         yield from Streams(self._work, (self._racer.check_all(check, alike[cases]) for alike in group))
 
 
 def _cap_seconds(budget: Budget, seconds: float) -> float:
-    """Return these seconds, but at most a quarter of what remains of a budget."""
     return min(seconds, budget.remaining / 4)

@@ -5,9 +5,7 @@
             self.evict()           # a race here needs a full cache
         self.items[key] = value
 
-A state is given by its *prefix*, the calls that lead to it. In each state every call is *probed*, that is,
-run alone. A probe's *behaviour* is the instructions that it ran, the attributes that it changed, and its kind
-of outcome. If a state shows a new behaviour, it is extended in three ways:
+In each state every call is probed. If a state shows a new behaviour, it is extended in three ways:
 
 * By one call.
 * By letting time pass, if a call reads the clock.
@@ -16,18 +14,7 @@ of outcome. If a state shows a new behaviour, it is extended in three ways:
   it are added. A series first has 12 calls, and more if the object or its code contains a larger number.
 
 A state without a new behaviour is extended only in the first two ways, and only up to two calls beyond the
-last new behaviour. The result is `Explorer.states`, in which a later stage runs calls concurrently.
-
-Terms:
-
-* Calls are identified by their *number*, an index into `Prober.calls`. A `Prefix` is a tuple of such numbers.
-  `Prober.client_calls` are the calls that the test's clients make; series and pauses add further ones.
-* A long prefix runs as the program's *setup*, unchecked and before the clients start. If the user gives a
-  specification with `spec=`, that must see every call, so no setup is allowed.
-* A state's *fingerprint* is a snapshot of the object's attributes. Its `hidden` parts are those that cannot
-  be read, such as a generator.
-* *Tracing* a call records the instructions that it runs. *Work* is the cost of runs, counted in seconds.
-* A `Stream` is a generator that yields between runs, so that several searches can share the budget.
+last new behaviour.
 """
 
 from __future__ import annotations
@@ -50,7 +37,6 @@ from dscheck.testing.concurrency.search.programs import MAX_REPEATS, CallStrateg
 from dscheck.testing.concurrency.search.streams import Stream
 
 _MAX_FRUITLESS_CALLS: Final = 2
-"""A state is not extended once this many calls have led to no new behaviour."""
 _SERIES_LIMITS: Final = (12, 140, MAX_REPEATS)
 """A series begins with the first of these lengths. `_find_next_length` lengthens it within the others."""
 _MAX_SERIES: Final = 2
@@ -62,7 +48,6 @@ _MAX_TRACED_SECONDS: Final = 0.2
 _MAX_UNTRACED_SECONDS: Final = 4.0
 """A series that would take still more is not tried, since each run in a state after it has to repeat it."""
 _PAUSES: Final = (100, 100_000)
-"""The seconds that may pass between calls."""
 _LATER: Final = 3
 """The delay of a step that is unlikely to show a new behaviour, in turns."""
 
@@ -70,7 +55,7 @@ _LATER: Final = 3
 class Explorer:
     """Collects `states`, by taking steps from a priority queue.
 
-    A step visits a state or tries a series. Steps have a *kind*, such as the behaviour of the call that they
+    A step visits a state or tries a series. Steps have a kind, such as the behaviour of the call that they
     add. The n-th step of a kind runs in turn n, plus its delay, so that each kind is tried early.
     """
 
@@ -78,7 +63,6 @@ class Explorer:
         self, subject: Subject, checker: ProgramChecker, prober: Prober, strategies: CallStrategies
     ) -> None:
         self.states: dict[Prefix, dict[int, Probe]] = {}
-        """The probes in each state, by call."""
         self._subject, self._checker, self._prober, self._strategies = subject, checker, prober, strategies
         self._queue: list[tuple[int, int, partial[Stream]]] = []
         """A heap of each step's turn, its number in order of creation, and the step."""
@@ -89,20 +73,17 @@ class Explorer:
         self._behaviours: set[int] = set()
         self._pauses = prober.add_calls([(PASS_TIME, seconds) for seconds in _PAUSES])
         self._distinct_calls: dict[str, Prefix] = {}
-        """The results of `_number_distinct_calls`, by method."""
 
     @property
     def has_ended(self) -> bool:
         return not self._queue
 
     def begin(self, budget: Budget) -> None:
-        """Probe the initial state."""
         for _ in self._visit((), 0):
             if budget.is_spent:
                 return
 
     def run(self, budget: Budget) -> Stream:
-        """Take steps until the budget is spent."""
         while self._queue and not budget.is_spent:
             step = heappop(self._queue)[-1]
             try:
@@ -149,7 +130,6 @@ class Explorer:
         if new := {probe.behaviour for probe in probes.values()} - self._behaviours:
             self._behaviours |= new
             fruitless_calls = 0
-        # With `spec=` there is no setup, so a client has to make the prefix within its limit of calls.
         has_room = self._checker.allows_setup or len(prefix) + 1 < self._prober.max_calls
         if fruitless_calls < _MAX_FRUITLESS_CALLS and has_room:
             self._extend(prefix, probes, fruitless_calls)
@@ -188,17 +168,12 @@ class Explorer:
                         self._add(kind, style, self._repeat, prefix, series, _SERIES_LIMITS[0])
 
     def _number_distinct_calls(self, number: int) -> Prefix:
-        """Return the numbers of a series of the same method as call `number`, with distinct arguments."""
         if (name := self._prober.calls[number][0]) not in self._distinct_calls:
             self._distinct_calls[name] = self._prober.add_calls(self._strategies.list_distinct_calls(name))
         return self._distinct_calls[name]
 
     def _repeat(self, prefix: Prefix, series: Prefix, length: int, call_seconds: float = 0.0) -> Stream:
         """Make the first `length` calls of a series, and add the states around each threshold.
-
-        For the cache in the module's example, the first attempt makes 12 calls of `put`, and finds no
-        threshold. The code has the number 100, so the method queues itself again with the length 102. That
-        attempt finds the threshold 100, and adds the states after 100 and 99 calls.
 
         Tracing finds the thresholds at which a call of the series itself changes its path. If it finds none,
         or would take too long, bisection looks for one at which any call of a client behaves differently.

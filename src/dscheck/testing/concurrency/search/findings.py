@@ -88,7 +88,6 @@ class Findings:
         return not any(finding.makes_redundant(new) for finding in self._findings.values())
 
     def add(self, findings: Sequence[Finding]) -> None:
-        """Record the confirmed findings of one run."""
         for new in findings:
             self._note_match(new.outcome)
             same = self._findings.get(new.outcome)

@@ -13,20 +13,10 @@ and position of its first occurrence. So after `self.a = self.b = []`, the part 
 
 The search compares fingerprints to recognise equal states, and to find the parts that a call has changed. For
 that, large values may be abridged. Showing that a loop spins needs the whole state, so it takes a *thorough*
-fingerprint. The entry point is `take_fingerprint`.
-
-The *search* tries the interleavings of clients that call one shared object. *Traced* code is the code under
-test, which it can interrupt: everything but the standard library and the test tools. The `TraceScope` has
-what is known about that code:
-
-    namespaces      the globals of its modules
-    used_names      the attributes and globals that it mentions
-    written_names   those that it has been seen to assign
-    hides_state     whether it can reach state without naming it, as by an import within a function
+fingerprint.
 
 Taking a fingerprint must not run the code under test, which could change the state. So containers are read
-through the methods of their built-in base classes. `is_among(cls, classes)` is `cls in classes` without a
-call of a metaclass's `__eq__`. A `PatchedLock` is dscheck's replacement for a lock of `threading`.
+through the methods of their built-in base classes.
 """
 
 from __future__ import annotations
@@ -73,7 +63,6 @@ _MAX_PART_LENGTH: Final = 400
 """The limit on the items of one part, unless the fingerprint is thorough."""
 _END_ITEMS: Final = 16
 """Unless a fingerprint is thorough, it has only this many items at each end of a container."""
-# The classes of plain values, which are immutable and are stored as they are.
 _ATOMS: Final = frozenset(
     {
         NoneType,
@@ -120,14 +109,11 @@ Lock = tuple[str, int]
 
 
 class Fingerprint(NamedTuple):
-    """The state of an object, and of the globals and class attributes that its code names."""
-
     parts: Mapping[str, tuple[Any, ...]]
     """The contents of the attributes and globals, by name. Traced code must name a part to reach it."""
     aliases: frozenset[tuple[str, str]]
     """Pairs (a, b) of names, where part a refers to an object whose contents are in part b."""
     held: frozenset[Lock]
-    """The locks that are held."""
     hidden: frozenset[str]
     """The parts with state that cannot be read, such as that of a generator or an object written in C."""
     is_complete: bool
@@ -135,7 +121,6 @@ class Fingerprint(NamedTuple):
 
     @property
     def key(self) -> Hashable:
-        """A value that is equal for equal states."""
         return frozenset(self.parts.items()), self.held
 
     def list_numbers(self) -> set[float]:
@@ -147,7 +132,6 @@ class Fingerprint(NamedTuple):
         }
 
     def list_differences(self, other: Fingerprint) -> set[str]:
-        """Return the names of the parts that differ, apart from their locks."""
         return {name for name in {*self.parts, *other.parts} if self.parts.get(name) != other.parts.get(name)}
 
 
@@ -190,8 +174,6 @@ def take_fingerprint(
 
 
 class _Walk:
-    """Builds the parts of a fingerprint, by a breadth-first traversal of each variable."""
-
     def __init__(self, scope: TraceScope, locks: Locks, is_thorough: bool) -> None:
         self.parts: dict[str, tuple[object, ...]] = {}
         self.aliases: set[tuple[str, str]] = set()
@@ -239,7 +221,6 @@ class _Walk:
         ]
 
     def _add_values(self, data: list[object], values: Iterable[object]) -> None:
-        """Append values and all that they contain to the `data` of a part, as the module docstring shows."""
         pending = deque(values)
         while pending and len(data) < (_MAX_LENGTH if self._is_thorough else _MAX_PART_LENGTH):
             value = pending.popleft()
@@ -262,7 +243,6 @@ class _Walk:
         self.is_complete &= not pending
 
     def _list_contents(self, value: Any) -> list[object]:
-        """Return the values that make up the state of an object."""
         cls: Any = type(value)
         if is_among(cls, _TRANSPARENT):
             return self._list_items(value)
@@ -354,7 +334,6 @@ class _Walk:
         )
 
     def _is_stateless(self, value: object, package: str) -> bool:
-        """Return whether untraced code, as far as it is used, changes only what it is given."""
         if value is sys:
             return self._scope.used_names.keys() & vars(sys).keys() <= _STATELESS_IN_SYS
         # Through the module `builtins`, code could assign to the built-in names, which all modules share.
@@ -373,7 +352,6 @@ def _is_held(lock: Any) -> bool:
 
 
 def _list_lock_contents(lock: Any) -> list[object]:
-    """Return the state of a lock, apart from whether it is held."""
     if isinstance(lock, PatchedLock):
         return []
     # `held` shows only whether a semaphore has a permit, so the permits beyond the first are added here. The

@@ -1,15 +1,13 @@
 """Runs a call alone, and records its `Footprint`.
 
-The call is cut into *segments*, which end at each *point* where another client could run:
+The call is cut into *segments*, which end at each point:
 
     self.calls += 1              segment 0 changes `calls`
     if key not in self.items:    segment 1 uses `items`
         self.items.append(key)   segment 2 changes `items`
 
 A point then has the accesses of all segments before it, and those of all segments after it. Accesses are
-known by the names in the bytecode (`operands`), and by comparing the object's state before and after the
-call. That state is a *fingerprint*, with the contents of each attribute (`parts`) and the locks that are
-`held`.
+known by the names in the bytecode, and by comparing the fingerprints before and after the call.
 """
 
 from __future__ import annotations
@@ -36,7 +34,6 @@ _REFLECTIVE_NAMES: Final = frozenset(
 )
 """With one of these and `self`, a line can reach an attribute without naming it."""
 _MAX_POINTS: Final = 1_000
-"""Only this many points of a call are analysed."""
 _MAX_ROUNDS: Final = 2
 """In a loop, only the points of this many rounds count as likely."""
 
@@ -50,12 +47,9 @@ class _Segment(Operands):
     """
     has_released: bool = False
     instruction: Hashable = None
-    """Its last instruction."""
 
 
 class _SeenPoint(NamedTuple):
-    """A point whose accesses are not known yet."""
-
     segment: int
     """The index of the segment that it ends."""
     preemption: Preemption
@@ -65,18 +59,8 @@ class _SeenPoint(NamedTuple):
 class ProbeChoices(PairChoices):
     """Runs client 1 alone, and records the accesses and points of its last call, which is at `position`.
 
-    The earlier calls only prepare the state. During the run, the scheduler calls `on_instruction` before each
-    instruction, which adds its names to the current segment. It calls `choose` wherever it could switch,
-    which ends that segment at a point. After the run, the caller calls `build_footprint`.
-
-    The base class keeps client 2 waiting, and provides:
-
-        has_begun    whether the call at `position` has begun
-        _point       the number of the latest choice since then, from 0
-        _instance    the object under test
-        _locks       its locks, which `observe` finds while it takes a fingerprint
-        clock        the virtual clock of the run
-        final        the fingerprint after the run; None if none was taken
+    The earlier calls only prepare the state. Each instruction adds its names to the current segment, and each
+    choice ends that segment at a point.
     """
 
     def __init__(self, position: int, observe: Observe) -> None:
@@ -91,7 +75,6 @@ class ProbeChoices(PairChoices):
         self._is_alone = True
 
     def choose(self, options: int, actors: Sequence[str]) -> int:
-        """Return which of the `options` to take. `actors` names what each would run, such as "client 1"."""
         option = super().choose(options, actors)
         if self.has_begun:
             # Any further option, such as a background thread or a timeout, is a preemption that `points`
@@ -117,7 +100,6 @@ class ProbeChoices(PairChoices):
             segment.instruction = points, offset
 
     def _note_locks(self) -> Fingerprint:
-        """Add the changes of locks to the current segment, and return the state before the call."""
         if self._start is None:
             self._start = self._take_fingerprint(self._instance, self._locks)  # this also finds the locks
             # The caller inspects `was_read` to see whether this call, and not an earlier one, read the clock.
@@ -131,11 +113,7 @@ class ProbeChoices(PairChoices):
         return self._start
 
     def build_footprint(self, start: Fingerprint, member: str, *, are_tasks: bool) -> Footprint:
-        """Return the footprint after the run.
-
-        `start` is the state before the call, and `member` the method or attribute that the client uses.
-        `are_tasks` is whether the clients are asyncio tasks, and not threads.
-        """
+        """Return the footprint after the run. `start` is the state before the call."""
         final, segments = self.final or start, self._segments
         segments[0].used |= {UNNAMED, member}
         if self._start:
@@ -196,8 +174,6 @@ def _resolve_names(
         else x differs, and was passed to a call       each segment that passed it
         else x differs (`unexplained`)                 every segment
         x is `hidden`: its state cannot be read        also each segment that passed it
-
-    `aliases` has a pair (a, b) if the attribute a refers to an object whose contents are listed under b.
     """
     aliases = start.aliases | final.aliases
 

@@ -7,15 +7,13 @@
                                     # point 2
             self.items.append(key)
 
-A *point* is a place inside a call A at which another call B could run. Two accesses *conflict* if one changes
-what the other uses. Let B be `self.items.clear()`. At point 1, it conflicts only with what A does afterwards,
-so the run equals the order B, A. Likewise, if it conflicted only with what A did before, the run would equal
-A, B. A race needs a conflict on both sides, as at point 2. This is Lipton's reduction ("Reduction: a method
-of proving properties of parallel programs").
+Let another call B run at a point of a call A. Two accesses conflict if one changes what the other uses. Let B
+be `self.items.clear()`. At point 1, it conflicts only with what A does afterwards, so the run equals the
+order B, A. Likewise, if it conflicted only with what A did before, the run would equal A, B. A race needs a
+conflict on both sides, as at point 2. This is Lipton's reduction ("Reduction: a method of proving properties
+of parallel programs").
 
-A *preemption* is a switch at a point, from client 1, which makes A, to client 2. `rank_preemption` applies
-the rule to it. The `Footprint` of a call is only an estimate (see `footprint_recording`), so the ranks order
-the preemptions, and exclude none.
+The `Footprint` of a call is only an estimate, so the ranks order the preemptions, and exclude none.
 """
 
 from __future__ import annotations
@@ -29,8 +27,6 @@ from dscheck.testing.concurrency.search.pairs import Preemption
 
 
 class Rank(Enum):
-    """How likely a preemption is to show a race."""
-
     LIKELY = auto()
     """The other call conflicts with accesses before and after the point, and with those since the previous
     point. If it did not conflict with these latest ones, a switch at the previous point would do the same."""
@@ -57,24 +53,17 @@ class Accesses(NamedTuple):
 
 
 class Point(NamedTuple):
-    """A place in a call at which client 2 could run."""
-
     preemption: Preemption
     instruction: Hashable
     """The last instruction before the point."""
     before: Accesses
-    """All accesses of the call up to the point."""
     after: Accesses
-    """All its later accesses."""
     latest: Accesses
     """The accesses since the previous point. Empty in the later rounds of a loop."""
     locks: frozenset[Lock]
-    """The locks that the call holds at the point."""
 
 
 class Footprint(NamedTuple):
-    """What one call does when it runs alone."""
-
     points: tuple[Point, ...]
     total: Accesses
     inputs: frozenset[str]
@@ -89,7 +78,6 @@ class Footprint(NamedTuple):
         return next((accesses for lock, accesses in self.acquisitions if lock in locks), self.total)
 
     def may_run_at(self, point: Point) -> bool:
-        """Return whether it needs none of the locks that another call holds at a point."""
         return all(lock not in point.locks for lock, _ in self.acquisitions)
 
 

@@ -4,10 +4,6 @@ A race in a line can show only if both hold. So a passed test lists the gaps, in
 
     3 of 40 lines never ran: Cache.evict 31-33
     1 of 40 lines never ran beside another call: Cache.put 18
-
-A *program* lists the calls that each client makes on the object under test. The `Subject` creates that object
-and runs programs on it. `Choices` decides the thread switches of one run, and has its hooks. An *actor* is a
-client, or a thread or task that the object has started itself, which is called *background work*.
 """
 
 from __future__ import annotations
@@ -36,8 +32,6 @@ _Instruction = tuple[SchedulingPoints, int]
 
 
 class LineCoverage:
-    """Runs programs, and collects the instructions that they execute."""
-
     def __init__(self, subject: Subject) -> None:
         self._subject = subject
         self._executed: set[_Instruction] = set()
@@ -59,7 +53,6 @@ class LineCoverage:
         choices.on_instruction = note
         calls = run_concurrently(self._subject, program, choices)
         self._subject.work.add_instructions(count)
-        # Clients are numbered from 0, so this is whether there is a second one.
         is_concurrent = any(call.client for call in calls)
         for (actor, begun), instructions in executed.items():
             self._executed |= instructions
@@ -75,7 +68,6 @@ class LineCoverage:
         return calls
 
     def list_constants(self) -> set[float]:
-        """Return the numbers in the functions that have run."""
         functions = {points for points, _ in self._executed}
         return {
             value for points in functions for value in points.code.co_consts if type(value) in (int, float)
@@ -110,7 +102,6 @@ class LineCoverage:
 
 
 def _iter_methods(cls: type) -> Iterator[CodeType]:
-    """Yield the code of each method and property getter of a class that belongs to the code under test."""
     definitions = {
         name: value for base in cls.__mro__[::-1] if is_under_test(base) for name, value in vars(base).items()
     }
@@ -138,7 +129,6 @@ def _find_lines(instructions: Iterable[_Instruction]) -> defaultdict[CodeType, s
 
 
 def _list_lines(code: CodeType) -> set[int]:
-    """Return the lines of a function's body."""
     lines = {line for _, _, line in code.co_lines() if line}
     return lines - {code.co_firstlineno}
 

@@ -5,8 +5,7 @@
     heappush(self.heap, x)    the call writes nothing visibly, but is passed `heap`
 
 An instruction may use all names that its line has mentioned so far. A local variable stands for those of the
-line that assigned it, as after `items = self._items`. `UNNAMED` stands for the state that is in no attribute,
-such as the object's own items.
+line that assigned it, as after `items = self._items`.
 """
 
 from __future__ import annotations
@@ -27,8 +26,6 @@ _MUTATING: Final = ("CALL", "STORE", "DELETE", "BINARY", "FOR_ITER")
 
 @dataclass
 class Operands:
-    """The names that some code accesses."""
-
     used: set[str] = field(default_factory=set)
     written: set[str] = field(default_factory=set)
     passed: set[str] = field(default_factory=set)
@@ -39,12 +36,8 @@ class Operands:
 def find_operands(points: SchedulingPoints) -> dict[int, Operands]:
     """Return the names that each instruction may access, by its offset.
 
-    A *chain* has the names of each part of an expression such as `self.items.append`, from left to right. The
+    A chain has the names of each part of an expression such as `self.items.append`, from left to right. The
     instructions of one chain begin at the same column, whereas an argument or a subscript begins at its own.
-
-    Of `points`, `names` has the attribute or non-local variable that an instruction reads or writes. The
-    instructions in `unconditional` and `truth_tests` name nothing, but may access a shared object, as a call
-    or `if items:` does.
     """
     by_line: defaultdict[object, set[str]] = defaultdict(set)
     by_variable: defaultdict[str, set[str]] = defaultdict(set)

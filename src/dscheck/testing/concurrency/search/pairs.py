@@ -7,13 +7,8 @@ Client 1 runs alone until it is preempted inside one of its calls. Then client 2
 Here that is `PairChoices(position=1, preemption=Preemption(point, option))`, where `point` counts the
 scheduler's choices inside `get`. A run without a preemption lists all possible ones in `alternatives`.
 
-At each *choice*, the scheduler offers numbered options. Option 0 is the default, which keeps the current
-thread running if it can. The *actors* name what the first options would run: a client, a thread that the
-object under test has started, the end of a sleep (`SLEEPER`), or a timeout or cancellation (`EVENT`). A
-preemption may select any of them.
-
-Two members come from the base class. `operations` has the calls that have begun so far. `limit(option)`
-returns the option, or 0 once the run has left the default too often, since only the default order is fair.
+A preemption may select any option: a client, a background thread, the end of a sleep, a timeout or a
+cancellation.
 """
 
 from __future__ import annotations
@@ -30,12 +25,10 @@ from dscheck.testing.concurrency.search.fingerprints import Fingerprint, Locks
 SECOND_CLIENT: Final = "client 2"
 
 Observe = Callable[[object, Locks], Fingerprint]
-"""Returns a fingerprint, a comparable copy of an object's state, and adds the object's locks to `Locks`."""
+"""Returns a fingerprint of an object, and adds its locks to `Locks`."""
 
 
 class Preemption(NamedTuple):
-    """A deviation from the run in which client 1 goes first."""
-
     point: int
     """The number of earlier choices since the preempted call began."""
     option: int
@@ -56,9 +49,7 @@ class PairChoices(GuidedChoices):
     ) -> None:
         super().__init__()
         self.alternatives: list[Preemption] = []
-        """The preemptions that were possible."""
         self.final: Fingerprint | None = None
-        """The state after the run, if `observe` was given."""
         self._position, self._preemption, self._observe = position, preemption, observe
         self._instance: object = None
         self._locks = Locks()
@@ -70,7 +61,6 @@ class PairChoices(GuidedChoices):
     def start(self, instance: object, operations: Sequence[CallRecord]) -> None:
         super().start(instance, operations)
         self._instance = instance
-        # The run's virtual clock, which the search inspects afterwards.
         self.clock = ScheduledThread.running[get_ident()].scheduler.clock
 
     def finish(self) -> None:
@@ -79,7 +69,7 @@ class PairChoices(GuidedChoices):
 
     @property
     def has_begun(self) -> bool:
-        """Whether the call at `position`, or one of client 2, has begun. Records number clients from 0."""
+        """Whether the call at `position`, or one of client 2, has begun."""
         return len(self.operations) > self._position or any(call.client for call in self.operations)
 
     def choose(self, options: int, actors: Sequence[str]) -> int:
@@ -108,7 +98,7 @@ class PairChoices(GuidedChoices):
 
     def _delay(self, actors: Sequence[str]) -> int:
         """Return the first option that keeps client 2 waiting, or the default, 0, if it need not wait."""
-        if any(call.client for call in self.operations):  # client 2 has begun
+        if any(call.client for call in self.operations):
             return 0
         has_first_returned = self.has_begun and self.operations[-1].completed is not None
         # Client 1 is between calls and cannot run, so it has ended.

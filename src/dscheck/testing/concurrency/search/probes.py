@@ -1,26 +1,14 @@
 """Runs single calls in given states, to learn what they access and which branches they take.
 
-A *probe* runs one call alone, after a *prefix* of calls that lead to a state. Calls are identified by their
-*number*, an index into `Prober.calls`. If those are `put("a", 0)` and `get("a")`, then `prober.probe((0,),
-1)` runs `get("a")` after `put("a", 0)`.
+If `Prober.calls` are `put("a", 0)` and `get("a")`, then `prober.probe((0,), 1)` runs `get("a")` after
+`put("a", 0)`.
 
 Probing every call in every state would be slow. So a probe is reused in each state that agrees in the call's
 *inputs*: the attributes that it used, the held locks, and the time if it read the clock. If `get` uses only
-`items`, one probe serves all states that differ only in `hits`. States are compared by their fingerprints,
-which have a *part* for each attribute.
+`items`, one probe serves all states that differ only in `hits`.
 
-Further terms:
-
-* A *program* has the calls of two clients, and may have a *setup*: calls that run before the clients start.
-* A *point* is a place in a call at which the scheduler could preempt it. An *instruction* identifies one
-  bytecode instruction of the tested code.
-* A *fingerprint* is a comparable copy of the object's state. Besides its `parts`, it has the `held` locks,
-  and the names of the `hidden` parts, whose content it cannot read.
-* The subject's `scope` collects names while code runs. `used_names` are the names that the code mentions, and
-  they decide which globals a fingerprint includes. `written_names` are those seen to be written, and reading
-  one of them is a point. `scope.name_count` is the size of both together. So a new name can make earlier
-  states and probes out of date.
-* A `choices` object steers one run. Afterwards it has the `final` fingerprint and the virtual `clock`.
+The scope learns names while code runs. They add points, and globals to fingerprints, so a new name can make
+earlier states and probes out of date.
 """
 
 from __future__ import annotations
@@ -49,7 +37,6 @@ from dscheck.testing.concurrency.search.pairs import PairChoices
 from dscheck.testing.concurrency.search.program_check import ProgramChecker
 
 Prefix = tuple[int, ...]
-"""The calls that lead to a state."""
 _PLAIN_RESULTS: Final = (bool, int, list, tuple, dict, set, str)
 
 
@@ -61,13 +48,10 @@ class _Inputs(NamedTuple):
 
 
 class State(NamedTuple):
-    """The object after a prefix."""
-
     fingerprint: Fingerprint
     time: float
 
     def project(self, inputs: _Inputs) -> Hashable:
-        """Return a value that is equal for states that agree in these inputs."""
         values = tuple(map(self.fingerprint.parts.get, inputs.parts))
         return values, self.fingerprint.held, self.time if inputs.reads_clock else None
 
@@ -77,26 +61,17 @@ class Probe:
     """One call that has run alone. It stands for all states that agree in its inputs."""
 
     footprint: Footprint
-    """What it read, changed and locked, and the points at which it could be preempted."""
     behaviour: int
-    """A number that is equal for calls with the same instructions, changed parts and kind of outcome."""
+    """A number that is equal for equal behaviours."""
     changes_state: bool
     may_change_hidden_state: bool
-    """Whether it may have changed something that fingerprints cannot read, such as a generator."""
     reads_clock: bool
     name_count: int
     """The number of attributes that were known to be written. Each new one adds preemption points."""
 
 
 class Prober:
-    """Runs single calls after a prefix, and caches the results.
-
-    Args:
-        subject: Creates the object under test, and runs calls on it.
-        checker: Runs programs.
-        calls: The calls that clients make. Prefixes may have further ones.
-        max_calls: The maximum number of calls of a client.
-    """
+    """Runs single calls after a prefix, and caches the results. `max_calls` is for each client."""
 
     def __init__(
         self, subject: Subject, checker: ProgramChecker, calls: Sequence[MethodCall], max_calls: int
@@ -119,7 +94,6 @@ class Prober:
         """The reusable probes: by call, then by their inputs, then by the values of those."""
 
     def add_calls(self, calls: Sequence[MethodCall]) -> Prefix:
-        """Return numbers for more calls."""
         self.calls += calls
         return tuple(range(len(self.calls) - len(calls), len(self.calls)))
 
@@ -137,9 +111,6 @@ class Prober:
             a, b                                                  a, b, x
             a, b, c                                    a, b, c    x
             a, b, c, if x takes the previous result    a          b, c, x
-
-        The calls of a setup are not checked. So `allows_setup` is false if the results are compared with a
-        specification, which must see every call.
         """
         prefix_calls, first_calls, second_calls = (
             [self.calls[number] for number in numbers] for numbers in (prefix, first, second)
@@ -158,7 +129,6 @@ class Prober:
         return ProgramWithSetup(clients, prefix_calls[:setup_length])
 
     def observe(self, instance: object, locks: Locks) -> Fingerprint:
-        """Take a fingerprint, and count that as work."""
         fingerprint = take_fingerprint(instance, locks, self._subject.scope)
         self._subject.work.add_fingerprint(sum(map(len, fingerprint.parts.values())))
         return fingerprint
@@ -223,12 +193,10 @@ class Prober:
             return None
         if not choices.has_begun or name_count != self._subject.scope.name_count:
             return None
-        # `call[0]` is the name of the method or attribute. An assignment to a property has the suffix SETTER.
         footprint = choices.build_footprint(
             start, call[0].removesuffix(SETTER), are_tasks=self._subject.are_tasks
         )
         last = next(record for record in reversed(calls) if record.call is call)
-        # `total` has all names that the call used and changed.
         final, total = choices.final or start, footprint.total
         changed = frozenset(final.list_differences(start) | (final.held ^ start.held))
         instructions = frozenset().union(
@@ -259,7 +227,6 @@ class Prober:
 
 
 def _classify_outcome(call: CallRecord) -> Hashable:
-    """Return whether a call blocked, the classes of its error and result, and the truth of a plain result."""
     result = call.result
     is_plain = is_among(type(result), _PLAIN_RESULTS)
     return call.completed is None, type(call.error).__name__, type(result).__name__, is_plain and bool(result)

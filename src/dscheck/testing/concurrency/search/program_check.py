@@ -1,30 +1,7 @@
 """Checks one program: runs it under schedules, passes each run to an oracle, and records violations.
 
-A *program* lists the calls of each client, such as `[[("put", 1)], [("get",)]]`. An *oracle* decides whether
-the results of a run are allowed, by sequential runs of the object or by a specification.
-
-`ProgramChecker.check` chooses the schedules itself. The search of pairs of calls chooses its own, and calls
-`begin` and then `check_schedule` for each. Either way, a failing schedule is run again, to log its lines and
-to make sure that it fails again, and then it is added to the `findings`. During shrinking,
-that raises `ProgramFailed`.
-
-Two cases need care. A lost update may show in no result, so the object's public attributes are checked
-after the run too (`final_state`). And a call that sleeps very often makes the virtual clock jump ahead (it is
-*fast-forwarded*), so a violation in such a run is confirmed with a higher limit on timers.
-
-Terms:
-
-* A *schedule* says where a run deviates from the default order of threads or tasks. Such a switch is a
-  *preemption*. A `Choices` object follows a schedule in one run, and records the alternatives.
-* A *scheduling point* is an instruction at which a switch is possible. Reading an attribute is one only if
-  some run has written that name, so the set `written_names` grows as runs are made.
-* The `Subject` has the object's factory and settings. Its `scope` is the code that is traced. After a
-  run, its `final_values` has the public attributes. `self.lines.run` runs a program on the subject, and also
-  records the line coverage.
-* A `CallRecord` is one call of a run. Its `member` is the method, and `completed` is None if it blocked
-  forever.
-* An oracle is called with the records of a run, and returns a `Violation` or None. Its `undecided` counts the
-  runs that it let pass because its search reached a limit.
+A failing schedule that may show something new is run again, to log its lines and to make sure that it fails
+again, and is then added to the findings.
 """
 
 from __future__ import annotations
@@ -65,24 +42,17 @@ from dscheck.testing.concurrency.search.pairs import PairChoices
 from dscheck.testing.concurrency.search.statistics import CallStatistics
 
 _SPECIFICATION_SECONDS: Final = 2e-3
-"""The nominal work of checking one run against a specification."""
 _CONFIRMATIONS: Final = 3
 """How often a failing run must repeat its results, so that a coincidence of random values is not reported."""
 _DEEP_SHARE: Final = 5
-"""One in this many schedules of a program is random, so that it can have many preemptions.
-
-These *deep runs* use probabilistic concurrency testing (PCT).
-"""
+"""One in this many schedules of a program is random (PCT), so that it can have many preemptions."""
 
 
 @dataclass
 class ProgramCheck:
-    """A program that is being checked under several schedules."""
-
     program: Program
     oracle: Oracle
     origin: object = None
-    """See `Finding.origin`."""
     was_fast_forwarded: bool = False
     """Whether the clock has jumped in one of its runs, or in a sequential run that the oracle has cached."""
     final_states: list[dict[str, FinalValue]] = field(default_factory=list)
@@ -90,14 +60,7 @@ class ProgramCheck:
 
 
 class ProgramChecker:
-    """Checks programs on one object.
-
-    Args:
-        subject: The object.
-        criterion: Linearizability, or a weaker criterion.
-        create_specification_oracle: Returns the oracle, unless that is the object's sequential behaviour.
-        findings: Receives the violations.
-    """
+    """Checks programs on one object. Without `create_specification_oracle`, the oracle is its own replays."""
 
     def __init__(
         self,
@@ -111,12 +74,10 @@ class ProgramChecker:
         self.allows_setup = create_specification_oracle is None
         """Whether unchecked calls may precede the clients. A specification must see every call."""
         self.inexact_statistics: set[str] = set()
-        """The attributes in which an update was lost, but which are named like statistics."""
         self.findings = findings
         self.shrink: Callable[[Finding, Budget], None] = lambda finding, budget: None
         """The `Finding.shrink` of the present stage."""
         self.advice = ""
-        """A remark for the reports of failures."""
         self._subject, self._criterion = subject, criterion
         self._create_specification_oracle = create_specification_oracle
         self._endless_members: set[str] = set()
@@ -150,9 +111,8 @@ class ProgramChecker:
     def check_as_pair(self, program: Program, schedules: int, budget: Budget) -> None:
         """Run the schedules that the search of pairs would, so that an `@example` from it fails again.
 
-        An `@example` is the line of a report with which the user can repeat its program. First client 1 runs
-        before client 2. Then each possible single preemption is tried, and then at most `schedules` runs with
-        two.
+        First client 1 runs before client 2. Then each possible single preemption is tried, and then at most
+        `schedules` runs with two.
         """
         check, sequential = self.begin(program), PairChoices()
         self.check_schedule(check, sequential)
@@ -173,13 +133,11 @@ class ProgramChecker:
         return operations
 
     def begin(self, program: Program, origin: object = None) -> ProgramCheck:
-        """Count a new program, and return the state of its check."""
         self.statistics.programs += 1
         self._subject.was_fast_forwarded = False
         return ProgramCheck(program, self._create_oracle(program), origin)
 
     def check_schedule(self, check: ProgramCheck, choices: Choices) -> list[CallRecord]:
-        """Run a program once, and return its calls."""
         # The subject has one flag for all programs, whose checks may alternate. So each check keeps its own
         # value, which is restored here, and saved again by `_check_run`.
         self._subject.was_fast_forwarded = check.was_fast_forwarded
@@ -188,7 +146,6 @@ class ProgramChecker:
         return operations
 
     def _check_run(self, check: ProgramCheck, choices: Choices, operations: Sequence[CallRecord]) -> None:
-        """Count the latest run, and record it if it is a violation."""
         oracle, values = check.oracle, self._subject.final_values
         undecided = getattr(oracle, "undecided", 0)
         self.statistics.add(operations)
@@ -206,16 +163,9 @@ class ProgramChecker:
     def _check_final_state(self, check: ProgramCheck, schedule: Schedule) -> None:
         """Record a violation if a schedule loses an update of a public attribute.
 
-        Suppose that two clients each run `self.total += 1`, and `total` ends as 1. The schedule is run again
-        with a log of its accesses. The log shows that one client read `total`, the other wrote it, and the
-        first then wrote it too. So a read of `total` that returns 1 is appended to the calls, and the oracle
-        rejects it. An attribute without that pattern is not checked, since its value may rightly depend on
-        the schedule.
-
-        Nothing is checked if the comparison is turned off (`ignored_attributes` is None), if the object has
-        threads or tasks of its own, if the clock has jumped, or if a call was blocked or cancelled. An
-        attribute that is named like a statistic, such as `hits`, is often approximate on purpose, and is only
-        noted.
+        The schedule is run again with a log of its accesses. If that has the pattern of a lost update, a read
+        of the attribute is appended to the calls. Nothing is checked if the object has background work, if
+        the clock has jumped, or if a call was blocked or cancelled.
         """
         subject, program = self._subject, check.program
         if subject.ignored_attributes is None or subject.background_work.total():
@@ -246,14 +196,12 @@ class ProgramChecker:
     def warm_up(self, program: Program) -> None:
         """Find the packages and the timer limit that a program needs, and check that it is repeatable.
 
-        A run may enter a package that is not traced yet, which adds it to `packages`, so the program is run
-        until none is added. `run_checked` undoes what a run has cached in global variables. If it undoes
-        something new, it repeats the run, and compares the outcomes with the second function.
+        A run may enter a package that is not traced yet, so the program is run until it adds none.
         """
         self._subject.was_fast_forwarded = False
         subject, packages = self._subject, self._subject.scope.packages
         package_count = None
-        while package_count != len(packages):  # until a run finds no new package
+        while package_count != len(packages):
             package_count = len(packages)
             operations = subject.scope.module_state.run_checked(
                 lambda: run_concurrently(subject, program, Choices(), is_discovering=True),
@@ -269,7 +217,7 @@ class ProgramChecker:
             with self._raise_timer_limit():
                 still_blocked = _list_blocked(run_concurrently(subject, program, Choices()))
             self._endless_members.update(still_blocked)
-            if still_blocked != blocked:  # some call only needed more timers
+            if still_blocked != blocked:
                 subject.timer_limit = HIGH_TIMER_LIMIT
 
     def _examine(
@@ -317,7 +265,6 @@ class ProgramChecker:
         ]
 
     def _list_findings(self, check: ProgramCheck, run: FailedRun) -> list[Finding]:
-        """Return the findings of a logged run that are new, or better than the known ones."""
         if self.advice:
             run = replace(
                 run, violation=replace(run.violation, remarks=[*run.violation.remarks, self.advice])

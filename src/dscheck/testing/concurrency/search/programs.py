@@ -9,11 +9,7 @@ Arguments follow from the annotations. They have few values, so that clients oft
 >>> strategies.list_distinct_calls("put")[:2]
 [('put', '2', 2), ('put', '3', 3)]
 
-A *member* is a method, property or operator of the object. A *call* is a tuple of its name and arguments.
-
-The test of an object has two phases. The first runs pairs of the *examples* concurrently, and uses the
-*distinct calls* to fill the object beforehand, as for a full cache. In the second, `build_program_strategy`
-generates whole *programs*: a few clients, each with a few calls.
+The enumeration races the `examples`, and uses the distinct calls to fill the object beforehand.
 """
 
 from __future__ import annotations
@@ -105,7 +101,6 @@ _FUNCTION_NAMES: Final = frozenset(
 )
 """A parameter with such a name and no annotation gets a function."""
 _SWARM_SIZE: Final = 4
-"""The most methods in a program that uses only a few."""
 _MAX_NESTING: Final = 3
 """The most levels that are followed, of decorators around a function and of types inside a type."""
 _MAX_COMBINED: Final = 3
@@ -119,7 +114,6 @@ _SIMPLEST: Final = settings(
     suppress_health_check=list(HealthCheck),
     verbosity=Verbosity.quiet,
 )
-"""Settings under which Hypothesis draws a few values, the same ones each time."""
 
 
 def build_program_strategy(
@@ -128,11 +122,6 @@ def build_program_strategy(
     """Return a strategy for programs.
 
     With many members, related calls would rarely meet. So some programs use only a few (swarm testing).
-
-    Args:
-        calls_by_member: A strategy for the calls of each member.
-        clients: The maximum number of clients.
-        calls: The maximum number of calls per client.
     """
 
     def build(members: Sequence[SearchStrategy[MethodCall]]) -> SearchStrategy[list[list[MethodCall]]]:
@@ -146,19 +135,13 @@ def build_program_strategy(
 
 
 class CallStrategies:
-    """The strategies for the calls of an object's members.
-
-    Args:
-        members: The methods, properties and operators to use, by name.
-        arguments: Strategies for parameters, by name. The default is a few values of the annotated type.
-    """
+    """The strategies for the calls of an object's members. `arguments` is the test's option."""
 
     def __init__(self, members: Mapping[str, Member], arguments: Mapping[str, SearchStrategy[Any]]) -> None:
         self.by_member: dict[str, SearchStrategy[MethodCall]] = {}
         self.examples: dict[str, list[MethodCall]] = {}
         """A few calls of each member, with colliding arguments. The first is the simplest."""
         self.skipped: dict[str, str] = {}
-        """The reason for each member that cannot be called."""
         result_types = [_find_result_type(member.function) for member in members.values()]
         values_by_strategy = dict(_ORDERED_VALUES)
         self._values: dict[str, list[list[Any]]] = {}
@@ -177,7 +160,6 @@ class CallStrategies:
                 self.skipped[name] = f"its arguments cannot be generated: {reason}"
 
     def skip(self, name: str, reason: str) -> None:
-        """Stop using a member."""
         del self.by_member[name]
         self.skipped[name] = reason
 
@@ -203,12 +185,10 @@ class CallStrategies:
 
 
 def is_failing(call: MethodCall) -> bool:
-    """Return whether an argument of a call is a function that raises."""
     return any(type(argument) is Raises for argument in call)
 
 
 def _combine_values(all_values: Sequence[Sequence[Any]]) -> list[tuple[Any, ...]]:
-    """Return combinations of the first two values of each argument."""
     domains = [values[:2] for values in all_values]
     varied = [position for position, values in enumerate(domains) if len(values) > 1]
     if len(varied) <= _MAX_COMBINED:
@@ -304,8 +284,6 @@ def _build_value_strategy(annotation: Any, result_types: list[Any], depth: int =
     bound = annotation.__bound__ if isinstance(annotation, TypeVar) else None
     if Callable in (bound, get_origin(bound)):
         annotation = bound
-    # A parameter of the type `Callable[..., int]` gets a `Gives` of a small int. If the function returns an
-    # `Awaitable[int]`, the `Gives` is asynchronous.
     if Callable in (annotation, get_origin(annotation)):
         result = (get_args(annotation) or (None,))[-1]
         is_awaited = (get_origin(result) or result) in (Awaitable, Coroutine)
@@ -331,7 +309,6 @@ def _build_value_strategy(annotation: Any, result_types: list[Any], depth: int =
 
 
 def _build_compound_strategy(annotation: Any, depth: int) -> SearchStrategy[Any]:
-    """Return a strategy for collections and records that are made of a few small values."""
     build = partial(_build_value_strategy, result_types=[], depth=depth)
     origin = get_origin(annotation) or annotation
     first, second, *_ = (*get_args(annotation), Any, Any)  # a missing type argument is Any

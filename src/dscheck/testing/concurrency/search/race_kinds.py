@@ -1,13 +1,9 @@
-"""The ways to race the calls of one *case*, which is a state and the calls of two clients.
+"""The ways to race the calls of one case. Each is a stream.
 
-    check_pair              client 2 makes its call at a *point* inside client 1's call
+    check_pair              client 2 makes its call at a point inside client 1's call
     check_triples           it makes a further call there
     check_two_preemptions   client 1 interrupts it in turn
     check_events            a timer, a cancellation or one of the object's own threads interrupts a call
-
-Each is a *stream*: a generator that yields after a few runs.
-Calls are given by their index in `Prober.calls`. The prober has run each
-call alone, so that its *footprint*, what it reads and changes, shows which points are worth trying.
 
 A race may corrupt the object although both calls return the right results. So if a run looks wrong in other
 ways, `_examine` follows it up with a further call or a second preemption.
@@ -44,7 +40,6 @@ from dscheck.testing.concurrency.search.streams import Stream
 
 _T = TypeVar("_T")
 Check = Callable[[Case], Stream]
-"""A kind of race: returns the stream of its runs for a case."""
 _RUNS_PER_TURN: Final = 3
 _MAX_FOLLOW_UPS: Final = 2
 """The number of runs of two methods that are followed up for the same reason."""
@@ -88,15 +83,14 @@ class Racer:
                     turns += 1
                     yield
             except (SetupBlockedError, NondeterminismError):
-                # A long prefix runs as the program's *setup*, before the clients. If there is one, the error
-                # is taken to mean that the state cannot be reached reliably, and only this case is given up.
+                # With a setup, the error is taken to mean that the state cannot be reached reliably, and only
+                # this case is given up.
                 if not self._prober.build_program(*case).setup:
                     raise
             if not turns:
                 return
 
     def check_pair(self, rank: Rank, case: Case) -> Stream:
-        """Run the preemptions of a rank."""
         if preemptions := self._list_preemptions(case, rank):
             race = Race(case, self._prober, self._checker)
             yield from self._take_turns(partial(self._examine, case, race), preemptions)
@@ -105,13 +99,11 @@ class Racer:
             yield
 
     def check_events(self, case: Case) -> Stream:
-        """Run the preemptions by timers, cancellations and the object's own threads and tasks."""
         if (footprints := self._find_footprints(case)) is None:
             return
         first, second = footprints
-        # `is_alone` means that only the two clients could run, so that the points have all preemptions.
-        # Otherwise a run without preemption lists the `alternatives`, and those not yet among the points are
-        # tried.
+        # Unless only the two clients could run, the points lack some preemptions. A run without preemption
+        # lists them.
         if not (first.is_alone and second.is_alone):
             race = Race(case, self._prober, self._checker)
             known = {point.preemption for point in first.points}
@@ -160,7 +152,6 @@ class Racer:
         return frozenset(self.name_calls(case))
 
     def _find_footprints(self, case: Case) -> tuple[Footprint, Footprint] | None:
-        """Return the footprints of the clients' first calls, or None if the state cannot be reached again."""
         second = self._prober.probe(case.prefix, case.second[0])
         if second and (first := self._prober.probe(case.prefix, case.first[0], with_points=True)):
             self._work.add_cases(1 + len(first.footprint.points) // ITEMS_PER_CASE)
@@ -187,7 +178,6 @@ class Racer:
         return self._random.sample(items, len(items))
 
     def _take_turns(self, run: Callable[[_T], object], items: Sequence[_T]) -> Stream:
-        """Make a run for each item, and yield between turns."""
         for number, item in enumerate(items):
             if number and number % _RUNS_PER_TURN == 0:
                 yield
@@ -257,7 +247,6 @@ class Racer:
                 yield from self._preempt(case.extend(1, (third,)), [preemption])
 
     def _preempt_again(self, preemption: Preemption, case: Case) -> Stream:
-        """After a preemption, deviate once more, usually by switching back to client 1."""
         race = Race(case, self._prober, self._checker)
         schedules = self._shuffle(list(race.run(preemption).extend_schedule()))[:_MAX_SAMPLE]
         yield from self._take_turns(race.check, list(map(Choices, schedules)))

@@ -1,21 +1,8 @@
-"""Runs a *case*: in some state, client 1 is preempted inside a call, and client 2 makes its calls there.
+"""Runs and checks a case, and makes smaller ones.
 
-Calls are given by their index in `Prober.calls`. If those are `put("a", 0)`, `get("a")` and `clear()`, then
-`Case(prefix=(0,), first=(1,), second=(2,))` means: after the `put`, run `clear()` in the middle of the `get`.
-
-`enumeration` chooses the cases, and `race_kinds` the points of preemption. `Race` runs and checks them.
-
-Terms:
-
-* The *prefix* has the calls that lead to the state, and the *raced* calls are those after it. Each entry of
-  `Prober.calls` begins with its method's name. The calls that clients may race come first (`client_calls`).
-* The *checker* runs a *program*, which lists the calls of each client. It tests the results against the
-  *criterion*, such as linearizability.
-* `Choices` determine a schedule. After the run, the same object has its record, so it is also called a *run*.
-  `PairChoices` lets client 1 go first, except for at most one `Preemption`.
-* A run's `operations` are its calls, in which clients are numbered from 0. An *outcome* is a call's result or
-  exception. `final` is a fingerprint of the object's last state: equal states have the same `key`, and `held`
-  are the locks that are still held.
+If `Prober.calls` are `put("a", 0)`, `get("a")` and `clear()`, then `Case(prefix=(0,), first=(1,),
+second=(2,))` means: after the `put`, run `clear()` in the middle of the `get`. A `Choices` object has the
+record of its run afterwards, and so is also called `run` here.
 """
 
 from __future__ import annotations
@@ -35,25 +22,20 @@ _C = TypeVar("_C", bound=Choices)
 
 
 class Case(NamedTuple):
-    """The calls of two clients after a prefix. The one that is preempted is `first[0]`."""
-
     prefix: Prefix
     first: tuple[int, ...]
     second: tuple[int, ...]
 
     def extend(self, client: int, calls: tuple[int, ...]) -> Case:
-        """Return the case in which a client, numbered from 0, makes more calls."""
         return (
             self._replace(second=self.second + calls) if client else self._replace(first=self.first + calls)
         )
 
     def list_smaller(self, prober: Prober) -> Iterator[Case]:
-        """To shrink a failure, yield variants with fewer calls or simpler arguments."""
         prefix, first, second = self
         if len(second) > 1:
             for position in range(len(second)):
                 yield Case(prefix, first, second[:position] + second[position + 1 :])
-        # `first[0]` stays, since it is the preempted call.
         for position in range(1, len(first)):
             yield Case(prefix, first[:position] + first[position + 1 :], second)
 
@@ -84,8 +66,6 @@ class CaseFailed(Exception):  # noqa: N818 - a test result, not an error
 
 
 class Race:
-    """Runs and checks one case under different schedules."""
-
     def __init__(self, case: Case, prober: Prober, checker: ProgramChecker) -> None:
         self._case, self._prober, self._checker = case, prober, checker
         self._program_check = checker.begin(prober.build_program(*case), case)
@@ -110,8 +90,8 @@ class Race:
         """Return how a run's final state differs from those of the sequential orders with the same outcomes.
 
         A race may corrupt the object although all results are right. Two overlapping calls of `increment()`
-        may both return None, and leave `count` at 1 where either sequential order leaves 2. The *damage* is
-        then the attribute `count`, and the caller tries further calls that would expose it.
+        may both return None, and leave `count` at 1 where either sequential order leaves 2. The damage is
+        then the attribute `count`.
 
         Return None if such an order ends in the same state, or if the run's final state is unknown. Otherwise
         return the attributes and locks that differ. That set is empty if neither order has the same outcomes.
@@ -143,7 +123,6 @@ class Race:
         return self._sequential_runs[first_client]
 
     def _list_outcomes(self, run: PairChoices, clients: Sequence[int]) -> list[object]:
-        """Return the outcomes of the calls after the prefix, for these clients in this order."""
         raced = [call for call in run.operations if call.client or call.index >= self._position]
         return [
             (call.outcome, call.was_cancelled)

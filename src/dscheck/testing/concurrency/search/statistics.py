@@ -1,11 +1,7 @@
 """Counts what happened in all runs of a concurrency test, and decides whether the test was vacuous.
 
-The result is the test's `Account`: what was checked and left out. It has a `Doubt`, so that the test does not
-pass, if no run could have shown a race. For example, every call raised TypeError because its arguments had
-the wrong type, or no two calls ever overlapped, or every call returned None.
-
-A *program* has a list of calls for each client (a thread or task). A *schedule* is one run of a program, in
-one interleaving. A *member* is a method, attribute or operator of the object under test.
+A test is vacuous if no run could have shown a race. For example, every call raised TypeError because its
+arguments had the wrong type, or no two calls ever overlapped, or every call returned None.
 """
 
 from __future__ import annotations
@@ -33,18 +29,12 @@ _MIN_SCHEDULES: Final = 20
 
 
 class Coverage(NamedTuple):
-    """How far the test got in running each pair of methods concurrently, from several states."""
-
     pairs: int
     """The pairs that have run, in some state, with the thread switches most likely to show a race."""
     all_pairs: int
-    """The number of pairs that there are."""
     states: int
-    """The states of the object from which pairs were started."""
     longest_prefix: int
-    """The most calls that led to one of the states."""
     was_cut: bool
-    """Whether the budget ended the search."""
 
     def __str__(self) -> str:
         return (
@@ -54,8 +44,6 @@ class Coverage(NamedTuple):
 
 
 class CallStatistics:
-    """Counts of programs, schedules, calls, exceptions and overlapping pairs of calls."""
-
     def __init__(self) -> None:
         self.programs = 0
         self.schedules = 0
@@ -75,15 +63,12 @@ class CallStatistics:
         self._first_results: dict[str, str] = {}
         """By the text of a call with its arguments, the first outcome that it had."""
         self._results_vary = False
-        """Whether the same call has had different outcomes."""
         self._has_values = False
         """Whether a call has returned a value other than None, or was the end of a `with` block (`EXIT`)."""
 
     def add(self, operations: Sequence[CallRecord]) -> None:
-        """Count the operations of one schedule, given in invocation order."""
         self.schedules += 1
-        # A call may take its client's previous result as an argument, as in `release(connection)`. If there
-        # is none, the call is skipped, and its record has the placeholder LAST as the result.
+        # A call that needs its client's previous result is skipped if there is none, and has the result LAST.
         made = [operation for operation in operations if operation.result is not LAST]
         for operation in made:
             name = operation.member
@@ -99,8 +84,8 @@ class CallStatistics:
             if not self._results_vary and not operation.was_cancelled:
                 first = self._first_results.setdefault(repr(operation.call), operation.outcome_text)
                 self._results_vary = first != operation.outcome_text
-        # A pair overlaps if the first call had not returned when the second began. A `with` block counts as a
-        # whole, so its end also overlaps the calls that other clients began inside it.
+        # A `with` block counts as a whole, so its end also overlaps the calls that other clients began inside
+        # it.
         self._overlaps += sum(
             first.completed is None
             or second.invoked < first.completed
@@ -110,11 +95,7 @@ class CallStatistics:
 
     @property
     def is_short(self) -> bool:
-        """Whether too little has run for a verdict.
-
-        That is so if few calls have overlapped, and there were few schedules beyond the first of each
-        program.
-        """
+        """Whether too little has run for a verdict."""
         return max(self._overlaps, self.schedules - self.programs) < _MIN_SCHEDULES
 
     @property
@@ -123,7 +104,6 @@ class CallStatistics:
 
     @property
     def always_raised(self) -> dict[str, BaseException]:
-        """The last error of each method that raised in every call."""
         errors = self._last_errors.items()
         return {name: error for name, error in errors if self._raised[name] == self._calls[name]}
 
@@ -177,7 +157,6 @@ class CallStatistics:
         )
 
     def _find_failing_calls(self) -> Doubt | None:
-        """Return a doubt if so many calls raised or blocked that the results show nothing."""
         calls, raised = self._calls.total(), self._raised.total()
         remedy = "annotate the parameters, or give strategies, as in arguments={'size': st.integers(1, 3)}"
         if calls and raised == calls:
@@ -203,7 +182,6 @@ class CallStatistics:
         return None
 
     def _list_omissions(self, members: Iterable[str]) -> Iterator[Omission]:
-        """Yield the members that were never tested with success, and the undecided schedules."""
         errors = self.always_raised
         for name in members:
             count = self._calls[name]
@@ -228,8 +206,6 @@ def _describe(error: BaseException) -> str:
 
 
 def _is_inside(call: CallRecord, exit_call: CallRecord, operations: Sequence[CallRecord]) -> bool:
-    """Return whether a call that precedes the end of a `with` block began inside the block."""
-    # The entry and the end of a block share their index in the client's program, and the entry is first.
     entry = next(
         other for other in operations if (other.client, other.index) == (exit_call.client, exit_call.index)
     )

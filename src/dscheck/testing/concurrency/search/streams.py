@@ -15,8 +15,7 @@ This is weighted fair queueing. With weights 2 and 1 and steps of equal cost, `a
 ...     next(streams)
 a b a a b a
 
-`work.seconds` is the total cost of the test so far, to which each search adds as it runs. The *usage* of a
-stream is its own part of that cost, divided by its weight.
+The usage of a stream is the work that it has done, divided by its weight.
 """
 
 from __future__ import annotations
@@ -28,12 +27,10 @@ from itertools import count
 from dscheck.testing.concurrency.budget import Work
 
 Stream = Iterator[None]
-"""A search that yields after every few runs of the code under test. Each yield ends one *step*."""
+"""A search that yields after every few runs of the code under test. Each yield ends one step."""
 
 
 class Streams(Iterator[None]):
-    """Merges streams into one. Each step advances the stream that has done the least work for its weight."""
-
     def __init__(self, work: Work, streams: Iterable[Stream] = ()) -> None:
         self._work, self._order = work, count()
         self._usage = 0.0
@@ -58,7 +55,7 @@ class Streams(Iterator[None]):
         start = self._work.seconds
         try:
             next(stream)
-        except StopIteration:  # this stream has ended, and is dropped; the others go on
+        except StopIteration:
             return
         usage = self._usage + (self._work.seconds - start) / weight
         heappush(self._queue, (usage, order, weight, stream))
