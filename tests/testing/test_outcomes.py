@@ -131,7 +131,8 @@ class Crossed:
 
 @pytest.mark.slow
 def test_deadlock_precedes_a_wrong_result_of_another_pair():
-    entries = read_entries(fail(Crossed, schedules=100))
+    entries = read_entries(failure := fail(Crossed, schedules=100))
+    assert "as in a sequential run" not in str(failure)
     assert entries[0].endswith("blocks forever when backward overlaps forward")
     assert entries[-1].startswith("count() is too")
 

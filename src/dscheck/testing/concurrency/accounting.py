@@ -108,6 +108,7 @@ class FinishedTest:
             checks_itself=self.composition.has_thread_lock
             or self.composition.has_asyncio_parts
             or any(map(has_assertions, self.members.values())),
+            has_races=self.checker.findings.has_races,
         )
         excluded = self.options["exclude"]
         skipped = self.calls.skipped | dict.fromkeys(excluded, "excluded")
@@ -175,8 +176,9 @@ class FinishedTest:
             yield f"the runs are slow (time: {self.subject.work.describe_hot_spots()})"
         if any(coverage.was_cut for coverage in self.coverage):
             yield "the budget cut the enumeration, so a race of two calls may remain (seconds=, schedules=)"
-        for error in self.subject.background_errors.values():
-            yield f"it does no harm that a thread of the object ended with {error!r}"
+        for name, error in self.subject.background_errors.items():
+            if name in self.subject.sequential_errors or not self.checker.findings.has_races:
+                yield f"it does no harm that a thread of the object ended with {error!r}"
 
 
 def _format_rows(rows: Sequence[tuple[str, str]]) -> list[str]:

@@ -275,7 +275,7 @@ class _TestRunner:
             share = Budget(work, budget.remaining * (1 / 3 if done else 2 / 3))
             findings.wanted = finding.outcome
             # Whatever a smaller program runs into, the failure that is already known stands.
-            with suppress(OutOfTime, NeedsLoop, VariationsFound, DscheckError):
+            with suppress(ProgramFailed, OutOfTime, NeedsLoop, VariationsFound, DscheckError):
                 findings.wants_possible_switches = not finding.run.has_impossible_switch
                 finding.shrink(finding, share)
                 self._seek_possible_switches(Budget(work, max(share.remaining, budget.remaining / 4)))

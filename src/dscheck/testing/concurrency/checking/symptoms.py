@@ -35,7 +35,7 @@ _RAISES: Final = r"raises \w+(?: at `.*`)?"
 _PART: Final = (
     rf"[\w.]+\(\)(?:\.\w+|\[.*?\])* (?:{_RAISES}|{BLOCKS}|{WAITS_IN_VAIN}|{IGNORES_TIMEOUT}"
     r"|is too (?:low|high) by (?:more than |less than )?1|is .+? instead of .+?|is .+? against spec"
-    r"|is another \w+|lacks items|has (?:extra|other|rearranged) items)"
+    r"|is another \S+|lacks items|has (?:extra|other|rearranged) items)"
 )
 SYMPTOM_PATTERN: Final = rf"{_BACKGROUND} {_RAISES}|{_PART}(?:, and {_PART})*?"
 _NUMBERS: Final = ("builtins.int", "builtins.float")

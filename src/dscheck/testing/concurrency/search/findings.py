@@ -62,6 +62,11 @@ class Findings:
         self._stops_early = stops_early
         self._findings: dict[RaceOutcome, Finding] = {}
 
+    @property
+    def has_races(self) -> bool:
+        """Whether there is any finding, even an accepted one."""
+        return bool(self._findings)
+
     def list_failures(self) -> list[Finding]:
         """Return the findings that are not accepted: crashes first, and otherwise the simplest."""
         failures = [finding for finding in self._findings.values() if not self._is_accepted(finding.outcome)]

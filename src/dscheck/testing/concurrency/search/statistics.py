@@ -108,7 +108,13 @@ class CallStatistics:
         return {name: error for name, error in errors if self._raised[name] == self._calls[name]}
 
     def build_account(
-        self, members: Iterable[str], *, are_tasks: bool, has_background_work: bool, checks_itself: bool
+        self,
+        members: Iterable[str],
+        *,
+        are_tasks: bool,
+        has_background_work: bool,
+        checks_itself: bool,
+        has_races: bool,
     ) -> Account:
         """Return the account of the test.
 
@@ -118,6 +124,7 @@ class CallStatistics:
             has_background_work: Whether the object's own threads or tasks ran beside the calls.
             checks_itself: Whether the object has assertions, locks or asyncio parts. A race can then show as
                 an exception or a deadlock, even if no call returns a value.
+            has_races: Whether some run failed, so that sequential runs may not explain a blocked call.
         """
         calls, raised = self._calls.total(), self._raised.total()
         doubt = self._find_failing_calls()
@@ -142,10 +149,11 @@ class CallStatistics:
                 "or add a method that returns the state",
             )
         parts = {"raised": raised, "overlapping pairs": self._overlaps}
+        reference = "" if has_races else " as in a sequential run"
         if blocked := self._blocked.total() - self._still_waiting:
-            parts["blocked forever as in a sequential run"] = blocked
+            parts[f"blocked forever{reference}"] = blocked
         if self._still_waiting:
-            parts["still waiting after many timers, as in a sequential run"] = self._still_waiting
+            parts[f"still waiting after many timers{reference}"] = self._still_waiting
         return Account(
             left_out=tuple(self._list_omissions(members)),
             exercised=(
