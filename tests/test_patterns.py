@@ -33,7 +33,7 @@ def collect_patterns():
                     assert function in FUNCTIONS
                     if text.splitlines()[call.lineno - 1].startswith(BOUNDED):
                         continue
-                    flags = [ast.unparse(arg) for arg in rest if ast.unparse(arg).startswith("re.")]
+                    flags = [ast.unparse(arg) for arg in rest if re.match(r"re\.[A-Z]", ast.unparse(arg))]
                     compiled = re.compile(pattern, eval(flags[0]) if flags else 0)
                     methods = {function} if function != "compile" else find_methods(call, text)
                     yield pytest.param(compiled, methods, id=f"{file.relative_to(SOURCE)}:{call.lineno}")

@@ -172,6 +172,24 @@ def test_modules_have_docstrings() -> None:
     assert_no_violations([format_location(path, 1) for path, text in texts.items() if not start.match(text)])
 
 
+def test_overviews_list_their_files() -> None:
+    """CONTRIBUTING.md lists the top-level packages, and `dscheck models` the catalogue."""
+    unlisted = []
+    overviews = [*list_files("__init__.py", "src/dscheck"), *list_files("mod.rs", "engine/src")]
+    for overview in overviews:
+        if overview.parent == PACKAGE or overview.is_relative_to(PACKAGE / "models"):
+            continue
+        header = re.match(r'""".*?"""|(//![^\n]*\n)*', overview.read_text("utf-8"), re.DOTALL)
+        assert header
+        unlisted += [
+            format_location(path, 1)
+            for path in overview.parent.iterdir()
+            if path != overview and (path.suffix == overview.suffix or (path / overview.name).exists())
+            if not re.search(rf"\b{path.stem}\b", header[0])
+        ]
+    assert_no_violations(unlisted)
+
+
 @cache
 def list_all_definitions() -> list[tuple[Definition, ast.ClassDef | None]]:
     return [pair for path in list_modules().values() for pair in iter_definitions(path)]

@@ -1,14 +1,9 @@
 """Advice on a model's size: it may be too large to finish, or too small to show some bugs.
 
-A model that holds with three servers may fail with four. Each mutant, a variant with a deliberate bug,
-declares the parameters with which it is caught. If those exceed the defaults, a pass at the default size is
-followed by:
+A model that holds with three servers may fail with four. Each mutant declares the parameters with which it is
+caught. If those exceed the defaults, a pass at the default size is followed by:
 
     next      to rule out a bug like StaleQuorumSize: dscheck explore split_brain --servers 4
-
-A mutant is a subclass of its model. Its attribute `caught` holds that declaration, with the values in
-`caught.params`; for a model that is no mutant, `caught` is None. In each function, `params` are the values of
-the model's parameters for this command.
 """
 
 from __future__ import annotations

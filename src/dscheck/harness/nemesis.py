@@ -10,8 +10,8 @@ methods of `Nemesis`:
     _end      0.5 s after `_begin`  restarts the node, and records the end
 
 Steps that are passed to `schedule` may overlap, as in a simulation. A step with the trigger `healthy` goes to
-`run_alone` instead, which also waits for the system before and after it. All faults of real servers have that
-trigger. What a fault does to the nodes is up to `Nodes.prepare`.
+`run_alone` instead, which also waits for the system before and after it. All faults of a real-time run have
+that trigger. What a fault does to the nodes is up to `Nodes.prepare`.
 """
 
 from __future__ import annotations

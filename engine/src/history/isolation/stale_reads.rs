@@ -18,6 +18,7 @@ use super::reachability::{BATCH_WORDS, GoalSet, Reachability};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::hashing::FastMap;
 
+/// The transactions whose writes a reader must see.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Visibility {
     /// Those that the reader read from earlier in program order: monotonic atomic view.

@@ -134,8 +134,8 @@ impl DirectTable {
         self.bytes.len() + 17 * self.last_records.capacity()
     }
 
-    /// Iterates over the records of a state, from the one at `next` backwards. For each, it gives the position
-    /// of the state, and that of the number of results.
+    /// Iterates over the records of a state, from the one at `next` backwards. For each, it gives the
+    /// position of the state, and that of the number of results.
     fn records<'a>(&'a self, state: &'a StateKey, mut next: usize) -> impl Iterator<Item = (usize, usize)> {
         let records = std::iter::from_fn(move || {
             let mut position = Some(next).filter(|&next| next != 0)?;

@@ -8,8 +8,8 @@
 //! image      {x=2 y=1}
 //! ```
 //!
-//! The image under a guard is a subset. `successors` and `enabled_states` apply the relations of all the
-//! model's steps at once, which they find in the `RuleTable`.
+//! `relation` explains rows and sums. The image under a guard is a subset. `successors` and `enabled_states`
+//! apply the relations of all the model's steps at once, which they find in the `RuleTable`.
 
 use super::cache::Op;
 use super::mdd::{EMPTY, Edge, SetId};
@@ -113,8 +113,8 @@ impl SymbolicSpace {
     /// Returns the image of a set under a relation.
     ///
     /// A row whose new value is still unknown is skipped (see `is_defined`), which leaves the image
-    /// incomplete. Once the table of its blind update has grown, the step is compiled to a different
-    /// relation. So a cached incomplete image is not used for it again.
+    /// incomplete. Once the table of its `BlindUpdate` has grown, the step is compiled to a different
+    /// relation. So it does no harm that the nodes above an incomplete one are cached.
     pub fn image(&mut self, set: SetId, relation: Relation) -> SetId {
         if relation == EMPTY_RELATION {
             return EMPTY;

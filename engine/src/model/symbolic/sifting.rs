@@ -133,8 +133,8 @@ impl Sifter<'_> {
         }
     }
 
-    /// Moves a slot to one end of the order, then to the other, and back to the best position. If aborted, the
-    /// slot stays where it is.
+    /// Moves a slot to one end of the order, then to the other, and back to the best position. If aborted,
+    /// the slot stays where it is.
     ///
     /// It goes back as soon as the cost exceeds `MAX_GROWTH`, even if that is on the way to the first end.
     /// Trying the second end in that case too gave no smaller diagrams in `benchmarks.symbolic`.

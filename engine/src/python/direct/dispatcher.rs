@@ -104,7 +104,8 @@ impl Dispatcher {
         for &tree in &query.trees {
             answer(self, tree, None)?;
         }
-        // A step property runs in the state after the step, and reads two states, which cached helpers cannot.
+        // A step property runs in the state after the step, and reads two states, which cached helpers
+        // cannot.
         self.state.try_borrow_mut(py)?.helpers.run = None;
         for (outcome, tree, successor) in &query.steps {
             self.state.try_borrow_mut(py)?.load(py, successor)?;

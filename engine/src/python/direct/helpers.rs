@@ -3,9 +3,9 @@
 //! A call with immutable arguments has a decision tree over the variables that it reads, as in `memo`. Its
 //! result is reused while the run has not changed these.
 //!
-//! If the run has changed nothing at all, the caller's own tree has only that result, and not the reads behind
-//! it. So `require(self.total() < 9)` is the same in all states with the same total. After any change that
-//! would be wrong, since in other states the helper may read the changed variable.
+//! If the run has changed nothing at all, the caller's own tree has only that result, and not the reads
+//! behind it. So `require(self.total() < 9)` is the same in all states with the same total. After any change
+//! that would be wrong, since in other states the helper may read the changed variable.
 //!
 //! A helper is *retired*, and runs at every call, once it has made a choice, has had an effect, or has taken
 //! or returned a container other than a new list; and also if its results are seldom reused.

@@ -14,8 +14,8 @@ use super::reads::Read;
 use crate::model::rules::{DirectResult, Leaf, Picks};
 use crate::util::hashing::FastMap;
 
-/// After this many misses of a method, its hits are counted. With fewer than `MIN_HITS`, it pauses, for twice as
-/// many calls as the last time.
+/// After this many misses of a method, its hits are counted. With fewer than `MIN_HITS`, it pauses, for twice
+/// as many calls as the last time.
 const WINDOW: u32 = 1024;
 const MIN_HITS: u32 = WINDOW / 8;
 const MIN_PAUSE: u32 = 8 * WINDOW;

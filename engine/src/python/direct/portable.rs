@@ -1,7 +1,7 @@
 //! The replies that a forked process passes to its parent.
 //!
-//! Both number their new values, slots and outcomes independently. So an outcome is passed as its effects, and
-//! only if all numbers in them were assigned before the fork. The parent repeats the other runs.
+//! Both number their new values, slots and outcomes independently. So an outcome is passed as its effects,
+//! and only if all numbers in them were assigned before the fork. The parent repeats the other runs.
 
 use pyo3::prelude::*;
 use serde::{Deserialize, Serialize};

@@ -352,7 +352,8 @@ impl Class {
     }
 }
 
-/// Gives a dict these keys and values, if it has these very keys already. Otherwise it may change some values.
+/// Gives a dict these keys and values, if it has these very keys already. Otherwise it may change some
+/// values.
 fn replace_values<'py>(dict: &Bound<'py, PyDict>, children: &[Bound<'py, PyAny>]) -> PyResult<bool> {
     if 2 * dict.len() != children.len() {
         return Ok(false);

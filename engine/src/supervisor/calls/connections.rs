@@ -1,7 +1,7 @@
 //! The calls on a TCP socket whose peer is another machine.
 //!
-//! A write takes the bytes from the thread's memory, as far as the send buffer has space. Reads and `poll` are
-//! left to the program's Unix socket, whose only error is `ECONNRESET`. So other errors are translated.
+//! A write takes the bytes from the thread's memory, as far as the send buffer has space. Reads and `poll`
+//! are left to the program's Unix socket, whose only error is `ECONNRESET`. So other errors are translated.
 
 use std::fs::File;
 use std::io;

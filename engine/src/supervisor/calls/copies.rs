@@ -1,7 +1,7 @@
 //! Calls that copy from one descriptor to another: `sendfile`, `splice` and `tee`.
 //!
-//! The kernel executes them once both files are ready. But what goes to another machine or to a standard stream
-//! must pass through the supervisor, which then reads the input itself.
+//! The kernel executes them once both files are ready. But what goes to another machine or to a standard
+//! stream must pass through the supervisor, which then reads the input itself.
 
 use std::fs::File;
 use std::io::{self, Read};

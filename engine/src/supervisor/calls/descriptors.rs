@@ -171,8 +171,8 @@ impl Supervisor {
         Ok(Action::Done)
     }
 
-    /// Executes a call if the file is ready or the call does not block. Otherwise the thread waits. This is for
-    /// the rules before `has_linux_calls`, like `continue_write`.
+    /// Executes a call if the file is ready or the call does not block. Otherwise the thread waits. This is
+    /// for the rules before `has_linux_calls`, like `continue_write`.
     fn wait_until_ready(&mut self, call: &Call, file: File, events: i16) -> Action {
         if os::is_ready(&file, events) {
             Action::Execute

@@ -1,7 +1,7 @@
 //! Makes `poll` and `epoll_wait` report the error of a `connect` that was refused within the machine.
 //!
-//! The Unix socket stays unconnected, so that it can connect again. The kernel then reports only `POLLOUT` and
-//! `POLLHUP` for it, whereas a TCP socket also has `POLLERR`, and is readable.
+//! The Unix socket stays unconnected, so that it can connect again. The kernel then reports only `POLLOUT`
+//! and `POLLHUP` for it, whereas a TCP socket also has `POLLERR`, and is readable.
 
 use std::io;
 use std::mem::offset_of;

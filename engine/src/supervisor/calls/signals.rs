@@ -82,7 +82,8 @@ impl Supervisor {
         own | shared != 0
     }
 
-    /// Interrupts a call that is set up to be repeated. Unless the signal's handler has `SA_RESTART`, it fails.
+    /// Interrupts a call that is set up to be repeated. Unless the signal's handler has `SA_RESTART`, it
+    /// fails.
     pub(super) fn interrupt_retry(&mut self, call: &Call) -> io::Result<Action> {
         use Sysno::*;
         // The kernel has tried these calls, so the thread is on its way back from one. It must go on at once,
@@ -209,7 +210,8 @@ fn read_pending(status: &str) -> u64 {
     read_signals(status, "SigPnd:") | read_signals(status, "ShdPnd:")
 }
 
-/// Returns the pending signals that end the wait in this call: those for the thread, and those for its process.
+/// Returns the pending signals that end the wait in this call: those for the thread, and those for its
+/// process.
 fn read_interrupting(call: &Call) -> (u64, u64) {
     let status = call.thread.read_proc("status");
     let signals = |field| read_signals(&status, field);

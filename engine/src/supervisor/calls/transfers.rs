@@ -236,7 +236,8 @@ pub(super) fn waits_for_input(call: &Call, file: &File) -> bool {
     }
 }
 
-/// Returns whether a Unix socket of this machine takes more. It stops being writable when it is a quarter full.
+/// Returns whether a Unix socket of this machine takes more. It stops being writable when it is a quarter
+/// full.
 fn has_room(file: &File) -> bool {
     let capacity = names::read_option(file, libc::SO_SNDBUF) as usize;
     count_queued(file, libc::TIOCOUTQ) < capacity && !is_remote(file)

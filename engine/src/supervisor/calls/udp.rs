@@ -1,8 +1,8 @@
 //! The calls on a server's UDP sockets, and on raw ones.
 //!
 //! UDP has no timers, so these are the kernel's own sockets, and a datagram within the machine needs no
-//! simulation. The supervisor only chooses the ephemeral ports, which would be random, and turns a datagram to
-//! another machine into a segment.
+//! simulation. The supervisor only chooses the ephemeral ports, which would be random, and turns a datagram
+//! to another machine into a segment.
 
 use std::fs::File;
 use std::io;

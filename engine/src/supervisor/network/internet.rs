@@ -93,7 +93,8 @@ pub fn set_option(socket: &File, level: i32, option: i32, value: &[u8]) -> io::R
 /// Returns at most `size` bytes of an option.
 pub fn get_option(socket: &File, level: i32, option: i32, size: usize) -> io::Result<Vec<u8>> {
     let (descriptor, mut value, mut size) = (socket.as_raw_fd(), vec![0u8; size], size as u32);
-    // SAFETY: the pointers are to a buffer and its size. The buffer is zeroed, so it holds no further pointer.
+    // SAFETY: the pointers are to a buffer and its size. The buffer is zeroed, so it holds no further
+    // pointer.
     check(
         unsafe { libc::getsockopt(descriptor, level, option, value.as_mut_ptr().cast(), &mut size) } as isize
     )?;

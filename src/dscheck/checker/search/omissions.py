@@ -2,7 +2,7 @@
 
 Suppose that a user wrote a subclass of `idempotent_receiver`, and a later release adds the property
 `within_window` to that model. The subclass may violate it and still be correct, because the property
-describes only the catalogue's own implementation. Such a property is *advisory*. The check goes on without
+describes only the catalogue's own implementation. Such a property is advisory. The check goes on without
 it, and its headline ends with "apart from within_window".
 
 A *new* property is any that a catalogue model has gained after its first revision. It is left out

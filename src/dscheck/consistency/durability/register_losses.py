@@ -50,7 +50,7 @@ class _Sourced(NamedTuple):
 
 
 class RegisterLosses:
-    """`orders_writes` is as for `LossFinder`."""
+    """`orders_writes` says whether the level has one order of all writes, also among replicas."""
 
     def __init__(self, timeline: Timeline, cells: Sequence[Cell], *, orders_writes: bool) -> None:
         self._timeline, self._cells, self._orders_writes = timeline, cells, orders_writes
@@ -58,16 +58,19 @@ class RegisterLosses:
     def check(
         self, cell: Cell, required: Sequence[Access], reads: Sequence[Access], *, includes_unproven: bool
     ) -> Loss | None:
+        """Return the loss, if one of the final `reads` is older than the newest of the `required` writes."""
         if len(cell.writes) == 1 and all(
             _identify(read.value) == _identify(required[0].value) for read in reads
         ):
             return None  # the usual case, and much faster
         sources = self._find_sources(cell, _group_writers(cell))
-        for write, proof in self._iter_newest(cell, required):
+        for write, confirming in self._iter_newest(cell, required):
             stale = [
-                read for read in reads if self._is_replaced(read, sources, write, proof, includes_unproven)
+                read
+                for read in reads
+                if self._is_replaced(read, sources, write, confirming, includes_unproven)
             ]
-            if stale and (proof == write.row or self._has_fresh_reads):
+            if stale and (confirming == write.row or self._has_fresh_reads):
                 break
         else:
             return None
@@ -88,7 +91,7 @@ class RegisterLosses:
             finding = "returned an older value"
         sentence = f"{writer} {change} {target}, which was acknowledged, but {reader} {finding}"
         source = sources[_identify(read.value)].row
-        rows = tuple(sorted({source, write.row, proof, read.row} - {-1}))
+        rows = tuple(sorted({source, write.row, confirming, read.row} - {-1}))
         return Loss(cell.key, rows, sentence, is_everywhere)
 
     def find_newest_visible(self) -> int | None:
@@ -107,9 +110,9 @@ class RegisterLosses:
         return max(rows, default=None)
 
     def _iter_newest(self, cell: Cell, required: Sequence[Access]) -> Iterator[tuple[Access, int]]:
-        """Yield writes that may be the newest, each with its *proof*: a call that shows it in effect.
+        """Yield writes that may be the newest, each with a confirming call, which shows it in effect.
 
-        The proof is the write itself. Or it is a later read of its value with no fault between the two, which
+        That call is the write itself. Or it is a later read of its value with no fault between the two, which
         shows that the write won over concurrent ones.
 
         For example, write(1) and write(2) overlap, so either may win. After both, a read returns 2. Then
@@ -153,16 +156,17 @@ class RegisterLosses:
         read: Access,
         sources: Mapping[Hashable, _Source],
         write: Access,
-        proof: int,
+        confirming: int,
         includes_unproven: bool,
     ) -> bool:
-        """Whether `write`, in effect by the call in the row `proof`, must have replaced what `read` returned.
+        """Whether `write`, in effect by the call in the row `confirming`, must have replaced what `read`
+        returned.
 
         A value that nothing wrote is left to the checkers of the levels.
         """
         source = sources.get(_identify(read.value))
-        # There is no loss if the value may have been stored after the proof began, or by `write` itself.
-        if source is None or source.end > self._timeline.invoked[proof] or source.row == write.row:
+        # There is no loss if the value may have been stored after that call began, or by `write` itself.
+        if source is None or source.end > self._timeline.invoked[confirming] or source.row == write.row:
             return False
         if source.is_initial:
             return True

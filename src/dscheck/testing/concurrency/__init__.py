@@ -26,11 +26,9 @@ Terms:
 * A *client* is a thread or asyncio task that calls members. A *program* lists the calls of each client. Its
   *setup* is unchecked calls that are made before the clients start.
 * *Background work* is the threads, tasks and timers that the object starts itself. An *actor* is a client or
-  a
-  background thread.
+  a background thread.
 * An *execution*, or *run* for short, runs a program once, on a new object and under one schedule.
 * A *replay*, or sequential run, makes the calls of a concurrent run one at a time. Replays define which
-  results
-  are correct.
+  results are correct.
 * The *enumeration* is the stage of the search that races each pair of members.
 """

@@ -16,8 +16,7 @@ Terms:
 * An *instance* is a method or fault with fixed arguments, such as `acquire(c1)`. `tree` is its index in
   `System.instances`.
 * A *path* (`Call`) is one way through an instance, identified by the values that it read and its choices. It
-  is
-  *disabled* if it ends at a false guard. Its *witness* is a state in which it is taken.
+  is *disabled* if it ends at a false guard. Its *witness* is a state in which it is taken.
 * A run (`Walk`) is a finite behaviour of the model. A *cover* is a few runs that take every action, path or
   transition.
 * A search is *cut* if a limit stops it.

@@ -1,6 +1,6 @@
-"""Configure the engine's algorithms for sets and locks, and put their findings into words.
+"""Configure the engine's algorithms for sets and ownerless mutexes, and put their findings into words.
 
-A lock is either free or held, and each element of a set is either absent or present. So both are checked in
+A mutex is either free or held, and each element of a set is either absent or present. So both are checked in
 the same way: the successful changes must alternate. Here the second acquire violates the rule PRESENT,
 because it needs a free lock, and no release can come before it:
 

@@ -3,7 +3,7 @@
     program = [[("put", 1)], [("get",)]]
     run_concurrently(subject, program, Choices())    # put(1) returned None, get() returned 1
 
-The clients are all threads or all asyncio tasks.
+The clients are all threads or all asyncio tasks. A deadlock ends the block of `run.activate()` early.
 """
 
 from __future__ import annotations
@@ -58,6 +58,7 @@ class _ConcurrentRun(ProgramRun):
     _ended_clients = 0
 
     def run_clients(self) -> None:
+        # A timeout is early if it expires although another client could still run.
         self.scheduler.may_time_out_early = self._subject.may_time_out_early
         self.scheduler.on_timeout = self._note_timeout
         for number in range(len(self._program)):
@@ -73,10 +74,11 @@ class _ConcurrentRun(ProgramRun):
     async def _run_client(self, number: int) -> None:
         client = self._create_client(number)
         for index, call in enumerate(self._program[number]):
+            # Between two calls, a task may or may not let the others run.
             if index and self._subject.are_tasks and self.scheduler.choices.pick(2):
                 await asyncio.sleep(0)
             await self._make_call(client, number, index, call)
-            if client.is_in_context:
+            if client.is_in_context:  # the call has entered a `with` block
                 await client.let_others_run()
                 await self._make_call(client, number, index, (EXIT,))
         self._ended_clients += 1

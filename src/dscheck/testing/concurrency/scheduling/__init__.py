@@ -23,7 +23,6 @@ Terms:
 * A *timer* is a sleep or a timeout. A sleep may end at any moment. A timeout expires when nothing else can
   run; if the schedule lets it expire before, it is *early*.
 * If many timers expire while no call begins or ends, the clock is *fast-forwarded* in growing jumps. After
-  the
-  last one it is *exhausted*, and the remaining calls count as blocked forever.
+  the last one it is *exhausted*, and the remaining calls count as blocked forever.
 * A client is *parked* while a replay holds its call at a wait, so that another call can run first.
 """

@@ -18,8 +18,7 @@ Terms:
 * A call is given by its *number*, an index into `Prober.calls`. A state is given by its *prefix*, the numbers
   of the calls that lead to it.
 * A *probe* runs one call alone in a state. Its *behaviour* is the instructions that it ran, the attributes
-  that
-  it changed, and its kind of outcome.
+  that it changed, and its kind of outcome.
 * A *point* is a place inside a call at which the other client could run.
 * A *case* is a prefix and the calls of two clients, the first of which is preempted.
 """

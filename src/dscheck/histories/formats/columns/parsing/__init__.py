@@ -5,7 +5,7 @@
     times         infers the units, and parses the times
     intervals     gives each row its start and end
     values        encodes the values, keys and ids
-    typed_cells   `Cells`: the arrays of all roles other than times
+    typed_cells   `Cells`: an array for each column role
 
 Parsed times are in nanoseconds, with NEVER for an empty cell. The *resolution* of a column of times is the
 value of its last digit.
