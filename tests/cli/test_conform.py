@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import fcntl
 import json
+import shlex
 import sys
 from enum import Enum
 from itertools import count
@@ -86,6 +87,17 @@ def test_correct_program_passes_with_its_account() -> None:
     assert "crash (faults that the adapter does not inject)" in result.output
     saved = json.loads(Path("result.json").read_text())
     assert saved["covered"][0] == {"kind": "actions", "covered": 2, "total": 2, "is_total_exact": True}
+
+
+@pytest.mark.slow
+def test_a_mismatch_has_the_reason_then_the_steps_then_a_command_that_repeats_it() -> None:
+    output = conform("if op == 'step': state['holder'] = '<b>'", "--html", "page.html").stdout
+    assert output.index("in the model") < output.index("  1  acquire") < output.index("  repeat  ")
+    page = Path("page.html").read_text()
+    assert page.index("in the model") < page.index("<svg") < page.index("dscheck conform conform_lock.py")
+    assert "'<b>'" not in page
+    _, *words = shlex.split(output.partition("  repeat  ")[2])
+    assert dscheck(*words).stdout == output
 
 
 @pytest.mark.slow

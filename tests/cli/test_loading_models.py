@@ -75,7 +75,7 @@ def test_file_may_import_a_sibling(tmp_path: Path) -> None:
         ("x = 1\n", r"has no model: write `class MyOwn\(Model\): ...` in it"),
         (
             MODEL.format(name="A") + "class B(A): ...\n",
-            r"several models \(A, B\): select one, as in .*my_own.py:A",
+            r"several models: select .*my_own.py:A or .*my_own.py:B",
         ),
         ("class A(:\n", r"my_own.py, line 1: invalid syntax: class A\(:"),
         ("\nimport no_such_module\n", r"line 2: cannot be imported: ModuleNotFoundError: .*no_such_module"),

@@ -70,7 +70,9 @@ def door(tmp_path: Path) -> Path:
 def test_survivor_is_listed_and_fails_the_command(door: Path) -> None:
     result = dscheck("mutate", door, "--jobs", 5, "--workers", 1)
     assert result.exit_code == 1
-    assert result.stdout.startswith("2 mutants: 1 caught, 1 survives\n\n  door.py:11  without `self.note = ")
+    assert result.stdout.startswith(
+        "2 mutants: 1 caught, 1 survives\n\n  door.py:11 in Door.open\n    without `self.note = "
+    )
     assert "new run:    open()" in result.stdout
     assert "(jobs 5)" in result.stdout, "a parameter takes the flag"
     assert "opens is never reached" in dscheck("mutate", door, "--verbose").stdout

@@ -88,6 +88,15 @@ def test_a_missing_lemma_gives_a_cti() -> None:
     assert "reachable no: the trace's first state is not among the model's 3 states" in str(proof)
 
 
+@pytest.mark.slow
+def test_a_cti_shows_unchanged_variables_or_says_that_it_omits_them(monkeypatch: pytest.MonkeyPatch) -> None:
+    proof = prove(Pair())
+    assert "\n       c = 0\n  1  spoil()" in str(proof)
+    monkeypatch.setattr("dscheck.checker.search.proof.proof._SMALL_STATE", 2)
+    assert "c = 0" not in str(proof)
+    assert "omitted: 1 variable as in the initial state\n  1  spoil()" in str(proof)
+
+
 def test_a_complete_search_is_reported_beside_a_cti() -> None:
     proof = prove(Pair())
     expect_cti(proof)

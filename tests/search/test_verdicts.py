@@ -88,8 +88,8 @@ def test_an_exception_makes_the_model_invalid() -> None:
 def test_a_deadlock_is_a_violation() -> None:
     result = explore(Stuck(), properties=["stays_near"])
     assert (
-        result.sentence() == "Stuck deadlocks after 2 steps: no action is enabled, "
-        "and no @ends method marks the state as terminal"
+        result.sentence()
+        == "Stuck deadlocks after 2 steps: no action is enabled, and an @ends method is false"
     )
     assert result.finding is not None
     assert result.finding.kind == "deadlock"
@@ -97,7 +97,9 @@ def test_a_deadlock_is_a_violation() -> None:
 
 def test_deadlocks_are_checked_by_default_only_with_ends() -> None:
     assert explore(Ladder()).verdict is Verdict.HOLDS
-    assert explore(Ladder(), deadlock=True).verdict is Verdict.VIOLATED
+    result = explore(Ladder(), deadlock=True)
+    assert result.verdict is Verdict.VIOLATED
+    assert result.sentence().endswith("and no @ends method marks the state as terminal")
     assert explore(Stuck(), deadlock=False).verdict is Verdict.HOLDS
 
 

@@ -129,17 +129,18 @@ def test_list_of_nodes_is_compared_as_a_list_of_names() -> None:
 
 
 @pytest.mark.slow  # five examples need not contain the shortest run
-def test_mismatch_is_reported_with_the_shortest_run() -> None:
+def test_mismatch_is_reported_with_the_shortest_run(request: pytest.FixtureRequest) -> None:
     class StickyLock(Lock):
         def release(self, client: str) -> None:
             self.holder = client if self.turns > 1 else None
 
     with pytest.raises(AssertionError) as raised:
         conforms(LockModel, StickyLock)
-    first, *steps, last = str(raised.value).splitlines()
+    first, _, reason, *steps, last = str(raised.value).splitlines()
     assert first == "StickyLock differs from LockModel after 2 steps"
     assert [line.split("(")[0] for line in steps if line[2:3].isdigit()] == ["  1  acquire", "  2  release"]
-    assert re.fullmatch(r"     holder = '(c[12])' in StickyLock, but None in the model", last)
+    assert re.fullmatch(r"     holder = '(c[12])' in StickyLock, but None in the model", reason)
+    assert last == f"  repeat    pytest {request.node.nodeid}"
 
 
 @pytest.mark.slow

@@ -83,7 +83,7 @@ def test_report_shows_the_interleaving() -> None:
         "return True",
         "-- add('a', 1) returned True",
         "",
-        "Sequential orders give:",
+        "Sequential orders, each up to its first result that differs:",
         "add('a', 1) returned True, then add('a', 1) returned False",
         "",
         "To run this program first every time, add this decorator to the test:",

@@ -131,6 +131,17 @@ def test_receipts_are_found_by_fields_that_are_text():
     assert follow(Lock, [*GRANTED, {"receives": {"type": "Grant", "src": "s1", "token": "1.0"}}])
 
 
+@pytest.mark.parametrize("length", [2, 64])  # after 64 events, the search drops those that it has passed
+def test_a_last_step_has_its_record_if_that_calls_it_by_another_name(length):
+    def read(record):
+        return Reading("reset") if "event" in record else Reading(after=record)
+
+    log = [*[{"event": "reset"}] * (length - 1), {"event": "wiped"}, {"doubled": True}]
+    report = str(follow(Dice, log, mapping=read))
+    assert f'line {length}: reset()\n       record {{"event": "wiped"}}' in report
+    assert report.count("       record ") == 1
+
+
 @pytest.mark.slow
 def test_the_last_write_is_found_long_after_it():
     log = [{"action": "double"}, *[{"action": "reset"}] * 2500, {"doubled": False}]

@@ -15,6 +15,7 @@ from dscheck import (
     always,
     budget,
     choose,
+    ends,
     explore,
     linearizable,
     receive,
@@ -143,6 +144,61 @@ def test_an_exception_shows_its_operands_and_an_assert_its_condition() -> None:
     [division], [assertion] = (explore(model()).finding.reasons for model in (Ships, Asserts))
     assert dict(division.values) == {"self.stock[item]": "1"}
     assert dict(assertion.values) == {'self.stock["a"]': "-1"}
+
+
+def test_a_deadlock_names_a_false_ends_method_and_why_a_helper_is_false() -> None:
+    class Full(Model):
+        busy: int = var(2)
+
+        def has_room(self) -> bool:
+            return self.busy < 2
+
+        @action
+        def start(self) -> None:
+            require(self.has_room())
+
+        @ends
+        def is_idle(self) -> bool:
+            return self.busy == 0
+
+    result = explore(Full())
+    assert result.sentence().endswith("no action is enabled, and an @ends method is false")
+    assert "requires self.has_room()\n     which fails because this is false: self.busy < 2\n" in str(result)
+
+
+def test_a_step_that_raises_ends_the_trace_and_its_call_of_a_helper_is_shown() -> None:
+    class Divides(Model):
+        n: int = var(2)
+
+        def divide(self, depth: int) -> int:
+            if depth:
+                return self.divide(depth - 1)
+            return 1 // self.n
+
+        @action
+        def lower(self) -> None:
+            self.n -= choose([1])
+            self.divide(3)
+
+    class Checks(Divides):
+        def lower(self) -> None:
+            self.n -= 1
+
+        @always
+        def is_defined(self) -> bool:
+            return self.divide(0) >= 0
+
+    result = explore(Divides())
+    assert "\n  2  lower()\n       chose 1\n       raises ZeroDivisionError\n" in str(result)
+    assert [line for _, line in result.finding.failure.callers] == [
+        "return self.divide(depth - 1)",
+        "self.divide(3)",
+    ]
+    assert ", in lower\n       self.divide(3)\n" in str(result)
+    assert ", in lower\n  self.divide(3)" in result.to_html()
+    data = result.to_json()
+    assert (len(data["trace"]["steps"]), len(data["finding"]["failure"])) == (1, 4)
+    assert "  3  " not in str(explore(Checks())), "a property is not a step"
 
 
 def test_an_error_in_generated_code_is_placed_at_the_calling_line() -> None:

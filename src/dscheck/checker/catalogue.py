@@ -28,6 +28,7 @@ from dscheck._compat.catalogue import list_class_names
 from dscheck._compat.translation import map_class_names
 from dscheck.checker.notation.model import Model
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import join_with_or
 from dscheck.common.importing import import_file, import_shadowed_modules
 from dscheck.common.spelling import resolve_name, suggest
 
@@ -201,9 +202,8 @@ def _select_model(module: ModuleType, location: str, name: str) -> type[Model]:
     first = next(iter(candidates))
     main = first if len(candidates) == 1 else resolve_name(_main_class_name(module), candidates)
     if main is None:
-        raise DscheckError(
-            f"{location} has several models ({', '.join(candidates)}): select one, as in {location}:{first}"
-        )
+        choices = join_with_or(f"{location}:{candidate}" for candidate in candidates)
+        raise DscheckError(f"{location} has several models: select {choices}")
     return candidates[main]
 
 

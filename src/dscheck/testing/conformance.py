@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 from hypothesis import Phase, given, settings
@@ -11,6 +13,7 @@ from hypothesis.errors import Flaky
 
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import call_precisely
+from dscheck.checker.search.invocation import quote_word
 from dscheck.common.account import Account, check_strictness
 from dscheck.common.errors import DscheckError
 from dscheck.common.outcome import CheckFailed
@@ -111,12 +114,18 @@ def conforms(
     except SystemExit as raised:  # with status 0, it would end a script as if the test had passed
         raise DscheckError(f"the adapter raised {raised!r} outside a step, which ended the test") from raised
     if result.verdict is Verdict.VIOLATED:
-        raise CheckFailed(result)
+        raise CheckFailed(replace(result, repeat=_find_test_command()))
     if result.account.untested:
         require_nonvacuous(name, result.account)
     if not result:
         raise DscheckError(str(result))
     report_summary(str(result))
+
+
+def _find_test_command() -> str:
+    """Return the command that runs only the current test of pytest; empty outside one."""
+    test, _, _phase = os.environ.get("PYTEST_CURRENT_TEST", "").rpartition(" (")
+    return test and f"pytest {quote_word(test)}"
 
 
 class _MismatchFound(Exception):  # noqa: N818 - a test result, not an error

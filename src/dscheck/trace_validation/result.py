@@ -33,7 +33,7 @@ from dscheck.common.stored import VALIDATION
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 
-_PRINTED_STEPS: Final = 4
+PRINTED_STEPS: Final = 4
 _PRINTED_EFFECTS: Final = 4
 _PRINTED_STATES: Final = 6
 _PRINTED_RUNS: Final = 10
@@ -72,6 +72,8 @@ class Validation(Outcome):
     """The last steps of the run that got furthest; the whole run for a story, or with `keep_run`."""
     step_lines: tuple[str, ...] = ()
     """The place in the log of each step of the trace."""
+    step_records: Mapping[str, str] = field(default_factory=dict)
+    """If the log does not fit: the records of the last steps, by their places. JSON does not have them."""
     rejected_step: Step | None = None
     """The step at `line`, which the model cannot take after the trace; None if a property is violated."""
     states: tuple[Mapping[str, str], ...] = ()
@@ -226,9 +228,9 @@ class Validation(Outcome):
             yield Preformatted(list(_format_story(trace)))
         elif self.verdict is Verdict.VIOLATED:
             scope = f" in {shorten(str(find_worst(self.runs).run), _MAX_WIDTH)}" if self.runs else ""
-            yield Section(
-                f"The last steps of the model{scope}:", [Preformatted(list(_format_last_steps(trace)))]
-            )
+            records = find_worst(self.runs).step_records if self.runs else self.step_records
+            steps = Preformatted(list(_format_last_steps(trace, records)))
+            yield Section(f"The last steps of the model{scope}:", [steps])
 
     def _build_drawn_trace(self) -> Trace | None:
         trace = None if self.trace is None else _add_places(self.trace, self.step_lines)
@@ -264,9 +266,12 @@ def _format_story(trace: Trace) -> Iterator[Line]:
         yield from format_step(step)
 
 
-def _format_last_steps(trace: Trace) -> Iterator[Line]:
-    for step in trace.steps[-_PRINTED_STEPS:]:
+def _format_last_steps(trace: Trace, records: Mapping[str, str]) -> Iterator[Line]:
+    """Yield the last steps. One has its record too if that calls it by another name."""
+    for step in trace.steps[-PRINTED_STEPS:]:
         yield Line("step", shorten(f"  {step.place}: {step.label}", _MAX_WIDTH))
+        if (record := records.get(step.place)) and step.name not in record:
+            yield Line("note", shorten(f"       record {record}", _MAX_WIDTH))
         effects = list(format_step(step))
         yield from (Line(line.role, shorten(line.text, _MAX_WIDTH)) for line in effects[:_PRINTED_EFFECTS])
         if len(effects) > _PRINTED_EFFECTS:

@@ -36,7 +36,8 @@ def render_index(mutants: Sequence[Mutant], files: Sequence[str]) -> str:
         file, line = mutant.mutation.file, mutant.mutation.line
         link = f'<a href="#f{files.index(file)}-{line}">{escape(Path(file).name)}:{line}</a>'
         change, explanation = _mark_code(mutant.mutation.description), _mark_code(explain(mutant))
-        rows.append(f"<tr><td>{link}<td>{change}<td>{explanation}{_render_runs(mutant)}</tr>")
+        place = f"{link} in {escape(mutant.mutation.scope)}"
+        rows.append(f"<tr><td>{place}<td>{change}<td>{explanation}{_render_runs(mutant)}</tr>")
     return f'<section><h2>Not caught</h2><div class="wide"><table>{"".join(rows)}</table></div></section>'
 
 

@@ -61,8 +61,9 @@ def _punctuate(phrases: Sequence[str], mark: str) -> list[str]:
 def format_mutant(mutant: Mutant, verbose: bool) -> Iterator[Line]:
     # Only a survivor without an accepted reason stands out, since it shows what the properties miss.
     role = "plain" if mutant.status == "survived" and not mutant.is_accepted else "note"
-    place = f"{Path(mutant.mutation.file).name}:{mutant.mutation.line}"
-    yield from _format_row(role, f"  {place}  ", [mutant.mutation.description])
+    place = f"{Path(mutant.mutation.file).name}:{mutant.mutation.line} in {mutant.mutation.scope}"
+    yield from _format_row(role, "  ", [place])
+    yield from _format_row(role, _INDENT, [mutant.mutation.description])
     yield from _format_row(role, _INDENT, [explain(mutant)])
     traces = {"new run:": mutant.trace, "reached by:": mutant.lost_trace, "lost run:": mutant.lost_trace}
     for title, phrases in describe_runs(mutant):

@@ -60,7 +60,7 @@ class Invocation:
         file = reference.file
         if self.folder is not None and Path(file).is_relative_to(self.folder):
             file = format_path(Path(file).relative_to(self.folder))
-        yield _quote(f"{file}:{reference.name}" if reference.name else file)
+        yield quote_word(f"{file}:{reference.name}" if reference.name else file)
         if reference.mutant:
             yield _format_option("--mutant", reference.mutant)
         yield from (_format_option(_to_flag(name, value), value) for name, value in self.params.items())
@@ -114,10 +114,10 @@ def _format_option(flag: str, value: object) -> str:
     if isinstance(value, bool):
         return flag
     text = str(value)
-    return f"{flag}{'=' if text.startswith('-') else ' '}{_quote(text)}"
+    return f"{flag}{'=' if text.startswith('-') else ' '}{quote_word(text)}"
 
 
-def _quote(word: str) -> str:
+def quote_word(word: str) -> str:
     """Quote a word for a shell. Reports escape unprintable characters, so these need `$'...'`."""
     if word.isprintable():
         return shlex.quote(word)

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import inspect
 import traceback
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.values import format_value
+from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import state_at
 from dscheck.checker.traces.explain import explain
@@ -15,7 +17,8 @@ from dscheck.checker.traces.finding import Bindings, Failure, Finding, Location,
 from dscheck.checker.traces.from_engine import format_variables
 from dscheck.checker.traces.operands import MAX_LISTED_VALUES
 from dscheck.checker.traces.stopped_steps import explain_raised, explain_raising, list_disabled_steps
-from dscheck.common.user_frames import frames_of, last_user_frame
+from dscheck.checker.traces.trace import Step
+from dscheck.common.user_frames import frames_of, is_user_code, last_user_frame
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -40,10 +43,12 @@ def build_finding(system: System, path: Sequence[EngineStep], engine_finding: En
     if kind == "every_step":
         return explain_step(system, tree, state_at(path, -2), state)
     if kind == "fault":
-        raised = system.rerun(tree, state, picks).exception
-        if raised is None:
+        occurrence = system.rerun(tree, state, picks)
+        if (raised := occurrence.exception) is None:
             return Finding(kind, instance.label())
-        return _explain_exception(instance, raised, explain_raising(system, tree, state, picks, raised))
+        finding = _explain_exception(instance, raised, explain_raising(system, tree, state, picks, raised))
+        step = Step(occurrence.label, chosen=tuple(map(format_value, occurrence.chosen)))
+        return replace(finding, raising_step=step) if instance.kind in STEPS else finding
     return explain_state(system, instance, state)
 
 
@@ -114,4 +119,15 @@ def describe_failure(raised: BaseException) -> Failure:
     frame = last_user_frame(raised)
     if frame is None:
         return Failure(kind, error)
-    return Failure(kind, error, f"{frame.filename}, line {frame.lineno}, in {frame.name}", frame.line or "")
+    frames = frames_of(raised)
+    # A line is listed once, although a recursion or a comprehension gives it several frames.
+    lines = {
+        (outer.filename, outer.lineno): _describe_frame(outer)
+        for outer in frames[frames.index(frame) :]
+        if outer.line and (outer.filename == frame.filename or is_user_code(outer.filename))
+    }
+    return Failure(kind, error, *_describe_frame(frame), callers=tuple(lines.values())[1:])
+
+
+def _describe_frame(frame: traceback.FrameSummary) -> tuple[str, str]:
+    return f"{frame.filename}, line {frame.lineno}, in {frame.name}", frame.line or ""

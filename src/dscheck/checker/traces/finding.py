@@ -5,9 +5,12 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, field
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dscheck._compat import aliases
+
+if TYPE_CHECKING:
+    from dscheck.checker.traces.trace import Step
 
 Bindings = tuple[tuple[str, str], ...]
 """Names with their formatted values."""
@@ -46,6 +49,12 @@ class Failure:
     """File, line and function in the model."""
     line: str = ""
     """The source text of that line."""
+    callers: tuple[tuple[str, str], ...] = field(default=(), compare=False)
+    """If that line is in a helper: `where` and `line` of each call that led to it, innermost first."""
+
+    def to_json(self) -> dict[str, str]:
+        """Return the exception as JSON-compatible data, without `callers`."""
+        return {"kind": self.kind, "error": self.error, "where": self.where, "line": self.line}
 
 
 class Location(NamedTuple):
@@ -120,6 +129,8 @@ class Finding:
     """Only for a lasso."""
     disabled: tuple[DisabledStep, ...] = field(default=(), compare=False)
     """For a deadlock, or a lasso that ends in one: every action, and the handler of every waiting message."""
+    raising_step: Step | None = field(default=None, compare=False)
+    """The step that raised, which is not in the trace; None if a property raised. JSON does not keep it."""
 
     @property
     def arguments_text(self) -> str:
@@ -133,7 +144,7 @@ class Finding:
             "name": str(self.name),
             "arguments": dict(self.arguments),
             "reasons": _reasons_to_json(self.reasons),
-            "failure": asdict(self.failure) if self.failure else None,
+            "failure": self.failure.to_json() if self.failure else None,
             "location": self.location._asdict() if self.location else None,
             "fairness": asdict(self.fairness) if self.fairness else None,
             "disabled": [

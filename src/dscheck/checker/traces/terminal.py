@@ -14,7 +14,7 @@ violation does not depend get the text style "note", which fades them.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import groupby, islice
+from itertools import chain, groupby, islice, repeat
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final
 
@@ -107,6 +107,8 @@ def format_counterexample(
     reason = [] if finding is None else list(format_finding(finding, verbose=shows_states))
     folds = list_folds(trace) if folds_rounds else []
     lines = list(format_trace(trace, folds))
+    if finding is not None:
+        lines += format_raising_step(finding, len(trace.steps) + 1)
     if folds:
         hidden = sum(fold.last - fold.first + 1 for fold in folds)
         option = format_option("all_steps", "True")
@@ -117,6 +119,13 @@ def format_counterexample(
     if reason and _is_long(trace):
         lines = [*lines, _BLANK, *reason]
     return [*reason, _BLANK, *lines] if reason and lines else [*reason, *lines]
+
+
+def format_raising_step(finding: Finding, number: int) -> Iterator[Line]:
+    if finding.raising_step and finding.failure:
+        yield Line("step", f"{number:3}  {finding.raising_step.label}")
+        yield from format_step(finding.raising_step)
+        yield Line("bad", f"       raises {finding.failure.kind}")
 
 
 def _format_states(trace: Trace) -> tuple[list[Line], list[Line]]:
@@ -175,6 +184,9 @@ def format_finding(finding: Finding, *, verbose: bool = False) -> Iterator[Line]
     for reason in finding.reasons:
         yield Line("plain", f"     {reason.condition}")
         yield from _format_values(reason)
+    for where, line in failure.callers if failure else ():
+        yield Line("note", f"     called from {where}")
+        yield Line("note", f"       {line}")
     yield from format_disabled(finding.disabled, verbose=verbose)
 
 
@@ -188,8 +200,10 @@ def format_disabled(steps: Sequence[DisabledStep], *, verbose: bool) -> Iterator
     if shown:
         yield Line("bad", "     these guards fail:")
     for step in shown:
-        for number, reason in enumerate(step.reasons):
-            subject = "also false:" if number else f"{step.label} requires"
+        subjects = chain(
+            [f"{step.label} requires", "which fails because this is false:"], repeat("and this:")
+        )
+        for subject, reason in zip(subjects, step.reasons, strict=False):
             yield Line("plain", f"     {subject} {reason.condition}")
             yield from _format_values(reason)
     if hidden := len(steps) - len(shown):

@@ -8,7 +8,7 @@ are written to files instead, for another test driver.
 from __future__ import annotations
 
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from os.path import isfile
 from pathlib import Path
@@ -19,6 +19,7 @@ import click
 
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import Precision, call_precisely, with_precision
+from dscheck.checker.search.invocation import quote_word
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.common import request_options
 from dscheck.cli.options.models import (
@@ -35,6 +36,7 @@ from dscheck.cli.output.signatures import may_be_own_output
 from dscheck.common import shared_options
 from dscheck.common.account import Account
 from dscheck.common.options import Option, from_arguments
+from dscheck.common.redaction import redact
 from dscheck.common.shared_options import ALLOW_VACUOUS, DEPTH, FAULT, SEED, STRICT, WALKS
 from dscheck.testing.model_based.accounting import list_possible_faults
 from dscheck.testing.model_based.check import Compare, check_conformance
@@ -47,6 +49,8 @@ from dscheck.testing.model_based.walker import FAULTS, Guard, ModelWalker
 
 _PROGRAM: Final = "dscheck.program"
 """The key in `Context.meta` of the words after `--`."""
+_WORDS: Final = "dscheck.conform_words"
+"""The key of all words after `conform`."""
 _outputs = Outputs(
     Output(shared_options.JSON, JSON),
     Output(shared_options.HTML, HTML),
@@ -113,7 +117,7 @@ class ConformCommand(ModelCommand):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         end = args.index("--") if "--" in args else len(args)
-        ctx.meta[_PROGRAM] = args[end + 1 :]
+        ctx.meta[_PROGRAM], ctx.meta[_WORDS] = args[end + 1 :], tuple(args)
         return super().parse_args(ctx, args[:end])
 
     def collect_usage_pieces(self, ctx: click.Context) -> list[str]:
@@ -173,7 +177,8 @@ def conform(ctx: click.Context, /, **options: Any) -> None:
 
     with located_errors(model):
         result = call_precisely(check, model(**params))
-    result = name_as_typed(ctx, result)
+    words = (quote_word(redact(word, [word])) for word in ctx.meta[_WORDS])
+    result = replace(name_as_typed(ctx, result), repeat=f"dscheck conform {' '.join(words)}")
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     _outputs.write(result, output_files)
     ctx.exit(result.exit_code)

@@ -3,9 +3,9 @@
 The runs of a cover come first, and random runs follow. A mismatch is shrunk to a short run:
 
     Adapter differs from Lock after 2 steps
+         holder = 'c1' in Adapter, but None in the model
       1  acquire(c1)
       2  release(c1)
-         holder = 'c1' in Adapter, but None in the model
 """
 
 from __future__ import annotations

@@ -39,6 +39,8 @@ class Conformance(Outcome):
     """What went wrong at the end of the trace. Indented lines quote the adapter's standard error."""
     shares: tuple[Share, ...] = ()
     account: Account = field(default_factory=Account)
+    repeat: str = ""
+    """The command that repeats the test, which the report of a mismatch ends with."""
 
     def sentence(self) -> str:
         return self.headline
@@ -49,11 +51,13 @@ class Conformance(Outcome):
         reasons = Preformatted([Line("plain", f"     {reason}") for reason in self.reasons])
         evidence = Figure(
             lambda: render_block(reasons) + render_evidence(self.trace, None),
-            fallback=[Preformatted(steps), reasons],
+            fallback=[reasons, Preformatted(steps)],
         )
         facts += self.account.facts(self.verdict)
         if not self.account.strict:  # with `--strict`, `facts` has the warnings already
             facts += [Fact.warning(text) for text in self.account.warnings if text not in self.headline]
+        if self.trace is not None and self.repeat:
+            facts.append(Fact("repeat", self.repeat))
         return Report(self.headline, self.verdict, [evidence, Facts(facts)])
 
     def to_json(self) -> dict[str, Any]:

@@ -9,9 +9,11 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.run import Place
@@ -26,7 +28,7 @@ from dscheck.trace_validation.following.attempt import Attempt, describe_interru
 from dscheck.trace_validation.following.decoding import build_rejected_step, build_trace, get_label
 from dscheck.trace_validation.following.rendering import format_variables
 from dscheck.trace_validation.following.search import KEPT_MOVES, DeadEnd, Search, Snapshot
-from dscheck.trace_validation.result import Validation
+from dscheck.trace_validation.result import PRINTED_STEPS, Validation
 from dscheck.trace_validation.semantics.guesses import count_by_kind, describe_guesses
 from dscheck.trace_validation.semantics.matching import abridge, describe_record, matches
 from dscheck.trace_validation.semantics.mismatch import Stage
@@ -141,11 +143,27 @@ class Conclusion:
             reasons.append(f"there are {logs} logs for {nodes} nodes: is one missing?")
         reasons += self._extra_account.warnings
         result = self._build(Verdict.VIOLATED, headline, reasons, dead_end.snapshot, self._build_account())
-        result = replace(result, finding=finding, last_write=last_write)
+        records = self._describe_last_records(dead_end.snapshot)
+        result = replace(result, finding=finding, last_write=last_write, step_records=records)
         if event and not finding:  # a step that violates a property was taken, and is in the trace
             rejected = build_rejected_step(self._model, mismatch, str(event.where))
             result = replace(result, rejected_step=rejected)
         return self._locate(result, event.where, event.record) if event else result
+
+    def _describe_last_records(self, last: Snapshot) -> dict[str, str]:
+        """Return the records of the last steps by their places, except for a line that has several."""
+        places = {link.move.where for link in islice(last.state.path or (), PRINTED_STEPS)}
+        events = [
+            event for stream in self._attempt.streams for event in stream.list_kept() if event.where in places
+        ]
+        counts = Counter(event.where for event in events)
+        with suppress(RecursionError, ValueError):  # an unused field may be nested too deeply, or cyclic
+            return {
+                str(event.where): describe_record(event.record)
+                for event in events
+                if counts[event.where] == 1
+            }
+        return {}
 
     def _describe_other_violation(self) -> list[str]:
         if self._attempt.interpreter.first_violation is None:

@@ -24,6 +24,7 @@ from dscheck.trace_validation.inputs.time_stamps import (
 )
 from dscheck.trace_validation.inputs.time_zones import advise_zone
 from dscheck.trace_validation.readings import LogError
+from dscheck.trace_validation.result import PRINTED_STEPS
 from dscheck.trace_validation.semantics.matching import describe
 
 if TYPE_CHECKING:
@@ -50,8 +51,13 @@ class Stream:
         return self._events[index - self._offset]
 
     def trim(self, index: int) -> None:
-        del self._events[: index - self._offset]
-        self._offset = index
+        """Drop the events before this one, except the last few, whose records a report may show."""
+        first = max(self._offset, index - PRINTED_STEPS)
+        del self._events[: first - self._offset]
+        self._offset = first
+
+    def list_kept(self) -> Sequence[Event]:
+        return self._events
 
 
 def open_streams(reader: EventReader, logs: Sequence[Log], request: Request) -> tuple[list[Stream], bool]:

@@ -6,7 +6,7 @@ The JSON still uses the names that fields had in earlier releases.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import asdict, astuple, dataclass
+from dataclasses import asdict, astuple, dataclass, replace
 from typing import Annotated, Any, Final
 
 from dscheck._compat import aliases
@@ -15,7 +15,7 @@ from dscheck.checker.search.omissions import format_exceptions
 from dscheck.checker.search.outcome import ModelOutcome
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats
 from dscheck.checker.traces.finding import Finding
-from dscheck.checker.traces.terminal import format_finding, format_start, format_step
+from dscheck.checker.traces.terminal import format_finding, format_raising_step, format_start, format_step
 from dscheck.checker.traces.trace import Trace, TraceMessage
 from dscheck.common.formatting import format_duration, join_with_and, plural
 from dscheck.common.limits import STOP_REASONS
@@ -26,6 +26,9 @@ from dscheck.common.shared_options import MEMORY, PROPERTIES, STRICT, TIME
 from dscheck.common.stored import PROOF
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
+
+_SMALL_STATE: Final = 12
+"""With at most this many variables, a report shows all of the first state of a CTI."""
 
 DEFAULT_SEARCH_STATES: Final = 20_000
 """The size of the base-case search. This takes a second or two."""
@@ -369,10 +372,13 @@ def _format_cti(cti: Cti) -> Iterator[Line]:
     if reason := list(format_finding(cti.finding)):
         yield from (*reason, Line("plain", ""))
     yield Line("step", "     before")
-    yield from format_start(cti.trace)
+    variables = cti.trace.start
+    shown = tuple(variables) if len(variables) <= _SMALL_STATE else cti.trace.free
+    yield from format_start(replace(cti.trace, free=shown))
+    if omitted := len(variables) - len(shown):
+        yield Line("note", f"       omitted: {plural(omitted, 'variable')} as in the initial state")
     yield from (Line("sent", f"       in flight: {message}") for message in cti.in_flight)
     for number, step in enumerate(cti.trace.steps, 1):
         yield Line("step" if step.is_needed else "note", f"{number:3}  {step.label}")
         yield from format_step(step)
-    if cti.has_raised:
-        yield Line("step", f"{len(cti.trace.steps) + 1:3}  {cti.label}")
+    yield from format_raising_step(cti.finding, len(cti.trace.steps) + 1)

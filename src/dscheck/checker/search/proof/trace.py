@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from dscheck.checker.traces.evidence import describe_failure, explain_state, format_arguments
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.from_engine import build_trace, count_messages, format_variables
-from dscheck.checker.traces.trace import Trace, TraceMessage
+from dscheck.checker.traces.trace import Step, Trace, TraceMessage
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
@@ -70,7 +70,8 @@ def build_cti_finding(footprints: KnownFootprints, cti: EncodedCti) -> Finding:
     if not cti.violated:
         rule = cti.rules[-1]
         assert rule.error is not None, "a CTI without a violated invariant has raised"
-        return Finding("fault", system.instances[rule.tree].label(), failure=describe_failure(rule.error))
+        label = system.instances[rule.tree].label()
+        return Finding("fault", label, failure=describe_failure(rule.error), raising_step=Step(label))
     target = compute_last_state(system, cti)
     instance = system.instances[cti.violated[0]]
     error = footprints.find_or_learn(cti.violated[0], target).rules[0].error

@@ -159,10 +159,13 @@ def _format_violation(result: SearchOutcome) -> str:
         case kind if kind in LIVENESS:
             return f"{model} violates {_format_property(finding)}: {_format_lasso(result)}{under}"
         case "deadlock":
-            return (
-                f"{model} deadlocks {after}: no action is enabled, and no @ends method marks the state "
-                "as terminal"
+            # The reasons of a deadlock are the @ends methods that are false.
+            ends = (
+                "an @ends method is false"
+                if finding.reasons
+                else "no @ends method marks the state as terminal"
             )
+            return f"{model} deadlocks {after}: no action is enabled, and {ends}"
         case "initial":
             return f"{model} violates {finding.name}: the abstract model does not allow its initial state"
         case "refines":

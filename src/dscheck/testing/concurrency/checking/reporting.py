@@ -7,7 +7,7 @@ Cache is not linearizable: no sequential order of the calls gives these results.
 Interleaving:
     ...
 
-Sequential orders give:
+Sequential orders, each up to its first result that differs:
     add('a', 0) returned True, then add('a', 0) returned False
 
 To run this program first every time, add this decorator to the test:
@@ -116,7 +116,8 @@ def _format_sequential_results(dead_ends: Sequence[Sequence[CallRecord]]) -> lis
         dict.fromkeys(", then ".join(map(_format_operation, operations)) for operations in dead_ends)
     )
     omitted = [f"    and {len(orders) - _MAX_ORDERS_SHOWN} more"] if len(orders) > _MAX_ORDERS_SHOWN else []
-    return ["Sequential orders give:", *(f"    {order}" for order in orders[:_MAX_ORDERS_SHOWN]), *omitted]
+    title = "Sequential orders, each up to its first result that differs:"
+    return [title, *(f"    {order}" for order in orders[:_MAX_ORDERS_SHOWN]), *omitted]
 
 
 def _format_operation(operation: CallRecord) -> str:
