@@ -60,14 +60,16 @@ def test_explains_misleading_level_names() -> None:
     assert "PostgreSQL" not in str(verify(SKEW, consistency=["postgres:serializable"]))
 
 
-def test_mentions_postgres_only_if_repeatable_read_fails_but_snapshot_isolation_holds() -> None:
+def test_suggests_snapshot_isolation_only_if_it_holds_but_repeatable_read_fails() -> None:
     unrepeatable = overlapping(["x+1"], ["x=[] x=[1]"])
-    assert SNAPSHOT in str(verify(SKEW))
-    assert SNAPSHOT in str(verify(SKEW, consistency=["repeatable-read"]))
-    assert SNAPSHOT not in str(verify(SKEW, consistency=["serializable"]))
-    assert SNAPSHOT not in str(verify(unrepeatable))
-    assert SNAPSHOT not in str(verify(unrepeatable, consistency=["repeatable-read"]))
-    assert SNAPSHOT not in str(verify(overlapping(["x+1"])))
+    advice = "if the system promises only snapshot isolation"
+    assert "PostgreSQL" not in str(verify(SKEW))
+    assert advice in str(verify(SKEW))
+    assert advice in str(verify(SKEW, consistency=["repeatable-read"]))
+    assert advice not in str(verify(SKEW, consistency=["serializable"]))
+    assert advice not in str(verify(unrepeatable))
+    assert advice not in str(verify(unrepeatable, consistency=["repeatable-read"]))
+    assert advice not in str(verify(overlapping(["x+1"])))
 
 
 def test_levels_flag_lists_database_levels() -> None:

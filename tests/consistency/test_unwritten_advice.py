@@ -52,3 +52,26 @@ def test_a_value_of_another_key_was_never_written_to_this_key(level: str, tmp_pa
         {"f": "get", "key": "x", "result": "bob"},
     )
     assert "never written to this key" in str(verify(path, consistency=[level]))
+
+
+@pytest.mark.parametrize("repeats", [1, 2])  # a repeated value needs the search
+@pytest.mark.parametrize(("failures", "words"), [(1, "the only write"), (2, "every write")])
+def test_a_failed_write_is_named(failures: int, words: str, repeats: int, tmp_path: Path) -> None:
+    put = {"f": "put", "key": "x"}
+    path = write_history(
+        tmp_path,
+        *[{**put, "argument": "ann"}, {"f": "get", "key": "x", "result": "ann"}] * repeats,
+        *[{**put, "argument": "bob", "type": "fail"}] * failures,
+        {"f": "get", "key": "x", "result": "bob"},
+    )
+    report = str(verify(path))
+    assert f"{words} of that value to this key failed" in report
+    assert "never written" not in report
+    assert "initial" not in report
+
+
+def test_an_appended_value_is_not_taken_for_the_initial_one(tmp_path: Path) -> None:
+    appends = ({"f": "append", "key": "x", "argument": text} for text in "ab")
+    result = verify(write_history(tmp_path, *appends, {"f": "get", "key": "x", "result": "a"}), model="kv")
+    assert result.exit_code == 1
+    assert "initial value" not in str(result)

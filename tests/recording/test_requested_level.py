@@ -128,3 +128,13 @@ def test_a_recorded_history_declares_its_final_reads_complete() -> None:
     Path("run/history.jsonl").write_text("".join(lines[: end + 1]))
     completed = dscheck("verify", "run", "--consistency", "read-committed")
     assert (completed.exit_code, "but no final read" in completed.output) == (3, True), completed.output
+
+
+@pytest.mark.slow
+def test_a_violation_names_the_mode_of_the_system(monkeypatch: pytest.MonkeyPatch) -> None:
+    stale = write_history(STALE_SET)
+    monkeypatch.setattr(recorded_check, "check_run", lambda _, *others: check_run(stale, *others))
+    output = dscheck(
+        "record", "sqlite", *BRIEFLY, "--isolation", "deferred", "--consistency", "linearizable"
+    ).output
+    assert output.endswith(" ran in the mode deferred\nto run the same workload again: dscheck replay run\n")

@@ -188,3 +188,24 @@ def test_progress_shows_no_shrinking_if_that_is_off() -> None:
     calls: list[Any] = []
     assert run(Exits, progress=calls.append).failure
     assert {name for counters in calls for name in counters} == {"runs", "seconds"}
+
+
+class ForgetsIds(Echo):
+    count = 0
+
+    def on_generate(self, message: Json) -> None:
+        self.count += 1
+        self.send(message["src"], "generate_ok", id=self.count, in_reply_to=message["body"]["msg_id"])
+
+
+@pytest.mark.slow
+def test_report_has_the_recovery_call_and_the_files_of_a_killed_node(tmp_path: Path) -> None:
+    options: dict[str, Any] = {"workers": 1, "nodes": 1, "seconds": 2, "rate": 5, "runs": 3, "shrink": 20}
+    result = simulate("unique-ids", [sys.executable, "ForgetsIds"], faults=["kill"], **options)
+    assert re.search(r"its own calls\n +[\d.]+ s  c\d+ \(line \d+\): generate returned 1\n", str(result))
+    assert result._example
+    saved = replace(result._example.run, files={"n0": {"ids": b"1", "unsaved": b""}})
+    (tmp_path / "n0").mkdir()
+    (tmp_path / "n0" / "ids").touch()
+    report = str(replace(result, folder=tmp_path, _example=replace(result._example, run=saved)))
+    assert f"{tmp_path / 'n0'} has what n0 left at the end of the run: ids\n" in report

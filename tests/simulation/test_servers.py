@@ -262,3 +262,10 @@ def test_system_comes_back_after_a_crash_and_repeats(system: str, options: dict[
 def test_system_with_a_driver_runs_in_the_client_program_and_repeats(system: str) -> None:
     result = simulate_system(system, seconds=1, runs=1)
     assert (result.verdict, result.repeated, result.differing) == (Verdict.HOLDS, 1, ()), str(result)
+
+
+@supervised
+@pytest.mark.slow
+def test_report_lists_the_settings() -> None:
+    system = after_start(lambda started: started.server_settings.get("sync"))
+    assert "  settings  sync=no\n" in str(simulate(system, server_settings={"sync": "no"}))

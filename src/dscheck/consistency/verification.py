@@ -37,7 +37,7 @@ from dscheck.consistency.reports.anomaly_groups import (
     select_evidence,
     select_further,
 )
-from dscheck.consistency.reports.evidence import format_all_anomalies, format_evidence
+from dscheck.consistency.reports.evidence import describe_nearby_events, format_all_anomalies, format_evidence
 from dscheck.consistency.reports.next_steps import find_remedy, list_next_steps
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.building import Builder
@@ -239,7 +239,7 @@ class Verification(Outcome):
         levels = list(self._format_levels(groups, verbose=verbose)) if verbose or do_levels_matter else []
         blocks: list[Block] = [
             self._show_anomalies(groups, verbose=verbose),
-            Facts([*self._list_facts(verbose=verbose), *self._list_next_steps()]),
+            Facts([*self._list_events(groups), *self._list_facts(verbose=verbose), *self._list_next_steps()]),
             Figure(self._draw_levels, [Preformatted(levels)]),
         ]
         return Report(self.sentence(), self.verdict, blocks, subtitle="; ".join(self.remarks))
@@ -268,8 +268,26 @@ class Verification(Outcome):
         doubts = {self.account.obstacle, *(doubt.reason for doubt in self.account.doubts)}
         return list_next_steps(result for result in self._undecided if result.undecided_reason not in doubts)
 
+    def _list_events(self, groups: Sequence[AnomalyGroup]) -> list[Fact]:
+        evidence = select_evidence(groups, self.requested_levels)
+        if not evidence or self.omitted_operations:
+            return []
+        text = describe_nearby_events(self.history, evidence[0].operations)
+        return [Fact("events", shorten_words(text))] if text else []
+
+    def _list_account(self) -> list[Fact]:
+        """Return the account's facts. Of an omission that the headline names, only the remedy is new."""
+        account = self.account
+        first = next((omission for omission in account.left_out if omission.may_hide_violation), None)
+        if first is None or not first.remedy or not self.sentence().endswith(str(first)):
+            return account.facts(self.verdict)
+        others = tuple(omission for omission in account.left_out if omission is not first)
+        facts = [Fact(title, text, "note") for title, text in replace(account, left_out=others).rows()]
+        _, *doubts = account.doubt_rows(self.verdict)
+        return facts + [Fact(title, text, "warning") for title, text in [("remedy", first.remedy), *doubts]]
+
     def _list_facts(self, *, verbose: bool) -> list[Fact]:
-        facts = self.account.facts(self.verdict)
+        facts = self._list_account()
         if not self.account.strict:  # otherwise the warnings are among the doubts
             # A violation does not depend on the warnings of other levels.
             is_brief = self.verdict is Verdict.VIOLATED and not verbose

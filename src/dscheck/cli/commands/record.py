@@ -417,7 +417,7 @@ def _report_run(
     verbose: bool,
 ) -> int:
     """Report on a recorded run, and return the exit status. Without `check`, show only its account."""
-    fields = {"level": str, "account": dict, "last_error": str}
+    fields = {"system": str, "level": str, "account": dict, "last_error": str}
     run_info = RUN.read(history.with_name("run.json"), fields, "record again")
     errors = [Line("note", f"last error: {run_info['last_error']}")] if run_info["last_error"] else []
     folder = shlex.quote(str(history.parent))
@@ -441,5 +441,8 @@ def _report_run(
         show(errors, err=True)
     show([Line("note", f"report: {page}")], err=True)
     if result.verdict is Verdict.VIOLATED:
-        show([Line("note", f"to run the same faults again: dscheck replay {folder}")], err=True)
+        if run_info["level"] and run_info["level"] not in result.requested_levels:
+            show([Line("note", f"{run_info['system']} ran in the mode {run_info['level']}")], err=True)
+        what = "faults" if result.history.events else "workload"
+        show([Line("note", f"to run the same {what} again: dscheck replay {folder}")], err=True)
     return result.exit_code

@@ -7,6 +7,7 @@ a table may have been misread, and to use `--disk` if memory ran out.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Sequence
 from dataclasses import fields, replace
 from itertools import chain
@@ -47,6 +48,7 @@ from dscheck.histories.history import History
 from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name
 
 _NEXT_STEP: Final = "  next: add --html FILE to draw the violation"
+_OUTCOMES_OPTION: Final = re.compile(r"--outcomes (?!STATUS=)[^=]+=")
 _outputs: Final = Outputs(
     Output(shared_options.HTML, HTML),
     Output(shared_options.JSON, JSON),
@@ -160,8 +162,12 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
 
 
 def _may_be_misread(result: Verification) -> bool:
-    """Return whether the input is ambiguous, and the verdict is not "holds"."""
-    is_ambiguous = bool(result.account.doubts) or any(level.question for level in result.level_results)
+    """Return whether the input is ambiguous, and the verdict is not "holds".
+
+    A doubt does not count if its remedy is a complete `--outcomes` option, which is simpler than a mapping.
+    """
+    doubts = [doubt for doubt in result.account.doubts if not _OUTCOMES_OPTION.search(doubt.remedy)]
+    is_ambiguous = bool(doubts) or any(level.question for level in result.level_results)
     return is_ambiguous and result.verdict is not Verdict.HOLDS
 
 

@@ -58,6 +58,8 @@ def explain_stuck(history: History, witness: Witness, states: Sequence[str]) -> 
         claim = f"{cite(history, stuck)} observed {value}"
         if not writers:
             sentence = f"{claim}, which was {format_never_written(history)} and is not the initial value"
+            if failure := describe_failed_writes(history, stuck):
+                sentence = f"{claim}, but {failure}"
             return replace(witness, sentence=sentence)
         if all(history.invoked[row] > history.returned[stuck] for row in writers):
             return replace(
@@ -69,6 +71,17 @@ def explain_stuck(history: History, witness: Witness, states: Sequence[str]) -> 
     if witness.impossible:
         return replace(witness, sentence=_explain_by_states(history, stuck, states))
     return replace(witness, sentence=_explain_contradiction(history, witness.operations))
+
+
+def describe_failed_writes(history: History, row: int) -> str:
+    """Return a clause if the value that a row observed has writes on its key, and all failed; else ""."""
+    observed = get_observed_value(history.operation(row))
+    if not observed or find_writers(history, row, observed[0]):
+        return ""
+    if not (failed := find_writers(history, row, observed[0], failed=True)):
+        return ""
+    where = " to this key" if history.has_keys else ""
+    return f"{'the only' if len(failed) == 1 else 'every'} write of that value{where} failed"
 
 
 def _explain_contradiction(history: History, rows: Sequence[int]) -> str:
@@ -190,10 +203,13 @@ def _get_written_value(operation: Operation) -> tuple[Any, ...]:
     return operation.argument[1:] if operation.function == "cas" and succeeded else ()
 
 
-def find_writers(history: History, row: int, value: Any) -> list[int]:
-    """Return the rows that may have written this value to the row's register, in invocation order."""
+def find_writers(history: History, row: int, value: Any, *, failed: bool = False) -> list[int]:
+    """Return the rows that may have written this value to the row's register, in invocation order.
+
+    With `failed`, return instead those that tried to, and failed.
+    """
     code = history.values.code(value)
-    same_key = (history.outcome != FAIL) & (history.key == history.key[row])
+    same_key = ((history.outcome == FAIL) == failed) & (history.key == history.key[row])
     write_functions = [number for number, name in enumerate(history.functions) if name in ("write", "put")]
     writers = np.flatnonzero(
         same_key & np.isin(history.function, write_functions) & (history.argument == code)

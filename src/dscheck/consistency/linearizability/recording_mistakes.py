@@ -26,7 +26,7 @@ from dscheck.consistency.operation_formatting import (
     format_initial_option,
     format_value,
 )
-from dscheck.histories.history import FAIL, INFERRED_INITIAL, History, Operation
+from dscheck.histories.history import FAIL, INFERRED_INITIAL, OK, History, Operation
 from dscheck.histories.values import ATOM, COMPOUND
 from dscheck.specifications.equality import typed_key
 
@@ -45,7 +45,9 @@ def suggest_cause(history: History, datatype: str, rows: Sequence[int]) -> tuple
         return (
             f"{cite(history, failed)} failed, so it is assumed to have had no effect. If its outcome is "
             "unknown, as after a timeout, record it with the type info",
-            *suggest_initial_value(history, datatype, rows),
+            *suggest_initial_value(
+                history, datatype, [row for row in rows if not _follows_write(history, row)]
+            ),
         )
     for row in rows:
         for _, value in _list_observations(history.operation(row)):
@@ -53,6 +55,12 @@ def suggest_cause(history: History, datatype: str, rows: Sequence[int]) -> tuple
             if not written and (advice := explain_look_alike(history, value)):
                 return (advice,)
     return suggest_initial_value(history, datatype, rows)
+
+
+def _follows_write(history: History, row: int) -> bool:
+    """Whether a write to the row's key had completed before it, so that the initial value was gone."""
+    writes = history.calls("write", "put") & (history.outcome == OK) & (history.key == history.key[row])
+    return history.ordered_in_time and bool((history.returned[writes] < history.invoked[row]).any())
 
 
 def suggest_initial_value(history: History, datatype: str, rows: Sequence[int]) -> tuple[str, ...]:
@@ -141,6 +149,8 @@ def _list_observations(operation: Operation) -> list[tuple[Any, Any]]:
 def _could_be_written(history: History, row: int, key: Any, value: Any) -> bool:
     earlier = (history.outcome != FAIL) & (history.invoked < history.returned[row])
     if "txn" not in history.functions:
-        return any(earlier[writer] for writer in find_writers(history, row, value))
+        # An append produces a value that need not be the argument of any write.
+        appends = earlier & history.calls("append") & (history.key == history.key[row])
+        return bool(appends.any()) or any(earlier[writer] for writer in find_writers(history, row, value))
     arguments = map(history.values.value, np.unique(history.argument[earlier]))
     return any(("w", key, value) in argument for argument in arguments)

@@ -101,16 +101,22 @@ def choose_partition_sizes(memory: int | None) -> tuple[int, int]:
 def _sum_accounts(accounts: Sequence[Account]) -> Account:
     """The omissions "2 calls of qsize" and "3 calls of qsize" become "5 calls of qsize"."""
     counts, may_hide_violation = Counter[Omission](), set[Omission]()
+    remedies: dict[Omission, str] = {}
     for omission in (omission for account in accounts for omission in account.left_out):
-        # With a count of 1 and without the flag, omissions of the same kind are equal.
-        single = replace(_recount(omission, 1), may_hide_violation=False)
+        # With a count of 1 and without the flag and the remedy, omissions of the same kind are equal.
+        single = replace(_recount(omission, 1), may_hide_violation=False, remedy="")
+        remedies.setdefault(single, omission.remedy)
         counts[single] += omission.count
         if omission.may_hide_violation:
             may_hide_violation.add(single)
     return Account(
         guesses=tuple(dict.fromkeys(guess for account in accounts for guess in account.guesses)),
         left_out=tuple(
-            replace(_recount(single, count), may_hide_violation=single in may_hide_violation)
+            replace(
+                _recount(single, count),
+                may_hide_violation=single in may_hide_violation,
+                remedy=remedies[single],
+            )
             for single, count in counts.items()
         ),
     )

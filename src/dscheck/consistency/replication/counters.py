@@ -17,10 +17,10 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.errors import DscheckError
-from dscheck.common.formatting import plural
+from dscheck.common.formatting import join_first, plural
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.operation_formatting import format_location, format_transaction, format_value
-from dscheck.consistency.replication.final_reads import NO_FINAL_READ, list_final_reads
+from dscheck.consistency.replication.final_reads import NO_FINAL_READ, list_final_reads, name_final_reads
 from dscheck.histories.history import FAIL, History
 from dscheck.specifications.numbers import is_number
 
@@ -62,7 +62,7 @@ class _Totals:
 def check_convergence(history: History, objects: Iterable[list[int]]) -> Finding:
     """Check the final reads. `objects` has the rows of each counter. Raises DscheckError for a fraction."""
     is_read = history.calls("read")
-    wrong: list[tuple[int, _Totals]] = []
+    wrong: list[tuple[int, _Totals, list[int]]] = []
     inconclusive, has_final = None, False
     for rows in objects:
         final = list_final_reads(history, rows, is_read)
@@ -86,12 +86,11 @@ def check_convergence(history: History, objects: Iterable[list[int]]) -> Finding
             # A read of nil means that the counter does not exist yet, which counts as 0.
             value = _to_integer(0 if result is None else result)
             if value is None or not least <= value <= greatest or (possible and value not in possible):
-                wrong.append((row, totals))
+                wrong.append((row, totals, final))
             elif possible is None:
                 inconclusive = "the indeterminate updates have too many different sums"
     if wrong:
-        row, totals = wrong[0]
-        return Finding((_report(history, row, totals, count=len(wrong)),))
+        return Finding((_report(history, *wrong[0], count=len(wrong)),))
     return Finding(inconclusive=inconclusive if has_final else NO_FINAL_READ)
 
 
@@ -137,7 +136,7 @@ def _bundle(amounts: Iterable[int]) -> Iterator[int]:
             size = min(2 * size, left)
 
 
-def _report(history: History, row: int, totals: _Totals, *, count: int) -> Anomaly:
+def _report(history: History, row: int, totals: _Totals, final: Sequence[int], *, count: int) -> Anomaly:
     result = format_value(history.values.value(int(history.result[row])))
     acknowledged = plural(len(totals.updates) - len(totals.optional), "acknowledged update")
     sentence = (
@@ -147,6 +146,12 @@ def _report(history: History, row: int, totals: _Totals, *, count: int) -> Anoma
     if totals.optional:
         sentence += f", and no choice among {plural(len(totals.optional), 'indeterminate update')} "
         sentence += f"makes it {result}"
+    if len(final) > 1:
+        codes = dict.fromkeys(history.result[final].tolist())
+        results = join_first([format_value(history.values.value(code)) for code in codes])
+        sentence += (
+            f"; {'each of ' if len(codes) == 1 else ''}{name_final_reads(history, final)} returned {results}"
+        )
     shown = totals.updates if len(totals.updates) <= _MAX_WITNESS_UPDATES else ()
     return Anomaly(
         name="not convergent",

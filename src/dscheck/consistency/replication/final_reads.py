@@ -9,12 +9,18 @@ the add has completed.
 
 from __future__ import annotations
 
+from collections.abc import Sized
 from typing import Final
 
 from dscheck.consistency.groups import Rows
 from dscheck.histories.history import FAIL, OK, History
 
 NO_FINAL_READ: Final = "no process ended with a successful read after the last update"
+
+
+def name_final_reads(history: History, reads: Sized) -> str:
+    """Return the words for the two or more final reads of one object."""
+    return f"the {len(reads):,} final reads{' of this key' if history.has_keys else ''}"
 
 
 def list_marked(history: History, rows: list[int]) -> list[int]:

@@ -15,6 +15,7 @@ acknowledged, or a read had returned them.
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple
@@ -24,7 +25,12 @@ from dscheck.common.formatting import plural
 from dscheck.consistency.groups import Rows
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.operation_formatting import format_location, format_transaction, format_value
-from dscheck.consistency.replication.final_reads import NO_FINAL_READ, list_final_reads, list_marked
+from dscheck.consistency.replication.final_reads import (
+    NO_FINAL_READ,
+    list_final_reads,
+    list_marked,
+    name_final_reads,
+)
 from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, MAP, NIL
 
@@ -93,6 +99,11 @@ class GrowOnlySet:
                     known[element] = row
         return known
 
+    @cached_property
+    def _final_counts(self) -> Counter[int]:
+        """For each element, the number of final reads that have it."""
+        return Counter(element for read in self.final_reads for element in self.get_elements(read))
+
     def count_unconfirmed(self) -> int:
         """Count the acknowledged elements that the last read lacks.
 
@@ -126,6 +137,9 @@ class GrowOnlySet:
         )
         if len(missing) > 1:
             sentence += f" and {plural(len(missing) - 1, 'other element')}"
+        if which == "final" and len(self.final_reads) > 1:
+            reads = name_final_reads(history, self.final_reads)
+            sentence += f"; {self._format(element)} is in {self._final_counts[element] or 'none'} of {reads}"
         yield _Occurrence("lost", "missing element", sentence, (source, read) if source >= 0 else (read,))
 
     def find_unexpected(self, read: int) -> Iterator[_Occurrence]:

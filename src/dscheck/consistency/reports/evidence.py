@@ -11,14 +11,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from dscheck.common.formatting import join_with_and, plural
+from dscheck.common.formatting import join_first, join_with_and, plural, shorten
 from dscheck.common.text import Line
 from dscheck.consistency.level_result import Witness
 from dscheck.consistency.operation_formatting import format_location, format_value
 from dscheck.consistency.reports.anomaly_groups import AnomalyGroup
 from dscheck.consistency.reports.witness_formatting import WitnessFormatter, elide_middle
 from dscheck.histories.errors import shorten_words
-from dscheck.histories.history import History
+from dscheck.histories.history import NEVER, Event, History
 from dscheck.specifications.key_value import NO_VALUE
 
 _MAX_EXPLAINED_GROUPS = 3
@@ -120,6 +120,25 @@ def _explain_group(history: History, group: AnomalyGroup) -> Iterator[Line]:
         yield Line("plain", f"  {describe_states(history, witness)}")
     if not repeats_headline(group):
         yield Line("plain", f"  {format_title(group)}: {format_consequences(group)}")
+
+
+def describe_nearby_events(history: History, rows: Sequence[int]) -> str:
+    """Name the faults and other events that overlap the period of a witness, and the last one before it."""
+    if not (history.events and history.ordered_in_time and rows):
+        return ""
+    # An event's position is that of the next invocation or completion.
+    positions = [int(column[row]) for column in (history.invoked, history.returned) for row in rows]
+    first, last = min(positions), max(position for position in positions if position != NEVER)
+    during = [_format_event(event) for event in history.events if event.begin <= last and event.end > first]
+    parts = [f"during the witness: {join_first(list(dict.fromkeys(during)))}"] if during else []
+    if before := [event for event in history.events if event.end <= first]:
+        latest = max(reversed(before), key=lambda event: event.end)
+        parts.append(f"last before the witness: {_format_event(latest)}")
+    return "; ".join(parts)
+
+
+def _format_event(event: Event) -> str:
+    return f"{event.name} ({shorten(event.detail, 60)})" if event.detail else event.name
 
 
 def describe_states(history: History, witness: Witness) -> str:

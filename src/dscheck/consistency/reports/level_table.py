@@ -20,7 +20,6 @@ from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.definitions import databases
 from dscheck.consistency.definitions.isolation_levels import BASES, LEVELS, Order, get_level_name
 from dscheck.consistency.level_result import NOT_FALSIFIABLE, LevelResult, format_untested
 from dscheck.consistency.levels import MEASURING_LEVELS
@@ -188,10 +187,10 @@ def _locate_in_grid(name: str) -> str:
 
 
 def suggest_snapshot_isolation(results: Sequence[LevelResult]) -> Iterator[Line]:
-    """Explain PostgreSQL's name if repeatable read is violated, but snapshot isolation seems to hold.
+    """Suggest snapshot isolation if it seems to hold, but repeatable read is violated.
 
     What PostgreSQL calls repeatable read is snapshot isolation, which allows write skew (G2-item). Adya's
-    repeatable read forbids that. So the user has probably requested the wrong level. If snapshot isolation
+    repeatable read forbids that. So the user may have requested the wrong level. If snapshot isolation
     was not checked, it seems to hold when write skew is the only anomaly.
     """
     by_level = {result.level: result for result in results}
@@ -203,6 +202,6 @@ def suggest_snapshot_isolation(results: Sequence[LevelResult]) -> Iterator[Line]
     else:
         seems_to_hold = snapshot.verdict is Verdict.HOLDS
     if seems_to_hold:
-        name = "postgres:repeatable-read"
-        option = format_option("consistency", name)
-        yield Line("plain", f"  {databases.get_remark(name)}; check it with {option}")
+        promise = "snapshot isolation, which some databases call REPEATABLE READ"
+        option = format_option("consistency", "snapshot-isolation")
+        yield Line("plain", f"  if the system promises only {promise}, use {option}")

@@ -3,21 +3,25 @@
 from __future__ import annotations
 
 import json
+import os
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import groupby
+from pathlib import Path
 from typing import Any, Final
 
 from dscheck.common.formatting import join_first, join_with_and, plural, shorten
 from dscheck.common.report.tree import Block, Fact, Paragraph, Preformatted, Row, Section, Table
 from dscheck.common.text import Line
+from dscheck.consistency.operation_formatting import format_call, format_transaction
 from dscheck.consistency.verification import Verification
 from dscheck.harness.plan import SECOND, FaultStep, Plan, Step
 from dscheck.simulation.rpc import quote
 from dscheck.simulation.search.starting import quote_end, quote_log
 from dscheck.simulation.search.trial import Trial
 from dscheck.simulation.search.witness import find_failure_time, list_witness_rows, list_witness_times
+from dscheck.simulation.settings import RESTARTS
 from dscheck.simulation.trace import Run, list_struck_kinds
 from dscheck.simulation.workloads import WorkloadFactory
 
@@ -132,6 +136,19 @@ def list_fault_facts(failure: FailedRun) -> Iterator[Fact]:
         yield Fact("late replies", f"to requests from before a restart: {join_first(late)}")
 
 
+def list_restarted_files(run: Run, folder: Path) -> Iterator[Fact]:
+    """Yield the saved files of the nodes that a fault has restarted, since those kept nothing else."""
+    restarts = (fault for fault in run.faults if fault.has_struck and fault.kind in RESTARTS)
+    nodes = dict.fromkeys(node for fault in restarts for node in fault.nodes)
+    for node in list(nodes)[:_QUOTED_NODES]:
+        if names := [
+            name for name in sorted(run.files.get(node, ())) if os.path.isfile(folder / node / name)
+        ]:
+            yield Fact(
+                "files", f"{folder / node} has what {node} left at the end of the run: {join_first(names)}"
+            )
+
+
 def _select_steps(trial: Trial, count: int) -> set[Step]:
     """Return the steps that are nearest in time to the witness or, if a node failed, to the end of the run.
 
@@ -174,9 +191,25 @@ def tabulate_steps(trial: Trial, *, verbose: bool) -> Iterator[Section]:
         rows.append(
             Row([f"{run.recovery_time / SECOND:.3f} s", "recovery phase, with its own calls"], "note")
         )
+        rows += _list_recovery_calls(trial)[-_SHOWN_STEPS:]
     if rows:
         title = f"{'Steps' if trial.has_failed else 'Faults'} of run {run.plan.seed}"
         yield Section(title, [Table((), rows, right_aligned=[0])])
+
+
+def _list_recovery_calls(trial: Trial) -> list[Row]:
+    """Return the calls of the witness that the recovery phase made, which are no steps of the plan."""
+    run, verification = trial.run, trial.check.verification
+    if verification is None or _shows_log(trial) or (times := verification.history.invoke_time) is None:
+        return []
+    history = verification.history
+    planned = {run.start_time + step.time for step in run.plan.steps if not isinstance(step, FaultStep)}
+    rows = []
+    for row in sorted(list_witness_rows(verification), key=times.__getitem__):
+        if times[row] >= run.recovery_time and times[row] not in planned:
+            call = f"{format_transaction(history, row)}: {format_call(history.operation(row))}"
+            rows.append(Row([f"{times[row] / SECOND:.3f} s", shorten(call, 100)], "plain"))
+    return rows
 
 
 def _describe_clients(run: Run, verification: Verification) -> str:

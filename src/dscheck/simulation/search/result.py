@@ -35,6 +35,7 @@ from dscheck.simulation.search.failed_run import (
     FailedRun,
     explain_failure,
     list_fault_facts,
+    list_restarted_files,
     quote_unrecovered_nodes,
     tabulate_steps,
 )
@@ -166,6 +167,7 @@ class Simulation(Outcome):
 
     def _list_facts(self, *, verbose: bool) -> Iterator[Fact]:
         yield from self._list_faults()
+        yield from self._setup.list_facts()
         yield from (Fact(title, text, "note") for title, text in self.account.rows())
         if self.statistics.skipped_calls and (verbose or self.statistics.has_missed_rate):
             yield self.statistics.describe_rate(self._setup.describe_clients())
@@ -219,6 +221,8 @@ class Simulation(Outcome):
             run = self._example.run
             content = "logs and files" if any(run.files.values()) else "logs"
             yield Fact("saved", f"run {run.plan.seed} with its {content}; see {self.folder / 'page.html'}")
+            if self.failure:
+                yield from list_restarted_files(run, self.folder)
             yield Fact("replay", f"dscheck replay {shlex.quote(str(self.folder))}")
         elif self._example and not self and not self.stop:
             yield Fact(

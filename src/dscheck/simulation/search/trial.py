@@ -19,6 +19,7 @@ from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, LimitReached
 from dscheck.common.option_names import format_option
+from dscheck.common.report.tree import Fact
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.levels import DURABLE
 from dscheck.harness.plan import SECOND, Plan
@@ -191,6 +192,10 @@ class Setup:
         """Compare the number of clients with Maelstrom's default, which is one for each node."""
         option, settings = format_option("concurrency"), self.settings
         return f"{option} is {settings.concurrency}; Maelstrom's default is {settings.nodes}"
+
+    def list_facts(self) -> list[Fact]:
+        """Return what the report says of the system's configuration."""
+        return []
 
     def create_host(self) -> tuple[Host, str]:
         """Return a host, and the reason if it runs in real time: by request, or for lack of a supervisor."""

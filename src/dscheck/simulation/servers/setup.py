@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
+from dscheck.common.report.tree import Fact
 from dscheck.consistency.level_result import INTERRUPT_REASON
 from dscheck.consistency.levels import split_levels
 from dscheck.harness.plan import Plan, require_range
@@ -189,6 +190,11 @@ class ServerSetup(Setup):
 
     def describe_clients(self) -> str:
         return f"{format_option('clients')} is {self.settings.concurrency}"
+
+    def list_facts(self) -> list[Fact]:
+        settings = ", ".join(f"{name}={value}" for name, value in self.system.settings.items())
+        texts = {"mode": self.system.level, "settings": settings}
+        return [Fact(title, text, "note") for title, text in texts.items() if text]
 
     def create_host(self) -> tuple[Host, str]:
         """Return a host, and the reason for running in real time, which is always empty here.

@@ -24,6 +24,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from dscheck.consistency.linearizability.explanations import describe_failed_writes
 from dscheck.consistency.linearizability.near_linear.datatype import (
     OBSERVES,
     PUTS,
@@ -39,6 +40,8 @@ from dscheck.histories.values import NIL
 
 
 def _explain_never_written(history: History, rows: Sequence[int]) -> str:
+    if failure := describe_failed_writes(history, rows[0]):
+        return f"{cite(history, rows[0])} is impossible: {failure}"
     return f"{cite(history, rows[0])} observed a value that was {format_never_written(history)}"
 
 

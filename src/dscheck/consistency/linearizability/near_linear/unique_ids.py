@@ -24,7 +24,7 @@ import numpy as np
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Witness
 from dscheck.consistency.linearizability.near_linear.datatype import Algorithm, KeyResult
-from dscheck.consistency.operation_formatting import cite, format_value
+from dscheck.consistency.operation_formatting import cite, format_location, format_process, format_value
 from dscheck.histories.history import FAIL, NEVER, OK, History
 from dscheck.histories.values import COMPOUND, NIL, Codes
 from dscheck.specifications.numbers import exact, is_number, to_number
@@ -73,7 +73,13 @@ def _find_duplicate(history: History, rows: Codes, results: Codes) -> _Conflict 
         return None
     index = same[history.returned[rows[same + 1]].argmin()]
     first, second = int(rows[index]), int(rows[index + 1])
-    value = format_value(history.operation(first).result)
+    call = history.operation(first)
+    value = format_value(call.result)
+    if history.process[first] == history.process[second]:
+        places = f"{format_location(history, first)} and {format_location(history, second)}"
+        return _Conflict(
+            first, second, f"two calls of {format_process(call.process)} ({places}) both returned {value}"
+        )
     return _Conflict(
         first, second, f"{cite(history, first)} and {cite(history, second)} both returned {value}"
     )

@@ -39,6 +39,7 @@ from dscheck.histories.formats.columns.rows.pipelining import (
     split_processes,
 )
 from dscheck.histories.formats.columns.rows.transactions import read_transaction_rows
+from dscheck.histories.formats.columns.status.advice import advise_on_status
 from dscheck.histories.formats.columns.status.refusals import (
     correct_guesses,
 )
@@ -74,7 +75,8 @@ def assemble_history(table: Table, dropped: int, schema: Schema, cells: Cells) -
     if deferred := schema.table.calls.deferred:
         history = replace(history, hints={**history.hints, "values_as_arguments": list(deferred)})
     history = _separate_overlaps(schema, history)
-    history = _with_ambiguous_outcomes(schema, cells, history, tuple(resolver.iter_omissions()))
+    ambiguous = tuple(resolver.iter_omissions(partial(advise_on_status, schema.table)))
+    history = _with_ambiguous_outcomes(schema, cells, history, ambiguous)
     history = allow_expiry(schema.table, history, rows, operations.owners)
     if not has_own_functions.get():
         history = with_misread_values(history)

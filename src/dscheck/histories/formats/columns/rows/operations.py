@@ -136,11 +136,14 @@ def resolve_calls(
     cases_by_implied_result = defaultdict(list)
     for code, count in enumerate(np.bincount(cases.codes).tolist()):
         name, case_evidence, is_given, has_returned = cases.distinct[code]
-        row = resolver.resolve(Case(name, functions.declared.get(name), case_evidence, is_given), count)
+        first_row = int(returns[cases.first_rows[code]])
+        row = resolver.resolve(
+            Case(name, functions.declared.get(name), case_evidence, is_given, first_row), count
+        )
         # A definite outcome contradicts a missing completion. The other readings make ambiguous statuses
         # definite, so under them it is no error in the table.
         if not has_returned and row.outcome not in (None, INFO) and resolver.reading is Reading.CAUTIOUS:
-            line = int(cells.lines[returns[cases.first_rows[code]]])
+            line = int(cells.lines[first_row])
             raise HistoryError(
                 "the row has an outcome but no completion time",
                 line=line,

@@ -113,7 +113,8 @@ def _parse_rows(table: Table, cells: Cells, resolver: OutcomeResolver) -> list[_
     cases = zip_columns(names, cells.evidence, cells.has_value)
     counts = np.bincount(cases.codes).tolist()
     resolved = [
-        _resolve_row(case, count, resolver) for case, count in zip(cases.distinct, counts, strict=True)
+        _resolve_row(case, count, first_row, resolver)
+        for case, count, first_row in zip(cases.distinct, counts, cases.first_rows.tolist(), strict=True)
     ]
     values = np.where((kinds == READ) | (kinds == SCAN), cells.value, cells.argument)
     rows = []
@@ -143,7 +144,9 @@ def _parse_kind(name: str) -> int:
     return -1 if name in TRANSACTION_MARKERS else parse_micro_kind(name)
 
 
-def _resolve_row(case: tuple[str, Evidence, bool], count: int, resolver: OutcomeResolver) -> RowOutcome:
+def _resolve_row(
+    case: tuple[str, Evidence, bool], count: int, first_row: int, resolver: OutcomeResolver
+) -> RowOutcome:
     name, evidence, has_result = case
     if TRANSACTION_MARKERS.get(name) in ("begin", "abort"):
         return RowOutcome(None)
@@ -151,7 +154,7 @@ def _resolve_row(case: tuple[str, Evidence, bool], count: int, resolver: Outcome
     name = "read" if name == MICRO_KINDS[READ] else name
     # The resolver needs a declaration to know whether "not found" is a result. Other steps get None.
     function = declared_functions("kv").get(_KEY_VALUE_NAMES.get(name, ""))
-    resolved = resolver.resolve(Case(name, function, evidence, has_result), count)
+    resolved = resolver.resolve(Case(name, function, evidence, has_result, first_row), count)
     if name == "read" and not has_result and resolved.outcome in (FAIL, INFO):
         return resolved._replace(lacks_needed_result=True)
     return resolved

@@ -7,6 +7,7 @@
     refusals            decides whether an error may mean that a condition was false
     evidence            gathers all that into the `Evidence` of each row
     resolution          derives the outcome, which depends on the function: a `get` with 404 is ok
+    advice              words the option `outcomes` that settles an ambiguous status
 
 A word is *declared* if the user has given its meaning with the option `outcomes`, which overrides all
 inference. A *flag* is a spelling of true or false, including 1 and 0. A row that says nothing has the status

@@ -13,7 +13,7 @@ the write failed. The verdict is "holds" only if the history passes under that r
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Final, NamedTuple
@@ -93,6 +93,8 @@ class Case(NamedTuple):
     """None if no built-in data type has the name."""
     evidence: Evidence
     has_result: bool
+    first_row: int
+    """The first row of the table that has this case."""
 
 
 @dataclass(slots=True)
@@ -102,6 +104,8 @@ class OutcomeResolver:
     """The header of an unused column that may have the missing results."""
     _ambiguous: Counter[tuple[str, str]] = field(default_factory=Counter)
     """The number of ambiguous operations for each (reason, remedy)."""
+    _examples: dict[str, tuple[int, str]] = field(default_factory=dict)
+    """For each reason that `outcomes` settles, the first row, and the likely meaning of its status."""
 
     def resolve(self, case: Case, count: int) -> RowOutcome:
         """Return the outcome of `count` rows that are alike."""
@@ -123,9 +127,11 @@ class OutcomeResolver:
         reason = "committed after an unsuccessful write"
         return self._count_ambiguous(reason, "remove the write if it had no effect", 1)
 
-    def iter_omissions(self) -> Iterator[Omission]:
+    def iter_omissions(self, advise: Callable[[int, str], str]) -> Iterator[Omission]:
+        """`advise` takes a row and the likely meaning of its status, and returns a better remedy, or ""."""
         for (reason, remedy), count in self._ambiguous.items():
-            yield count_omission(count, "outcome", reason, remedy=remedy, may_hide=True)
+            specific = advise(*self._examples[reason]) if reason in self._examples else ""
+            yield count_omission(count, "outcome", reason, remedy=specific or remedy, may_hide=True)
 
     def _resolve_status(self, case: Case, count: int) -> RowOutcome:
         evidence = case.evidence
@@ -205,10 +211,7 @@ class OutcomeResolver:
         """
         name, function = case.name, case.function
         is_read = function is not None and function.effect is Effect.READ
-        remedy = (
-            "write ok, fail or info as the outcome, and null for a read that found nothing, "
-            f"or use {format_option('outcomes', 'STATUS=MEANING')} with ok, fail, unknown, absent or refused"
-        )
+        is_cas = function is not None and function.argument is ArgumentKind.OLD_AND_NEW
         if status is Status.UNSTATED:
             reason = f"{name} has no status, but other rows say ok"
             return RowOutcome(
@@ -219,23 +222,33 @@ class OutcomeResolver:
             if function and function.needs_result:
                 return RowOutcome(OK)
             return RowOutcome(
-                INFO if self._count_ambiguous(f"{name} was only accepted", remedy, count) else OK
+                INFO if self._count_status(f"{name} was only accepted", "ok", case, count) else OK
             )
         # `contains` with 404 returns false
         if status is Status.NOT_FOUND and function and function.result is ResultKind.BOOLEAN and is_read:
             return RowOutcome(OK, ImpliedResult(False))
         if status not in (Status.REJECTED, Status.UNSENT) and (result := _get_empty_result(function)):
             reason = f"{name} may have found nothing"
-            if status is not Status.NOT_FOUND and self._count_ambiguous(reason, remedy, count):
+            if status is not Status.NOT_FOUND and self._count_status(reason, "absent", case, count):
                 return RowOutcome(INFO)
             return RowOutcome(OK, result)
         # an unsuccessful read says nothing about the state, under any reading
-        if is_read or self._count_ambiguous(f"{name} may have been rejected", remedy, count):
+        meaning = "refused" if is_cas and status is not Status.UNSENT else "fail"
+        if is_read or self._count_status(f"{name} may have been rejected", meaning, case, count):
             return RowOutcome(INFO)
-        is_cas = function is not None and function.argument is ArgumentKind.OLD_AND_NEW
-        if is_cas and status is not Status.UNSENT:
+        if meaning == "refused":
             return RowOutcome(OK, ImpliedResult(False))  # it ran, and its comparison failed
         return RowOutcome(FAIL)
+
+    def _count_status(self, reason: str, meaning: str, case: Case, count: int) -> bool:
+        """Like `_count_ambiguous`, for a status that probably has this `meaning` of the option `outcomes`."""
+        key, example = f"{reason}: counted as unknown", (case.first_row, meaning)
+        self._examples[key] = min(example, self._examples.get(key, example))
+        remedy = (
+            "write ok, fail or info as the outcome, and null for a read that found nothing, "
+            f"or use {format_option('outcomes', 'STATUS=MEANING')} with ok, fail, unknown, absent or refused"
+        )
+        return self._count_ambiguous(reason, remedy, count)
 
     def _count_ambiguous(self, reason: str, remedy: str, count: int) -> bool:
         """Count ambiguous operations for the report. Return whether this reading makes them unknown."""
