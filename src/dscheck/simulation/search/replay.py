@@ -78,7 +78,7 @@ class Replay(Simulation):
         if self.failure and not self.folder and self._example.run.digest == self._saved.digest:
             if (page := self._saved.place.folder / "page.html").is_file():
                 yield Fact("saved", f"this run with its logs; see {page}")
-            yield Fact("next", "fix the program, and replay again")
+            yield Fact("next", "fix the program, replay again, and then simulate again")
         if self._saved.anomalies and not self.failure:
             yield Fact("next", "to confirm a fix, simulate again: one run leaves the verdict undecided")
 
