@@ -93,7 +93,7 @@ def _measure(section: str, names: list[str], args: argparse.Namespace) -> Report
         baseline = stack.enter_context(CommandLine(args.baseline)) if args.baseline else None
         on_trial = partial(_list_trial, which=args.list)
         request = Request(
-            names, folder, dscheck, baseline, args.seed, args.quick, args.correct_runs, on_trial
+            names, folder, dscheck, baseline, args.seed, args.quick, on_trial, args.correct_runs
         )
         return SECTIONS[section].measure(request)
 

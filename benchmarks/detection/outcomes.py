@@ -68,10 +68,10 @@ class Request:
     """Another version to compare with."""
     seed: int
     quick: bool
-    correct_runs: int
-    """The number of simulated runs of each correct node program."""
     on_trial: Callable[[Trial], None]
     """Called after each run of `dscheck`."""
+    correct_runs: int | None = None
+    """The number of simulated runs of each correct node program, if it is not the section's default."""
 
 
 @dataclass(frozen=True)

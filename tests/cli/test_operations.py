@@ -18,7 +18,8 @@ def test_linearizability_violation_is_reported_and_replayed(tmp_path: Path) -> N
     lines = result.output.splitlines()
     assert lines[0] == "SingleCopyRegister violates atomic: not linearizable, after 5 steps"
     assert "       c1 invokes write('A')" in lines
-    assert lines[-4:] == [
+    first = lines.index("") + 1
+    assert lines[first : first + 4] == [
         "     no order of the operations that respects real time explains c1 read() = None:",
         "       c1 write('A') = None, from step 1 to 3",
         "       c1 read() = None, from step 3 to 5",

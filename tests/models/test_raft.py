@@ -34,7 +34,11 @@ def test_forgotten_vote_elects_two_leaders_in_one_term() -> None:
     assert result.finding is not None
     assert result.finding.arguments_text == "a = s1, b = s3"
     [reason] = result.finding.reasons
-    assert dict(reason.values) == {"a.terms_led": "{1}", "b.terms_led": "{1}"}
+    assert dict(reason.values) == {
+        "a.terms_led": "{1}",
+        "b.terms_led": "{1}",
+        "a.terms_led & b.terms_led": "{1}",
+    }
     assert explore(ForgetsItsVote(crashes=0), depth=9).verdict is Verdict.HOLDS
 
 

@@ -140,7 +140,10 @@ def measure(request: Request) -> Report:
     rows: defaultdict[str, list[Trial]] = defaultdict(list)
     pairs, before, trials = {}, [], []
     run_pair = partial(
-        simulate_pair, seed=request.seed, quick=request.quick, correct_runs=request.correct_runs
+        simulate_pair,
+        seed=request.seed,
+        quick=request.quick,
+        correct_runs=request.correct_runs or CORRECT_RUNS,
     )
     for bug in request.names:
         language = BUGS[bug].language
