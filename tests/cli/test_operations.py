@@ -28,7 +28,7 @@ def test_linearizability_violation_is_reported_and_replayed(tmp_path: Path) -> N
     assert json.loads(file.read_text())["finding"]["name"] == "atomic"
     again = dscheck("replay", file)
     assert again.exit_code == 1
-    assert again.output.splitlines()[-4:] == lines[-4:]
+    assert "\n".join(lines[first : first + 4]) in again.output
 
 
 @pytest.mark.slow
