@@ -65,9 +65,7 @@ PARTS: Final = {
     "views": Part("views --every 10"),
     "races": Part(_detect("linearizable --seed 3 --every 7")),
     "walks": Part(_detect("walks --every 8")),
-    "system-calls": Part(
-        "simulation.linux test_posix test_select test_poll test_epoll test_fcntl", "unshare"
-    ),
+    "system-calls": Part("simulation.linux", "unshare go"),
     "service": Part(_detect("record --quick --only '*_*' --only panics"), needs_root=True),
     "node-bugs": Part(_detect("simulate --seed 1 --every 3 --correct-runs 6"), "go"),
     "languages": Part("simulation --seeds 3", "go rustc node javac"),
