@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import ast
 from collections import Counter
+from collections.abc import Container
 from typing import Final
 
 _CHANGING_CALLS: Final = frozenset(
@@ -22,8 +23,21 @@ _CHANGING_CALLS: Final = frozenset(
 _CONSTRUCTORS: Final = frozenset({"list", "set", "dict", "sorted", "deque", "Counter", "defaultdict"})
 
 
-def has_effects(code: ast.AST) -> bool:
-    """`code` is an expression or a function. A function may change the containers that it has created."""
+def list_changing_helpers(module: ast.AST) -> frozenset[str]:
+    """Return the names of the undecorated functions that have effects, or that call such a function."""
+    functions = (node for node in ast.walk(module) if isinstance(node, ast.FunctionDef))
+    helpers = [node for node in functions if not node.decorator_list and not node.name.startswith("__")]
+    names: frozenset[str] = frozenset()
+    while more := {node.name for node in helpers if node.name not in names and has_effects(node, names)}:
+        names |= more
+    return names
+
+
+def has_effects(code: ast.AST, helpers: Container[str] = ()) -> bool:
+    """`code` is an expression or a function. A function may change the containers that it has created.
+
+    `helpers` are the names of further functions with effects.
+    """
     created = _list_created(code)
 
     def is_created(node: ast.expr) -> bool:
@@ -41,6 +55,8 @@ def has_effects(code: ast.AST) -> bool:
                 if not is_created(changed):
                     return True
             case ast.Call(func=ast.Name(id=name)) if name in _CHANGING_CALLS:
+                return True
+            case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)) if name in helpers:
                 return True
             case ast.Global() | ast.Nonlocal():
                 return True

@@ -25,7 +25,6 @@ from types import FrameType, TracebackType
 from typing import Any, Final
 
 from dscheck.checker.notation.model import Model
-from dscheck.checker.traces.effects import has_effects
 from dscheck.checker.traces.finding import Bindings, Reason
 from dscheck.checker.traces.operands import (
     MAX_LISTED_VALUES,
@@ -104,13 +103,13 @@ def explain_exception(entry: TracebackType) -> tuple[Reason, ...]:
         if isinstance(statement, ast.Assert):
             with suppress(*UNEXPLAINED):  # the condition itself may have raised
                 return tuple(explainer.explain(statement.test, False))
-        node = _find_raising(entry, statement)
+        node = _find_raising(scope, entry, statement)
         if node is not None and (values := list_inputs(scope, node)):
             return (Reason(scope.format(node), _limit(values)),)
     return ()
 
 
-def _find_raising(entry: TracebackType, statement: ast.stmt) -> ast.expr | None:
+def _find_raising(scope: Scope, entry: TracebackType, statement: ast.stmt) -> ast.expr | None:
     """Return the expression of the instruction that has raised, if it cannot have changed its operands."""
     code = entry.tb_frame.f_code
     position = next(islice(code.co_positions(), entry.tb_lasti // 2, None))  # an instruction has two bytes
@@ -119,17 +118,13 @@ def _find_raising(entry: TracebackType, statement: ast.stmt) -> ast.expr | None:
         if isinstance(node, ast.ListComp | ast.SetComp | ast.DictComp) and not code.co_name.endswith("comp>"):
             return None
         if isinstance(node, ast.expr) and position == _locate(node):
-            parts = (part for part in ast.walk(node) if part is not node)
-            return None if any(map(_is_changing_call, parts)) else node
+            calls = (part for part in ast.walk(node) if isinstance(part, ast.Call | ast.NamedExpr))
+            return None if any(scope.has_effects(call) for call in calls if call is not node) else node
     return None
 
 
 def _locate(node: ast.expr) -> tuple[int | None, ...]:
     return node.lineno, node.end_lineno, node.col_offset, node.end_col_offset
-
-
-def _is_changing_call(node: ast.AST) -> bool:
-    return isinstance(node, ast.Call | ast.NamedExpr) and has_effects(node)
 
 
 class Explainer:
@@ -264,7 +259,7 @@ class Explainer:
         """Return an explainer with the loop variables bound to the first element that meets `condition`."""
         *outer, last = loop.generators
         last = ast.comprehension(last.target, last.iter, [*last.ifs, condition], last.is_async)
-        matches = list_bindings(self._scope, [*outer, last], first=True)
+        matches = list_bindings(self._scope, [*outer, last], 1)
         return self._bind(matches[0]) if matches else None
 
     def _bind(self, names: dict[str, Any]) -> Explainer:

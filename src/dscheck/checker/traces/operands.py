@@ -14,6 +14,7 @@ import copy
 import inspect
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
+from itertools import islice
 from types import ModuleType, UnionType
 from typing import Any, Final
 
@@ -150,7 +151,8 @@ def _find_loop_operands(scope: Scope, loop: Comprehension) -> Iterator[_Operand]
     *outer, last = loop.generators
     terms = [loop.key, loop.value] if isinstance(loop, ast.DictComp) else [loop.elt]
     body = ast.BoolOp(ast.And(), [*last.ifs, ast.Tuple(terms)])
-    elements = list_bindings(scope, [*outer, ast.comprehension(last.target, last.iter, [], 0)])
+    unfiltered = ast.comprehension(last.target, last.iter, [], 0)
+    elements = list_bindings(scope, [*outer, unfiltered], _MAX_LISTED_ENTRIES + 1)
     operands: dict[str, _Operand] = {}
     needs_range = not 0 < len(elements) <= _MAX_LISTED_ENTRIES
     for bound in () if needs_range else elements:
@@ -168,18 +170,13 @@ def _find_loop_operands(scope: Scope, loop: Comprehension) -> Iterator[_Operand]
         yield from operands.values()
 
 
-def list_bindings(
-    scope: Scope, clauses: list[ast.comprehension], *, first: bool = False
-) -> list[dict[str, Any]]:
-    """Return the values of the loop variables in each iteration of a comprehension, or only in the first."""
+def list_bindings(scope: Scope, clauses: list[ast.comprehension], limit: int) -> list[dict[str, Any]]:
+    """Return the values of the loop variables in the first iterations of a loop, which may have no end."""
     parts = (part for clause in clauses for part in ast.walk(clause.target))
     targets = [part.id for part in parts if isinstance(part, ast.Name)]
     variables = ast.Dict([ast.Constant(name) for name in targets], [ast.Name(name) for name in targets])
-    if not first:
-        return list(scope.evaluate(ast.ListComp(variables, clauses)))
-    search = ast.Call(ast.Name("next"), [ast.GeneratorExp(variables, clauses), ast.Constant(None)], [])
-    found = scope.with_names({"next": next}).evaluate(search)
-    return [] if found is None else [found]
+    first = ast.Call(ast.Name("__islice"), [ast.GeneratorExp(variables, clauses), ast.Constant(limit)], [])
+    return list(scope.with_names({"__islice": islice}).evaluate(ast.List([ast.Starred(first)])))
 
 
 def _spell(scope: Scope, value: object) -> str:

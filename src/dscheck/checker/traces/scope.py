@@ -21,7 +21,7 @@ from typing import Any
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.source import first_line
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.traces.effects import has_effects
+from dscheck.checker.traces.effects import has_effects, list_changing_helpers
 from dscheck.common.user_frames import is_user_code, nested_codes
 
 _FILE = "<explanation>"
@@ -73,10 +73,14 @@ class Scope:
             return f"not ({self.format(node.operand)})" if is_compound else f"not {self.format(node.operand)}"
         return ast.unparse(node)
 
+    def has_effects(self, node: ast.expr) -> bool:
+        """A helper counts by its source, since a second call may skip the branch that had the effect."""
+        return has_effects(node, () if self.is_read_only else _list_changing_helpers(self.source))
+
     def evaluate(self, node: ast.expr) -> Any:
         """Return the value of an expression. Raise NotRepeatable if it may have a side effect."""
         mentioned = [self.names.get(part.id) for part in ast.walk(node) if isinstance(part, ast.Name)]
-        if has_effects(node) or any(isinstance(value, Iterator) for value in mentioned):
+        if self.has_effects(node) or any(isinstance(value, Iterator) for value in mentioned):
             raise NotRepeatable
         mutable = list(filter(_may_be_changed, mentioned))
         if self.is_read_only and not mutable:
@@ -84,13 +88,16 @@ class Scope:
         called: dict[CodeType, None] = {}
 
         def note_call(frame: FrameType, event: str) -> None:
-            if event == "call":
+            if event == "call" and frame.f_code not in called and self._is_own(frame.f_code):
                 called[frame.f_code] = None
+                if _any_has_effects(list(called)):
+                    raise NotRepeatable  # before the function changes the values that are shown next
 
         before = list(map(format_value, mutable))
         with _profiling(note_call):
             value = self._run(node)
-        if _any_has_effects(list(filter(self._is_own, called))) or before != list(map(format_value, mutable)):
+        # The user's code may have caught the exception.
+        if _any_has_effects(list(called)) or before != list(map(format_value, mutable)):
             raise NotRepeatable
         return value
 
@@ -202,6 +209,11 @@ def _parse(source: str) -> ast.Module | None:
             return ast.parse(source)
     except (SyntaxError, ValueError):
         return None
+
+
+@lru_cache(maxsize=32)
+def _list_changing_helpers(source: str) -> frozenset[str]:
+    return list_changing_helpers(_parse(source) or ast.Pass())
 
 
 @lru_cache(maxsize=256)
