@@ -13,7 +13,7 @@ at the end. In a queue with acks, a take only delivers its element, and a redeli
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Iterable
 from functools import cached_property
 from typing import Final, NamedTuple
@@ -141,31 +141,36 @@ class QueueChecker:
 
         An ack that timed out may have settled its element. An ack without a key applies to every queue, and
         one without an argument to any one element. If some argument is no element, all are taken for delivery
-        tags, and count as absent.
+        tags, and count as absent. No ack settles a delivery that began after it had returned.
         """
         history = self._history
         if not select_settlements(history.functions):
             return None
         acks = np.flatnonzero(history.calls(*select_acks(history.functions)) & (history.outcome != FAIL))
+        acks = acks[np.argsort(history.returned[acks], kind="stable")]
         named = history.argument[acks]
         if not np.isin(named[named != NIL], history.argument[self._puts]).all():
             named = np.full_like(named, NIL)
-        unused = Counter(zip(history.key[acks].tolist(), named.tolist(), strict=True))
+        unused = defaultdict[tuple[int, int], list[int]](list)
+        for ack, argument in zip(acks.tolist(), named.tolist(), strict=True):
+            unused[int(history.key[ack]), argument].append(ack)
         # Of the deliveries of an element, only as many need an ack as there were puts.
         surplus = self._select_unmatched(self._taken, np.maximum(self._count(self._puts), 1))
-        unsettled = []
-        for take in np.setdiff1d(self._taken, surplus).tolist():
+        takes, unsettled = np.setdiff1d(self._taken, surplus), []
+        for take in takes[np.argsort(-history.invoked[takes])].tolist():  # the last take has the fewest acks
             key, value = int(history.key[take]), int(history.result[take])
-            fitting = ((key, value), (NIL, value), (key, NIL), (NIL, NIL))
-            if ack := next((ack for ack in fitting if unused[ack]), None):
-                unused[ack] -= 1
+            fitting = (unused.get(name) for name in ((key, value), (NIL, value), (key, NIL), (NIL, NIL)))
+            for rows in filter(None, fitting):
+                if not history.ordered_in_time or history.returned[rows[-1]] >= history.invoked[take]:
+                    rows.pop()
+                    break
             else:
                 unsettled.append(take)
         if not unsettled:
             return None
         reason = (
             f"the redelivery of {plural(len(unsettled), 'element')} was not tested: no ack names the result "
-            f"of {cite(history, unsettled[0])}"
+            f"of {cite(history, unsettled[-1])}"
         )
         return Doubt(
             reason, "dequeue until every element is acked, and record the element as the ack's argument"
