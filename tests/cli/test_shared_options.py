@@ -156,3 +156,6 @@ def test_record_checks_every_requested_level(tmp_path):
     assert done.exit_code != 1
     asked = json.loads((tmp_path / "out.json").read_text())["asked"]
     assert {"read-committed", "snapshot-isolation"} <= set(asked)
+    dscheck("replay", tmp_path / "run", "--consistency", "PL-2", "--into", tmp_path / "again")
+    assert json.loads((tmp_path / "again/verdict.json").read_text())["asked"][0] == "read-committed"
+    assert dscheck("replay", tmp_path / "out.json", "--consistency", "PL-2").exit_code == 2

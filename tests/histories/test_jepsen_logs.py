@@ -79,7 +79,11 @@ def test_an_error_may_span_several_lines(prefix: str, error: str, tmp_path: Path
 @pytest.mark.parametrize("before", ["timed out", "timed out\nERROR no reply"])
 @pytest.mark.parametrize(
     "line",
-    ["2\t:okk\t:read\t7", "x2 :ok :read 7", "\t:ok\t:read\t7", "ead\t7", "2\t:inv", "2", "2 ok :read 7"],
+    [
+        *("2\t:okk\t:read\t7", "x2 :ok :read 7", "\t:ok\t:read\t7", "ead\t7", "2\t:inv", "2", "2 ok :read 7"),
+        "{:process 1, :type :ok, :f :read, :value 9}",
+        '{"type": "ok", "process": 1, "f": "read", "value": 9}',
+    ],
 )
 def test_a_damaged_operation_does_not_continue_an_error(before: str, line: str, tmp_path: Path) -> None:
     with pytest.raises(HistoryError, match=r"not a log line: .*it looks like a damaged operation"):

@@ -111,6 +111,19 @@ def test_a_partial_search_proves_nothing() -> None:
         def near(self) -> bool:
             return self.a < 1
 
+    class Stuck(Model):
+        x: int = var(0)
+
+        @action
+        def grow(self) -> None:
+            require(self.x == 1)
+            self.x = 2
+
+        @always
+        def small(self) -> bool:
+            return self.x < 2
+
+    assert not prove(Stuck()).holds_by_search
     assert not prove(Pair(), search=2).holds_by_search
     assert not prove(Bounded()).holds_by_search
 

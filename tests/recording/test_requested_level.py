@@ -137,4 +137,7 @@ def test_a_violation_names_the_mode_of_the_system(monkeypatch: pytest.MonkeyPatc
     output = dscheck(
         "record", "sqlite", *BRIEFLY, "--isolation", "deferred", "--consistency", "linearizable"
     ).output
-    assert output.endswith(" ran in the mode deferred\nto run the same workload again: dscheck replay run\n")
+    assert output.endswith(
+        " ran in the mode deferred\n"
+        "to run the same workload again: dscheck replay run --consistency linearizable\n"
+    )

@@ -95,7 +95,7 @@ fn check_continuation(content: &str, entry: Entry, line: u64) -> Result<(), Read
 }
 
 /// Returns whether the line may be what is left of an event: it has fields that tabs separate, or an event
-/// type before a function, or it begins with a process number that no prose follows.
+/// type before a function, or it begins with a process number that no prose follows, or it is an event's map.
 fn resembles_event(line: &str) -> bool {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
     let is_type = |word: &str| matches!(word.trim_start_matches(':'), "invoke" | "ok" | "fail" | "info");
@@ -104,7 +104,12 @@ fn resembles_event(line: &str) -> bool {
         && words[0].bytes().all(|byte| byte.is_ascii_digit())
         && (words.len() == 1 || words.iter().take(3).any(is_keyword));
     let has_type = words.windows(2).take(2).any(|two| is_type(two[0]) && is_keyword(&two[1]));
-    line.trim_start().contains('\t') || has_process || has_type || has_event(line)
+    let names: Vec<&str> =
+        line.split(|c: char| !c.is_alphanumeric()).filter(|name| !name.is_empty()).collect();
+    let is_map = line.trim_start().starts_with('{')
+        && names.contains(&"process")
+        && names.windows(2).any(|two| two[0] == "type" && is_type(two[1]));
+    line.trim_start().contains('\t') || has_process || has_type || is_map || has_event(line)
 }
 
 fn extract_event<'a>(line: &'a str, options: &FormatOptions) -> Option<&'a str> {

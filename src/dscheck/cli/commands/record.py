@@ -329,7 +329,7 @@ def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any
             numbered=into is None,
         )
     show([Line("note", f"recorded: {history}")], err=True)
-    ctx.exit(_report_run(history, check, files, verbose=options["verbose"]))
+    ctx.exit(_report_run(history, check, files, levels=options["consistency"], verbose=options["verbose"]))
 
 
 def _refuse_other_mode(ctx: click.Context, given: Collection[str], options: Mapping[str, Any]) -> None:
@@ -414,6 +414,7 @@ def _report_run(
     check: Callable[[Path, str], Verification] | None,
     files: Mapping[str, Path],
     *,
+    levels: Collection[str],
     verbose: bool,
 ) -> int:
     """Report on a recorded run, and return the exit status. Without `check`, show only its account."""
@@ -444,5 +445,7 @@ def _report_run(
         if run_info["level"] and run_info["level"] not in result.requested_levels:
             show([Line("note", f"{run_info['system']} ran in the mode {run_info['level']}")], err=True)
         what = "faults" if result.history.events else "workload"
-        show([Line("note", f"to run the same {what} again: dscheck replay {folder}")], err=True)
+        # A plan does not store the levels to check.
+        again = f"dscheck replay {folder}" + "".join(f" {format_flag('consistency', one)}" for one in levels)
+        show([Line("note", f"to run the same {what} again: {again}")], err=True)
     return result.exit_code

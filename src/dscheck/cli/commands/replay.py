@@ -37,7 +37,7 @@ from dscheck.cli.output.formats import DIAGRAMS, Outputs
 from dscheck.common.errors import DscheckError
 from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
-from dscheck.common.shared_options import ALL_STEPS, INTO, VERBOSE, WORKLOAD
+from dscheck.common.shared_options import ALL_STEPS, CONSISTENCY, INTO, VERBOSE, WORKLOAD
 from dscheck.common.stored import RECORDING_PLAN, RESULT
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -77,6 +77,7 @@ With `--step` or `--as-test`, and without `--html`, the trace is neither printed
 @option("Replay", "--as-test", is_flag=True, help="Print a pytest regression test instead of the trace.")
 @derive_option("workload", WORKLOAD.adapt("It replaces the saved one.", section="Simulated runs"))
 @derive_option("into", INTO.adapt("It must be new.", section="Simulated runs"))
+@derive_option("consistency", CONSISTENCY.adapt("It is only for a run in real time.", section="Replay"))
 @_outputs
 @derive_option("verbose", VERBOSE.adapt(no_effect=_NO_REPORT), default=False)
 @derive_option("all_steps", ALL_STEPS.adapt(no_effect=_NO_REPORT), default=False)
@@ -100,13 +101,16 @@ def replay(
     """
     simulation_options = {name: options.pop(name) for name in ("command", "workload", "into")}
     verbose, all_steps = options.pop("verbose"), options.pop("all_steps")
+    levels = options.pop("consistency")
+    if levels and not (file.is_dir() and _is_recorded(file)):
+        raise click.UsageError("--consistency is only for the folder of a run in real time; leave it out")
     if file.is_dir() or any(simulation_options.values()):
         output_files = _outputs.pop_files(options, inputs=[file])
         if model or step or as_test or all_steps or output_files.keys() - {"html"}:
             raise click.UsageError(
                 "a simulated run takes only --workload, --into, --html, --verbose and -- COMMAND"
             )
-        ctx.exit(_replay_run(ctx, file, output_files, simulation_options, verbose=verbose))
+        ctx.exit(_replay_run(ctx, file, output_files, simulation_options, levels, verbose=verbose))
     if step and as_test:
         raise click.UsageError("--step and --as-test cannot be combined; choose one")
     saved = RESULT.read(file, {**SAVED_SHAPE, **_ORIGIN_SHAPE}, SAVE_AGAIN_HINT)
@@ -131,7 +135,13 @@ def replay(
 
 
 def _replay_run(
-    ctx: click.Context, folder: Path, output_files: dict[str, Path], options: dict[str, Any], *, verbose: bool
+    ctx: click.Context,
+    folder: Path,
+    output_files: dict[str, Path],
+    options: dict[str, Any],
+    levels: Sequence[str],
+    *,
+    verbose: bool,
 ) -> int:
     """Repeat the simulated or real run that is saved in a folder, and return the exit status."""
     if not (folder.is_dir() and _is_recorded(folder)):
@@ -139,10 +149,10 @@ def _replay_run(
     command = options["command"]
     if output_files or len(command) > 1 or not all(".py" in word for word in command):
         raise click.UsageError(
-            "a recorded run takes only --into, --workload, --verbose and -- ./FILE.py; "
+            "a recorded run takes only --into, --workload, --consistency, --verbose and -- ./FILE.py; "
             "for more, use `dscheck record --plan`"
         )
-    return _record_again(ctx, folder, verbose=verbose, **options)
+    return _record_again(ctx, folder, levels=levels, verbose=verbose, **options)
 
 
 def _is_recorded(folder: Path) -> bool:
@@ -162,6 +172,7 @@ def _record_again(
     workload: str | None,
     into: Path | None,
     *,
+    levels: Sequence[str],
     verbose: bool,
 ) -> int:
     """Record and check the plan of a real run, and return the exit status. `command` may name its system."""
@@ -172,6 +183,7 @@ def _record_again(
     system = keep_class_name(command[0], saved.system) if command else saved.system
     arguments = ["URL" if saved.has_url else system, "--plan", str(folder), "--verify"]
     arguments += ["--workload", workload] if workload else []
+    arguments += [word for level in levels for word in ("--consistency", level)]
     if saved.has_url or saved.commands:
         arguments += [word for name in saved.commands for word in ("--fault-command", name, "INJECT", "HEAL")]
         raise DscheckError(

@@ -217,8 +217,8 @@ class _Prover:
             self._prepare()
 
     def _audit_complete_search(self) -> bool:
-        """Return whether the base case alone is a proof: it is complete, and passes the audits."""
-        if self._base_stats is None or not self._base_stats.is_complete:
+        """Return whether the base case is a proof: it is complete, took a step, and passes the audits."""
+        if self._base_stats is None or not (self._base_stats.is_complete and self._base_stats.depth):
             return False
         self._audited = self._system.audit(_AUDIT_SAMPLE_SIZE, self._budget.seconds_left)
         depends_on_identity = self._system.identity_audit.find_dependent_method((), self._budget)
