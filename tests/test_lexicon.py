@@ -38,6 +38,7 @@ EXEMPT = {
     "histories/formats/columns/parsing/dates.py": 1,  # weekdays
     "histories/formats/columns/readers/json_rows.py": 6,  # the fields of other JSON formats
     "histories/formats/columns/readers/spans.py": 5,  # OpenTelemetry
+    "histories/formats/columns/status/advice.py": 1,  # the meanings in the option `outcomes`
     "histories/formats/columns/status/meanings.py": 1,  # the meanings in the option `outcomes`
     "histories/formats/columns/status/outcome_column.py": 2,  # dscheck's outcomes
     "histories/formats/columns/table.py": 1,  # former names

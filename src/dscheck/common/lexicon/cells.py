@@ -19,15 +19,20 @@ AMBIGUOUS_NULLS: Final = word_set(r"<nil> (nil) \N undefined none Null Nil NIL <
 NOT_AVAILABLE: Final = word_set("NaN nan <NA> NA")
 """Null in pandas and R."""
 BOOLEAN_SPELLINGS: Final = (("true", "false"), ("True", "False"), ("TRUE", "FALSE"))
+"""The pairs in which programs write Booleans."""
 ALL_BOOLEANS: Final = {word: word.lower() == "true" for words in BOOLEAN_SPELLINGS for word in words}
+"""The value of each of those spellings."""
 POSTGRES_BOOLEANS: Final = {"t": True, "f": False}
 """Booleans in PostgreSQL's output. They could also be real values."""
 
 # In lower case, for cells that hold no values
 
 TRUE_CELLS: Final = word_set("true t yes 1")
+"""A flag that is set."""
 FALSE_CELLS: Final = word_set("false f no 0")
+"""A flag that is not set."""
 FLAG_CELLS: Final = dict.fromkeys(FALSE_CELLS, False) | dict.fromkeys(TRUE_CELLS, True)
+"""The value of each spelling of a flag."""
 PLACEHOLDERS: Final = word_set("- n/a")
 """What logs write for a field that does not apply."""
 UNSET_CELLS: Final = word_set("0 -1 false")
@@ -35,3 +40,4 @@ UNSET_CELLS: Final = word_set("0 -1 false")
 NULL_PATTERN: Final = r"[<(]?(nil|null|none|nan|n/?a|undefined)[>)]?|\\n|-|\[\]|\{\}"
 """Matches the whole of any null, placeholder or empty collection."""
 LOG_LEVELS: Final = word_set("trace debug info notice warn warning error")
+"""The levels of a logger."""

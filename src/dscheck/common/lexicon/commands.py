@@ -26,6 +26,7 @@ RETURN_EVENTS: Final = (END_WORDS - {"done", "stop"}) | word_set(
 )
 """The words that mark a row as a return, without giving its outcome."""
 ARROW_EVENTS: Final = {"->": "call", "-->": "call", "<-": "return", "<--": "return"}
+"""The event that an arrow stands for."""
 RESULT_MARKS: Final = word_set("=> -> <- <-- returned")
 """In a line of text, what precedes a result."""
 REPLY_MARKS: Final = RESULT_MARKS | word_set("threw raised error:")
@@ -50,7 +51,7 @@ STEP_SYNONYMS: Final = {
     "a": "append",
     "del": "delete",
 }
-"""The kind of micro-operation that each name stands for inside a transaction."""
+"""The kind of step, such as a read ("r") or a write ("w"), that each name stands for inside a transaction."""
 
 # Functions
 
@@ -105,7 +106,9 @@ STORE_COMMANDS: Final = {
     "revoke": word_set("revoke leaserevoke"),
     "watch": word_set("watch watchevent"),
 }
+"""The commands for each function of a store."""
 STORE_FUNCTIONS: Final = {name: function for function, names in STORE_COMMANDS.items() for name in names}
+"""The function of each command."""
 CREATING_COMMANDS: Final = ("setnx", "putifabsent")
 """The commands that write only if the key is absent."""
 CREATING_VERBS: Final = word_set("add insert create")

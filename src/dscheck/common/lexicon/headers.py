@@ -23,7 +23,9 @@ POSSIBLE_KEY_WORDS: Final = KEY_WORDS | word_set(
 SCOPE_WORDS: Final = word_set("table bucket namespace ns keyspace tenant db database collection queue topic")
 """A namespace of keys."""
 TRANSACTION_ABBREVIATIONS: Final = word_set("tx txn trx xid txid")
+"""A transaction, in the usual short forms."""
 TRANSACTION_WORDS: Final = TRANSACTION_ABBREVIATIONS | word_set("xact trans transaction gtid uow")
+"""A transaction."""
 
 # Its arguments and results
 
@@ -52,9 +54,11 @@ PARAMETER_WORDS: Final = (
 )
 """Anything that changes what a call does: a condition, an amount or a lifetime."""
 VERSION_WORDS: Final = word_set("version ver revision rev etag generation lsn zxid fence fencing modified")
+"""A version."""
 SOFTWARE_WORDS: Final = word_set("http api app client server service sdk protocol tls schema build")
 """Beside one of these, a version is that of a program, and not of the data."""
 DIGEST_WORDS: Final = word_set("checksum crc hash digest md sha")
+"""A checksum."""
 PRESENCE_WORDS: Final = word_set("found exists present")
 """A flag that is true if a read found something."""
 BOOLEAN_RESULT_WORDS: Final = word_set("reply found acquired granted swapped applied")
@@ -79,8 +83,11 @@ PLACE_WORDS: Final = (
 # What was measured
 
 SIZE_WORDS: Final = word_set("bytes nbytes byte size sz length len kb")
+"""A size."""
 ATTEMPT_WORDS: Final = word_set("retry retries attempt attempts tries")
+"""A count of attempts."""
 MEASURE_WORDS: Final = SIZE_WORDS | ATTEMPT_WORDS | word_set("cpu mem memory redirects hops depth inflight")
+"""A size, a load or a count of attempts."""
 QUANTITY_WORDS: Final = (
     MEASURE_WORDS | DURATION_WORDS | word_set("rtt ttl ms us ns seconds port zip price amount")
 )
@@ -105,6 +112,7 @@ CONTEXT_FLAG_WORDS: Final = word_set(
 )
 """A flag that describes a call, and is not its outcome."""
 MESSAGE_WORDS: Final = word_set("message msg detail details description")
+"""A message."""
 FREE_TEXT_WORDS: Final = MESSAGE_WORDS | word_set("text note comment event template")
 """Any text for people to read."""
 FILLER_WORDS: Final = word_set("id ids name no num number count total in out is by enabled")

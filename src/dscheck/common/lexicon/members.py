@@ -24,7 +24,9 @@ CACHE_HIT_WORDS: Final = word_set("cache cached hit")
 WAIT_VERBS: Final = word_set("wait blocked queued")
 """These name a statistic of waiting only together with one of `STATISTIC_WORDS`, as in `wait_time`."""
 STATISTIC_WORDS: Final = word_set("count total time seconds ms ns duration max")
+"""A count, a sum or a maximum."""
 IN_PROGRESS_WORDS: Final = word_set("waiting waiters pending tasks flight inflight")
+"""A count of the calls in progress."""
 UNSAFE_DISCLAIMER: Final = re.compile(
     r"not thread.?safe|unsafe|caller must|must hold|not synchroni", re.IGNORECASE
 )

@@ -19,6 +19,7 @@ SUCCESS_WORDS: Final = word_set(
 )
 """A column in which true means success."""
 ERROR_WORDS: Final = word_set("error err errno exception failure")
+"""A column of errors."""
 TIMEOUT_WORDS: Final = word_set("timeout timedout timed")
 """A column in which true means that there was no reply."""
 FAILURE_WORDS: Final = (
@@ -28,6 +29,7 @@ FAILURE_WORDS: Final = (
 )
 """A column in which true means anything but success."""
 RETURN_CODE_WORDS: Final = word_set("rc retcode returncode exitcode sqlstate")
+"""A column of return codes."""
 CODE_WORDS: Final = RETURN_CODE_WORDS | word_set("grpc errno exit")
 """Any column of codes in which zero means success."""
 OUTCOME_WORDS: Final = RETURN_CODE_WORDS | word_set("outcome status verdict")
@@ -60,6 +62,7 @@ UNKNOWN_STATUSES: Final = word_set(
 NOT_FOUND_CODES: Final = word_set("404 410")
 """Nothing was found, in HTTP."""
 NOT_FOUND_STATUSES: Final = NOT_FOUND_CODES | word_set("not_found notfound absent")
+"""Nothing was found."""
 REJECTED_STATUSES: Final = word_set(
     "conflict already_exists failed_precondition precondition_failed failure not_stored ko"
 )

@@ -49,5 +49,6 @@ TTL_UNITS: Final = {
 """The unit that the last word in the header of a time to live implies. `ex` and `px` are options of Redis."""
 
 MONTHS: Final = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
+"""The months in a date."""
 UTC_NAMES: Final = ("Z", "z", "UTC", "GMT", "UT")
 """The names of UTC after a time of day."""

@@ -7,6 +7,7 @@ from typing import Any
 
 
 def word_set(text: str) -> frozenset[str]:
+    """Return a list of the lexicon, given its words with spaces between them."""
     return frozenset(text.split())
 
 
