@@ -60,7 +60,7 @@ def get_element(schema: Schema) -> Schema | None:
 
 
 def get_description(field: Schema) -> str:
-    return field.get("description") or resolve(field).get("description", "")
+    return str(field.get("description") or resolve(field).get("description", ""))
 
 
 def find_titled() -> dict[str, Schema]:
@@ -103,7 +103,7 @@ def _spell_type(field: Schema) -> str:
     if "enum" in schema:
         return ", ".join(f"`{value}`" for value in schema["enum"])
     if (element := get_element(schema)) is None:
-        return types[0] + mark
+        return f"{types[0]}{mark}"
     return (rf"\[{_spell_type(element)}\]" if "items" in schema else f"{{{_spell_type(element)}}}") + mark
 
 
