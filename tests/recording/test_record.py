@@ -191,7 +191,7 @@ def test_the_version_of_a_run_folder_is_checked(tmp_path: Path) -> None:
 def test_verdict_is_for_the_recorded_level(name: str, tmp_path: Path, require_steps) -> None:
     require_steps(1000)
     load = ("--workload", "write-skew", "--keys", 2, "--for", "0.01s", "--into", tmp_path / "run")
-    completed = dscheck("record", name, "--isolation", "repeatable-read", *load, "--verify")
+    completed = dscheck("record", name, "--isolation", "repeatable-read", *load, "--verify", "--verbose")
     assert completed.exit_code == 0
     assert "is snapshot-isolation" in completed.output
     assert "write skew" in completed.output
