@@ -39,6 +39,7 @@ def build(text: str) -> History:
         ("enqueue:1 enqueue:2 dequeue:1 dequeue:2 ack:77 ack:78", Verdict.HOLDS),
         ("enqueue:1 enqueue:2 dequeue:1 ack:71 dequeue:1 ack:72 dequeue:2 nack:73", Verdict.UNDECIDED),
         ("enqueue:1 enqueue:2 dequeue:1 ack: dequeue:1 ack: dequeue:2 nack: dequeue:", Verdict.UNDECIDED),
+        ("enqueue:1 enqueue:2 dequeue:1 dequeue:2 dequeue:1 ack: ack: nack: dequeue:", Verdict.UNDECIDED),
         ("enqueue:1 ack:1 dequeue:1 nack:1 dequeue:", Verdict.UNDECIDED),
         ("enqueue:1 enqueue:2 dequeue:2 ack:2 dequeue:", Verdict.VIOLATED),
         ("enqueue:1 dequeue:1 dequeue:1 ack:1 dequeue:5 ack:5", Verdict.VIOLATED),

@@ -167,7 +167,7 @@ class QueueChecker:
             else:
                 unsettled.append(take)
         if not unsettled:
-            return None
+            return self._doubt_nacks() if (named == NIL).any() else None
         reason = (
             f"the redelivery of {plural(len(unsettled), 'element')} was not tested: no ack names the result "
             f"of {cite(history, unsettled[-1])}"
@@ -175,6 +175,16 @@ class QueueChecker:
         return Doubt(
             reason, "dequeue until every element is acked, and record the element as the ack's argument"
         )
+
+    def _doubt_nacks(self) -> Doubt | None:
+        """Return a doubt if there is a nack: acks without an element do not show that its own returned."""
+        history = self._history
+        names = set(select_settlements(history.functions)) - set(select_acks(history.functions))
+        nacks = np.flatnonzero(history.calls(*names) & (history.outcome != FAIL))
+        if not len(nacks):
+            return None
+        reason = f"the redelivery after {cite(history, nacks[0])} was not tested: some ack names no element"
+        return Doubt(reason, "record the element as the argument of every ack")
 
     def _has_take_after_first_put(self, key: int, takes: Codes) -> bool:
         """Return whether a take succeeded after the first put.
