@@ -35,6 +35,8 @@ class Row(NamedTuple):
     initial: Any = None
     irrefutable: tuple[str, ...] = ()
     """The levels that hold only if a stronger one does, and are otherwise undecided."""
+    tested: dict[str, list[dict]] = {}  # noqa: RUF012
+    """By level, a correct history that replaces `correct`, which lacks the calls that test this level."""
 
 
 def call(process, function, argument=None, result=None, **fields):
@@ -285,10 +287,16 @@ def collection(put, take, *, delivers=True):
     if not delivers:
         return row
     loses = [*puts(1), *takes(1), *puts(2), *takes(None)]
+    acked = [*puts(1), *takes(1), call("a", "ack", 1)]
     return extend(
-        row._replace(lost=[*loses[:3], CRASH, final(loses[3])]),
-        {**each("at-least-once exactly-once", loses), "at-most-once": [*puts(1), *takes(1, 1)]},
-        each("at-least-once exactly-once", [*puts(1), *takes(1, None), *puts(2, 3)]),
+        row._replace(lost=[*loses[:3], CRASH, final(loses[3])], tested={"durable-acks": acked + takes(None)}),
+        {
+            **each("at-least-once exactly-once", loses),
+            "at-most-once": [*puts(1), *takes(1, 1)],
+            "durable-acks": acked + takes(1),
+        },
+        each("at-least-once exactly-once", [*puts(1), *takes(1, None), *puts(2, 3)])
+        | {"durable-acks": acked},
     )
 
 

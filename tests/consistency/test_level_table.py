@@ -66,6 +66,8 @@ def test_a_supported_level_passes_only_a_correct_history_that_tests_it(datatype,
         found = "undecided" if level in row.irrefutable else "violated"
         cases = {"correct": (correct, "holds"), "fault": (save(fault), found)}
         cases["blind"] = empty if level == "available" else blind, "undecided"  # any call could have failed
+        if level in row.tested:
+            cases["correct"] = save(row.tested[level]), "holds"
         if level in row.almost:
             cases["almost"] = save(row.almost[level]), "undecided"
         for name, (history, expected) in cases.items():

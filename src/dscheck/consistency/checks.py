@@ -23,7 +23,7 @@ from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.bank import BANK_LEVELS
 from dscheck.consistency.data_types.registry import get_data_type
-from dscheck.consistency.definitions.auxiliary_functions import select_settlements
+from dscheck.consistency.definitions.auxiliary_functions import select_acks, select_settlements
 from dscheck.consistency.definitions.implications import Implications, propagate_verdicts
 from dscheck.consistency.definitions.isolation_levels import LEVELS
 from dscheck.consistency.deliveries import check as deliveries
@@ -105,7 +105,11 @@ class HistoryChecks:
         if self.requested:
             return tuple(name for name, _ in self.requested)
         default, _ = self.choose_default_level()
-        violated = [result for result in results if result.verdict is Verdict.VIOLATED]
+        violated = [
+            result
+            for result in results
+            if result.verdict is Verdict.VIOLATED and result.level != deliveries.DURABLE_ACKS
+        ]
         if self._redelivers:
             violated = [
                 result for result in violated if any(one.name != DUPLICATE for one in result.anomalies)
@@ -174,6 +178,8 @@ class HistoryChecks:
 
     def _check_deliveries(self) -> list[LevelResult]:
         names = [name for name in deliveries.LEVELS if name in self._data_type.guarantees]
+        if not select_acks(self.history.functions) and "commit" not in self.history.functions:
+            names = [name for name in names if name != deliveries.DURABLE_ACKS]
         return self._check_or_abort(Family.DELIVERIES, names) if names else []
 
     def _refute_drained_queue(self) -> list[LevelResult]:
@@ -270,7 +276,7 @@ class HistoryChecks:
         if family is Family.OBJECTS and self._redelivers:
             raise DscheckError(
                 f"{self.history.name} has a queue with acks, which may redeliver its elements, so {names[0]} "
-                "does not apply: request at-least-once, at-most-once or exactly-once"
+                "does not apply: request at-least-once, durable-acks, at-most-once or exactly-once"
             )
         checks = FamilyChecks(self._interpretation, self._budget)
         used = checks.mark_used(family)

@@ -33,7 +33,12 @@ class LogType(DataType):
     specification = Log
     limiting_updates = ("send", "commit")
     default_level = "exactly-once"
-    guarantees = (*deliveries.LEVELS, *deliveries.ISOLATION, "lossless", "session-ordered")
+    guarantees = (
+        *(level for level in deliveries.LEVELS if level != deliveries.DURABLE_ACKS),
+        *deliveries.ISOLATION,
+        "lossless",
+        "session-ordered",
+    )
     final_read_level = "at-least-once"
     places_final_reads = False
     minimal_test = MinimalTest.READ_AFTER_WRITE

@@ -1,7 +1,10 @@
 """Delivery guarantees of queues and logs: detection of lost, duplicated and reordered messages.
 
     check           turns the findings of the two checkers into a result for each level
-    queues          the checker of queues
+    queues          the checker of queues, which uses:
+    queue_calls     indexes the puts and the takes
+    settlements     matches acks and nacks with the deliveries that they may settle
+    redeliveries    reports deliveries after a confirmed ack
     logs            the checker of logs, which uses all the other modules:
     records         extracts the sent and the polled records
     messages        groups them by partition and value

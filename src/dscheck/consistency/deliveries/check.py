@@ -3,6 +3,7 @@
     at-least-once  no acknowledged message is lost
     at-most-once   no message is received more often than it was sent
     exactly-once   both
+    durable-acks   what a consumer has acked or committed, with a confirmation, is not delivered again
     in-order       clients of a log agree on the order of its records
 
 For example, `enqueue(1), dequeue() -> 1, dequeue() -> 1` violates at-most-once, and so exactly-once.
@@ -29,7 +30,12 @@ from dscheck.consistency.level_result import (
 from dscheck.histories.history import FAIL, OK, History
 
 IMPLICATIONS: Final = {"exactly-once": ("at-least-once", "at-most-once")}
-QUEUE_LEVELS: Final = ("exactly-once", "at-least-once", "at-most-once")
+DURABLE_ACKS: Final = "durable-acks"
+"""It implies no other level, and none implies it: a log can be exactly-once although a group rewinds.
+
+Many clients get no confirmation of an ack, so it determines the verdict only if it is requested.
+"""
+QUEUE_LEVELS: Final = ("exactly-once", "at-least-once", "at-most-once", DURABLE_ACKS)
 """The levels of queues. They lack `in-order`, because linearizability checks the order of a queue."""
 LEVELS: Final = (*QUEUE_LEVELS, "in-order")
 """Strongest first."""
@@ -47,6 +53,8 @@ def check(
         anomalies=tuple(anomaly for result in findings.values() for anomaly in result.anomalies),
         inconclusive=next((result.inconclusive for result in findings.values() if result.inconclusive), None),
     )
+    if DURABLE_ACKS in levels and isinstance(checker, QueueChecker):
+        findings[DURABLE_ACKS] = checker.find_forgotten_acks()
     warnings: tuple[str, ...] = ()
     if checker.is_vacuous and list(levels) != ["in-order"]:
         warnings = ("no message was received, so delivery was not tested",)
@@ -91,7 +99,7 @@ def check(
 
 def _explain_untested(history: History, checker: QueueChecker | LogChecker, level: str) -> str:
     """Return why the history cannot violate a level; empty if it can."""
-    if level == "in-order" and isinstance(checker, LogChecker):
+    if level in ("in-order", DURABLE_ACKS):
         return checker.explain_untested(level)
     sends = history.calls(checker.put) if isinstance(checker, QueueChecker) else history.calls("send", "txn")
     is_acknowledged = bool(history.metadata.initial) or (history.outcome[sends] == OK).any()

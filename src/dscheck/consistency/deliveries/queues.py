@@ -23,6 +23,9 @@ import numpy as np
 from dscheck.common.account import Doubt
 from dscheck.common.formatting import format_times, plural
 from dscheck.consistency.definitions.auxiliary_functions import select_acks, select_settlements
+from dscheck.consistency.deliveries.queue_calls import QueueCalls
+from dscheck.consistency.deliveries.redeliveries import find_forgotten_acks
+from dscheck.consistency.deliveries.settlements import find_windows
 from dscheck.consistency.interpretation.initial_puts import add_initial_puts
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.operation_formatting import cite, explain_look_alike, format_value
@@ -48,6 +51,7 @@ class _Leftover(NamedTuple):
 class QueueChecker:
     def __init__(self, history: History, put: str, take: str, *, is_drained: bool) -> None:
         """`put` and `take` are names of functions. With `is_drained`, whatever is left was lost."""
+        self._calls = QueueCalls(history, put, take)
         self._recorded_rows = len(history)
         """The number of rows in the input.
 
@@ -223,6 +227,19 @@ class QueueChecker:
             return int(marked[history.invoked[marked].argmax()])
         last = int(empty[history.invoked[empty].argmax()])
         return None if (history.invoked[np.setdiff1d(takes, empty)] > history.returned[last]).any() else last
+
+    def find_forgotten_acks(self) -> Finding:
+        return find_forgotten_acks(self._calls, find_windows(self._calls))
+
+    def explain_untested(self, level: str) -> str:
+        """Return why `durable-acks` cannot be violated; empty if it can."""
+        calls, history = self._calls, self._calls.history
+        acks = np.flatnonzero(history.calls(*select_acks(history.functions)) & (history.outcome == OK))
+        if not len(acks) or self.is_vacuous:
+            return "no ack of a message was confirmed"
+        takes = calls.takes[history.outcome[calls.takes] == OK]
+        is_tested = history.invoked[takes].max() > history.invoked[acks].min() or not history.ordered_in_time
+        return "" if is_tested else "no dequeue followed a confirmed ack"
 
     def find_duplicates(self) -> Finding:
         """Find elements that were removed more often than they were added.
