@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 
+import dscheck
 from dscheck import explore, models
 from dscheck.checker.catalogue import model_class
 
@@ -16,11 +18,9 @@ def write(release):
         for name in models.names():
             for mutant in model_class(name).mutants:
                 saved = explore(mutant(**mutant.caught.params)).to_json()
-                saved["model"]["file"] = saved["model"]["module"].replace(".", "/") + ".py"
-                for checked in saved["covered"]["promises"]:
-                    checked["file"] = saved["model"]["file"]
                 if saved["trace"] is not None:  # an unreached goal has none
-                    archive.writestr(ZipInfo(f"{name}:{mutant.__name__}"), json.dumps(saved), ZIP_DEFLATED)
+                    text = json.dumps(saved).replace(f"{Path(dscheck.__file__).parents[1]}/", "")
+                    archive.writestr(ZipInfo(f"{name}:{mutant.__name__}"), text, ZIP_DEFLATED)
 
 
 def list_names(release):

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
+import sys
 from contextlib import chdir
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -42,7 +44,7 @@ _COMMANDS = [
     "explore {inputs}/variants.py:CountsCampaigns --nodes 2 --states 500 --every 0.000001 "
     "--checkpoint checkpoint-variant",
     "explore {inputs}/variants.py:ProcessesDuplicates --json result-variant.json",
-    "sweep ./lamp.py:Lamp --most 3,4 --into sweep",
+    "sweep ./lamp.py:Lamp --most 3,4 --into sweep --json table.json",
     "record sqlite --for 0.2 --rate 50 --clients 2 --into run --verify",
     "stats history-register.jsonl --json statistics.json",
     "matrix sqlite --times 1 --isolation deferred --json matrix.json",
@@ -52,6 +54,8 @@ _COMMANDS = [
     "-- sh {inputs}/counter_node.sh",
     "record sqlite --for 1 --rate 10 --clients 2 --fault-command idle true true --fault-duration 0.05 "
     "--into run-faults",
+    "record {inputs}/register_system.py --simulate --fault power --for 1s --runs 5 --workers 1 "
+    "--into simulated-servers",
     *(
         f"explore {{inputs}}/containers.py:{search} --every 0.000001 "
         f"--checkpoint checkpoint-containers-{name}"
@@ -62,6 +66,7 @@ _COMMANDS = [
             "messages": "Gossip --states 400",
             "messages-direct": "Gossip --states 400 --direct on",
             "symmetry": "Gossip --symmetry on",
+            "order-and-sharing": "Cache --states 300",
         }.items()
     ),
 ]
@@ -79,11 +84,14 @@ def write(folder: Path) -> None:
             done = run(*(word.format(inputs=INPUTS) for word in command.split()))
             if done.exit_code not in (0, 1, 3) and "Raises" not in command:
                 print(f"exit code {done.exit_code}: {command}")
-    for name in ("variants.py", "containers.py"):  # only now: a sweep depends on the files beside its model
+    # These are copied only now, since a sweep depends on the files beside its model.
+    for name in ("variants.py", "containers.py", "register_system.py"):
         shutil.copy(INPUTS / name, folder)
     shutil.rmtree(folder / "__pycache__", ignore_errors=True)
     for file in (*folder.rglob("*.json"), *folder.rglob("*.html")):
         text = file.read_text("utf-8").replace(f"{Path(dscheck.__file__).parents[1]}/", "")
+        text = text.replace(json.dumps(sys.prefix), '"venv"')
+        text = re.sub(r"/\S*…\S*/(?=lamp_adapter)", "", text)  # a long command is shortened
         file.write_text(
             text.replace(f"{INPUTS}/", "").replace(f"{folder}/", "").replace(str(folder), "."), "utf-8"
         )
@@ -125,11 +133,13 @@ def answer(path: Path) -> Any:
                 table = _json("sweep", "./lamp.py:Lamp", "--most", "3,4", "--into", "sweep")
                 stored = [json.loads(file.read_bytes()) for file in path.iterdir()]
                 return [[one["result"]["verdict"], one["result"] in stored] for one in table["searches"]]
+            case "simulated" if "servers" in path.name:
+                return {"exit_code": run("replay", path.name).exit_code}
             case "simulated":
                 node = "counter_node.sh" if "power" in path.name else "echo_node.sh"
                 done = run("replay", path.name, "--", "sh", INPUTS / node)
                 return {"exit_code": done.exit_code}
-            case "mutation" | "validation" | "statistics" | "matrix" | "conformance" | "simulation":
+            case "mutation" | "validation" | "statistics" | "matrix" | "conformance" | "simulation" | "table":
                 # Nothing reads these, but their command may replace them.
                 shutil.copy(path.with_name("history-register.jsonl"), ".")
                 command = next(command for command in _COMMANDS if path.name in command.split())
@@ -142,6 +152,8 @@ def answer(path: Path) -> Any:
 
 
 def _choose_model_file(name: str) -> str:
+    if "servers" in name:
+        return "register_system.py"
     if "containers" in name:
         return "containers.py"
     return "variants.py" if "variant" in name else "lamp.py"

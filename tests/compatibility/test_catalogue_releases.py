@@ -16,7 +16,7 @@ from dscheck.checker.notation.revisions import find_revision
 from dscheck.models import at_revision
 
 RELEASES = Path(__file__).with_name("releases")
-LATEST_REVISION = {"998f328": 1, "f25ede26": 2, "ec7474ab": 2, "fc367ae2": 2}
+LATEST_REVISION = {"998f328": 1, "f25ede26": 2, "ec7474ab": 2, "fc367ae2": 2, "fdc8d38d": 2}
 RECORDS = {release: subclasses.read(RELEASES / release) for release in LATEST_REVISION}
 
 
@@ -30,6 +30,7 @@ def as_released(model, release):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @each(checkpoints.list_names)
 def test_a_checkpoint_resumes_with_the_result_of_a_new_search(release, name, tmp_path):
     folder = checkpoints.extract(RELEASES / release, name, tmp_path)
@@ -50,7 +51,7 @@ def test_a_checkpoint_with_blind_updates_resumes_twice(tmp_path):
     assert explore("lamport_mutex", checkpoint=folder).levels == explore("lamport_mutex").levels
 
 
-@pytest.mark.sampled(303)
+@pytest.mark.sampled(404, ci=2)
 @each(counterexamples.list_names)
 def test_a_counterexample_replays_step_by_step(release, name):
     saved = counterexamples.read(RELEASES / release, name)

@@ -22,6 +22,8 @@ from search.test_disk import search_on_disk
 
 RELEASES = Path(__file__).with_name("releases")
 FILES = RELEASES / "fc367ae2" / "files"
+EARLIER = [RELEASES / name for name in ("2658974", "998f328", "ec7474ab", "f25ede26", "fc367ae2")]
+"""The releases whose journals may not replay, because they numbered values in another way."""
 REPEATED = "is repeated from the start"
 
 
@@ -30,7 +32,7 @@ def read_answer(path: Path) -> Any:
 
 
 def list_folders(pattern: str) -> Iterator[Any]:
-    for folder in sorted(RELEASES.glob(pattern)):
+    for folder in sorted(folder for release in EARLIER for folder in release.glob(pattern)):
         yield pytest.param(folder, id=f"{folder.parents[1].name}-{folder.name}")
 
 
@@ -47,7 +49,7 @@ def no_old_journal_replays(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("folder", list(list_folders("*/files/checkpoint-containers-*")))
+@pytest.mark.parametrize("folder", list(list_folders("files/checkpoint-containers-*")))
 def test_another_numbering_gives_the_same_counts(
     folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -67,7 +69,7 @@ def test_another_numbering_gives_the_same_counts(
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_old_journal_replays")
-@pytest.mark.parametrize("folder", list(list_folders("*/files/checkpoint-*")))
+@pytest.mark.parametrize("folder", list(list_folders("files/checkpoint-*")))
 def test_a_repeated_search_gives_the_answer_of_the_release(
     folder: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -81,9 +83,10 @@ def test_a_repeated_search_gives_the_answer_of_the_release(
 @pytest.mark.parametrize(
     ("release", "name"),
     [
-        (archive.parent.name, name)
-        for archive in sorted(RELEASES.glob(f"*/{catalogue_checkpoints.ARCHIVE}"))
-        for name in catalogue_checkpoints.list_names(archive.parent)
+        (release.name, name)
+        for release in EARLIER
+        if (release / catalogue_checkpoints.ARCHIVE).exists()
+        for name in catalogue_checkpoints.list_names(release)
     ],
 )
 def test_the_counts_of_a_catalogue_model_are_confirmed(release: str, name: str, tmp_path: Path) -> None:

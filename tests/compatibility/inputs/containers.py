@@ -69,3 +69,30 @@ class Gossip(Model):
     @always
     def senders_have_entries(self, r: Replica) -> bool:
         return bool(r.entries) or not r.has_sent
+
+
+class Cache(Model):
+    """Depends on the order of keys, and changes a list that two variables share."""
+
+    entries: dict[str, list[int]] = var({})
+    newest: list[int] = var([])
+
+    @action
+    def insert(self) -> None:
+        key = choose(["a", "b", "c"])
+        require(key not in self.entries)
+        self.newest = self.entries[key] = []
+
+    @action
+    def touch(self) -> None:
+        require(len(self.newest) < 2)
+        self.newest.append(len(self.entries))
+
+    @action
+    def evict(self) -> None:
+        require(len(self.entries) > 1)
+        del self.entries[next(iter(self.entries))]
+
+    @always
+    def entries_are_short(self) -> bool:
+        return all(len(entry) <= 2 for entry in self.entries.values())
