@@ -91,6 +91,21 @@ EXISTENCE_METHODS: Final = {"PUT": "add", "DELETE": "remove", "HEAD": "contains"
 Such a log shows no content, but only which objects exist.
 """
 
+# Commands that neither add, deliver nor remove data; the names are in lower case and without separators
+
+ACK_COMMANDS: Final = word_set("ack acknowledge basicack")
+"""With these a consumer settles a delivered message, which the queue would otherwise deliver again."""
+NACK_COMMANDS: Final = word_set("nack basicnack basicreject")
+"""With these it gives a delivered message back."""
+SETTLING_COMMANDS: Final = ACK_COMMANDS | NACK_COMMANDS
+"""The acks and nacks."""
+AUXILIARY_COMMANDS: Final = SETTLING_COMMANDS | word_set(
+    "commit assign subscribe unsubscribe seek crash debugtopicpartitions peek size length stats connect "
+    "disconnect reconnect ping heartbeat sleep noop wait await health healthcheck status compact vacuum "
+    "analyze checkpoint snapshot backup gc sync fsync"
+)
+"""All commands that the checker accepts beside the functions of a data type."""
+
 # Key-value stores; the names are in lower case and without separators, so `GetObject` is "getobject"
 
 STORE_COMMANDS: Final = {

@@ -18,6 +18,7 @@ from dscheck.common.formatting import with_article
 from dscheck.common.lexicon.commands import (
     EXISTENCE_METHODS,
     FUNCTION_BY_VERB,
+    SETTLING_COMMANDS,
     TRANSACTION_VERBS,
 )
 from dscheck.common.lexicon.headers import RANGE_WORDS
@@ -27,7 +28,7 @@ from dscheck.histories.mappings.draft.sample import MAX_NAME_CHARS, Field
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.histories.vocabulary import current_vocabulary
 from dscheck.specifications.catalogue import DETECTION_ORDER
-from dscheck.specifications.functions import ArgumentKind, Effect, Function
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, simplify_name
 from dscheck.specifications.meanings import (
     declared_functions,
     fit_one_type,
@@ -74,7 +75,7 @@ def name_functions(guesses: Guesses, field: Field) -> None:
 def _add_unknown_texts(guesses: Guesses, field: Field, texts: list[str], names: dict[str, str]) -> None:
     """Add each unknown text to `names` whose records fill all fields that known functions always fill.
 
-    That leaves out records such as a start-up message.
+    That leaves out records such as a start-up message. The acks and nacks of a queue are no unknown texts.
     """
     known_rows = [row for row, text in enumerate(field.texts) if text in names]
     usual_fields = [
@@ -82,11 +83,18 @@ def _add_unknown_texts(guesses: Guesses, field: Field, texts: list[str], names: 
         for other in guesses.sample.fields
         if other.share_filled(known_rows) == 1 and not other.overlaps(field)
     ]
+    is_queue = bool(names) and len(match_functions(names.values(), "queue")) == len(names)
     for text in texts:
         rows = [row for row, other in enumerate(field.texts) if other == text]
-        if text not in names and all(usual.share_filled(rows) == 1 for usual in usual_fields):
+        if text not in names and is_queue and is_settling(text):
+            names[text] = text.lower()
+        elif text not in names and all(usual.share_filled(rows) == 1 for usual in usual_fields):
             names[text] = text
             guesses.questions.append(f"Which function is {text[:60]!r}? Name it in FUNCTIONS.")
+
+
+def is_settling(name: str) -> bool:
+    return simplify_name(name) in SETTLING_COMMANDS
 
 
 def _rename_to_one_type(guesses: Guesses, names: dict[str, str]) -> dict[str, str]:
@@ -211,7 +219,7 @@ def _list_choices(names: dict[str, str], datatype: str | None) -> dict[str, str]
     return {
         text: comment
         for text, name in names.items()
-        if matched and (name not in matched or has_two_meanings(text, names))
+        if matched and not is_settling(name) and (name not in matched or has_two_meanings(text, names))
     }
 
 

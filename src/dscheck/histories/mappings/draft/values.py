@@ -32,6 +32,7 @@ from dscheck.common.lexicon.headers import (
     VALUE_WORDS,
 )
 from dscheck.histories.formats.columns.status.meanings import is_timeout_error
+from dscheck.histories.mappings.draft.function_names import is_settling
 from dscheck.histories.mappings.draft.guesses import Guesses, Source
 from dscheck.histories.mappings.draft.outcomes import is_unsuccessful
 from dscheck.histories.mappings.draft.sample import URL, Field, determines, split_list
@@ -165,6 +166,11 @@ def _guess_arguments_and_results(operations: _Operations) -> None:
             guesses.arguments[name] = written
     for name, function in guesses.meanings.items():
         _guess_own_values(operations, name, function)
+    # An ack names its message in the field of the elements, if at all.
+    for name, call, _ in guesses.iter_operations():
+        fields = (field for field in (written, read) if field is not None and field.texts[call])
+        if is_settling(name) and (field := next(fields, None)):
+            guesses.arguments.setdefault(name, field)
 
 
 def _check_count(operations: _Operations, count: Field) -> None:

@@ -22,7 +22,7 @@ import numpy as np
 
 from dscheck.common.formatting import join_with_and
 from dscheck.common.lexicon.cells import FLAG_CELLS
-from dscheck.common.lexicon.commands import STORE_FUNCTIONS, TRANSACTION_MARKERS
+from dscheck.common.lexicon.commands import AUXILIARY_COMMANDS, STORE_FUNCTIONS, TRANSACTION_MARKERS
 from dscheck.common.lexicon.headers import ATTRIBUTE_WORDS, POSSIBLE_KEY_WORDS, SCOPE_WORDS, TRANSACTION_WORDS
 from dscheck.common.lexicon.words import normalise_name
 from dscheck.histories.errors import HistoryError
@@ -97,14 +97,15 @@ def iter_function_questions(table: Table) -> Iterator[HistoryError]:
     """Yield a question about the functions that no built-in data type has.
 
     The commands of stores such as etcd, and markers such as `begin` and `commit`, have other readers and get
-    no question.
+    no question. Nor do those that the checker accepts beside a type's functions, such as `ack`.
     """
     if not table.has("function") or has_own_functions.get() is not False:
         return
+    known = AUXILIARY_COMMANDS.union(STORE_FUNCTIONS)
     unknown = [
         name
         for name in table.calls.names.distinct
-        if name and not possible_meanings(name) and normalise_name(name) not in STORE_FUNCTIONS
+        if name and not possible_meanings(name) and normalise_name(name) not in known
     ]
     if 0 < len(unknown) <= _MAX_RENAMED and not set(unknown) & TRANSACTION_MARKERS.keys():
         pairs = ",".join(f"{name}=..." for name in unknown)
