@@ -77,6 +77,7 @@ PARTS: Final = {
     "naive": Part("naive --runs 1"),
     "symbolic": Part(f"symbolic --runs 1 {_only(*_SYMBOLIC_MODELS)} {_BOTH_ENGINES}"),
     "porcupine": Part("verify.whole_commands --runs 3", "go"),
+    "general-search": Part("verify.general", "go"),
     "porcupine-stores": Part("versioned_kv --up-to 20000", "go"),
     "checks": Part(f"verify --logs {{logs}} {_only(*_CHECKS)}", "go"),
     "spin": Part(f"explore --one-thread {_only(*_SPACES)}", "spin cc cargo"),

@@ -42,6 +42,8 @@ class Cost:
     """The one-minute load average at the start."""
     floor: int
     """The parent's peak memory, below which `peak` is not meaningful."""
+    exit_code: int
+    """Negative for the signal that ended the process."""
 
 
 def describe_machine() -> dict[str, Any]:
@@ -100,5 +102,5 @@ def measure(command: Sequence[str], exit_codes: Sequence[int] = (0,)) -> tuple[s
     if process.returncode not in exit_codes:
         raise BenchmarkError(f"{' '.join(command)}: exit code {process.returncode}\n{printed[-2000:]}")
     floor = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    cost = Cost(usage.ru_utime + usage.ru_stime, wall, usage.ru_maxrss * _RSS_UNIT, load, floor * _RSS_UNIT)
-    return printed, cost
+    cpu, peak = usage.ru_utime + usage.ru_stime, usage.ru_maxrss * _RSS_UNIT
+    return printed, Cost(cpu, wall, peak, load, floor * _RSS_UNIT, process.returncode)

@@ -4,6 +4,7 @@
 //	porcupine etcd FILE...  logs of jepsen.util, one history each; the median and the sum over the files
 //	porcupine kv FILE...    logs of a key-value store, as in its repository
 //	porcupine versioned FILE  a history of benchmarks.versioned_kv without versions
+//	porcupine general TYPE FILE  a history of benchmarks.verify.general; prints only Ok or Illegal
 package main
 
 import (
@@ -193,8 +194,12 @@ func spent() float64 {
 }
 
 func main() {
-	if len(os.Args) < 3 {
-		fmt.Fprintln(os.Stderr, "usage: porcupine rows|etcd|kv|versioned FILE...")
+	if len(os.Args) == 4 && os.Args[1] == "general" {
+		fmt.Println(checkGeneral(os.Args[2], os.Args[3]))
+		return
+	}
+	if len(os.Args) < 3 || os.Args[1] == "general" {
+		fmt.Fprintln(os.Stderr, "usage: porcupine rows|etcd|kv|versioned FILE..., or porcupine general TYPE FILE")
 		os.Exit(2)
 	}
 	times, cpu := []float64{}, 0.0
