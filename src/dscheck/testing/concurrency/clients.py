@@ -77,6 +77,19 @@ class CallOutcome(NamedTuple):
     text: str
 
 
+class ArgumentCopies:
+    """One run's copies of the arguments of some classes, so that changes to them reach no later run."""
+
+    def __init__(self, classes: Sequence[Any]) -> None:
+        self._classes, self._memo = tuple(classes), dict[int, Any]()
+
+    def get(self, argument: Any) -> Any:
+        if is_among(type(argument), self._classes):
+            with contextlib.suppress(Exception):  # it may hold a lock, which cannot be copied
+                return run_traced(None, deepcopy, argument, self._memo)
+        return argument
+
+
 class Client:
     """The state of one client. Its coroutines suspend only if the client is a task.
 
@@ -90,6 +103,7 @@ class Client:
     def __init__(
         self,
         instance: Any,
+        copies: ArgumentCopies,
         *,
         loop: ScheduledLoop | None,
         loop_members: Container[str] | None,
@@ -99,6 +113,7 @@ class Client:
         self.thread = ScheduledThread.running[get_ident()]
         self._instance, self._loop, self._loop_members = instance, loop, loop_members
         self._enters_contexts, self._keeps_results = enters_contexts, keeps_results
+        self._copies = copies
         self.uncompared: set[str] = set()
         self.ids: set[str] = set()
         self._last_result: Any = LAST
@@ -250,7 +265,9 @@ class Client:
         """Return the value to pass. A container is copied, because the object may keep and change it."""
         if argument is LAST:
             return self._last_result
-        return run_traced(None, deepcopy, argument) if is_among(type(argument), _COPIED) else argument
+        if is_among(type(argument), _COPIED):
+            return run_traced(None, deepcopy, argument)
+        return self._copies.get(argument)
 
     def _should_enter(self, result: Any) -> bool:
         cls = type(result)

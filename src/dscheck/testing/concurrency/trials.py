@@ -68,7 +68,7 @@ from dscheck.testing.concurrency.scheduling.watchdog import watch_runs
 from dscheck.testing.concurrency.search.enumeration import PairSearch
 from dscheck.testing.concurrency.search.findings import Finding, Findings, ProgramFailed, SearchEnded
 from dscheck.testing.concurrency.search.program_check import ProgramChecker
-from dscheck.testing.concurrency.search.programs import CallStrategies, build_program_strategy
+from dscheck.testing.concurrency.search.programs import CallStrategies, NeverReturned, build_program_strategy
 from dscheck.testing.concurrency.search.statistics import Coverage
 
 Test = Callable[..., Any]
@@ -248,6 +248,10 @@ class _TestRunner:
                 self._run_stages(phases, examples)
             except NeedsLoop as signal:
                 self._subject.loop_members.add(signal.args[0])
+                continue
+            except NeverReturned as signal:
+                self._calls = CallStrategies(self._members, self._options["arguments"], signal.args[0])
+                self._subject.copied_types = self._calls.never_returned
                 continue
             except VariationsFound as signal:
                 self._subject.variations |= signal.args[0]

@@ -28,7 +28,7 @@ from itertools import count
 from typing import Any
 
 from dscheck.common.errors import DscheckError
-from dscheck.testing.concurrency.clients import Client, SetupBlockedError, resolve
+from dscheck.testing.concurrency.clients import ArgumentCopies, Client, SetupBlockedError, resolve
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.operations import (
     CallRecord,
@@ -101,6 +101,7 @@ class ProgramRun:
         self._loop = ScheduledLoop(self.scheduler) if subject.has_loop else None
         self._events = count()
         """The logical clock, which counts invocations, completions and early timeouts."""
+        self._copies = ArgumentCopies(subject.copied_types)
         self._tasks: list[asyncio.Task[Any]] = []
         """Strong references, because asyncio holds tasks only weakly."""
         self._calling_tasks: dict[int, asyncio.Task[Any]] = {}
@@ -141,7 +142,12 @@ class ProgramRun:
         """Make the calls that precede the clients', where the factory ran: in the test's thread or a task."""
         enters = self._subject.enters_contexts
         client = Client(
-            self.instance, loop=None, loop_members=None, enters_contexts=enters, keeps_results=False
+            self.instance,
+            self._copies,
+            loop=None,
+            loop_members=None,
+            enters_contexts=enters,
+            keeps_results=False,
         )
         self._subject.work.add_setup(len(calls), has_loop=bool(self._loop))
         try:
@@ -256,6 +262,7 @@ class ProgramRun:
         subject = self._subject
         return Client(
             self.instance,
+            self._copies,
             loop=self._loop,
             loop_members=None if subject.are_tasks else subject.loop_members,
             enters_contexts=subject.enters_contexts,

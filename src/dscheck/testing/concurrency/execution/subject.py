@@ -44,6 +44,8 @@ class Subject:
     may_cancel: bool = False
     may_time_out_early: bool = False
     enters_contexts: bool = True
+    copied_types: Sequence[Any] = ()
+    """The classes of the arguments that each run copies."""
     timer_limit: int = TIMER_LIMIT
 
     # -- what is compared

@@ -70,6 +70,7 @@ class PairSearch:
     ) -> None:
         calls = [call for name in members for call in strategies.list_examples(name)]
         self._work, self._checker, self._members = subject.work, checker, members
+        self._strategies = strategies
         self._prober = Prober(subject, checker, calls, max_calls)
         self._explorer = Explorer(subject, checker, self._prober, strategies)
         self._racer = Racer(
@@ -123,6 +124,7 @@ class PairSearch:
         kinds = self._list_kinds()
         while True:
             yield from self._explorer.run(Budget(self._work, seconds))
+            self._strategies.require_results(self._checker.statistics.producers)
             groups = self._group_new_cases()
             for kind, group in product(kinds, groups):
                 self._add_stream(kind.check, kind.weight, self._spread(kind.check, group, kind.cases))

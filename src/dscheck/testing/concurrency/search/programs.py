@@ -16,9 +16,20 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from collections.abc import Awaitable, Callable, Collection, Coroutine, Hashable, Iterable, Mapping, Sequence
+from collections.abc import (
+    Awaitable,
+    Callable,
+    Collection,
+    Container,
+    Coroutine,
+    Hashable,
+    Iterable,
+    Mapping,
+    Sequence,
+)
 from contextlib import suppress
 from dataclasses import is_dataclass
+from enum import Enum
 from functools import partial
 from itertools import product
 from types import NoneType, SimpleNamespace, UnionType
@@ -28,6 +39,7 @@ from hypothesis import HealthCheck, Phase, Verbosity, given, reject, settings
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
+from dscheck.common.errors import ControlFlow
 from dscheck.testing.concurrency.objects.members import Member
 from dscheck.testing.concurrency.objects.operations import LAST, Keywords, MethodCall
 
@@ -76,6 +88,9 @@ class Raises:
         await asyncio.sleep(0)
         raise ConnectionError
 
+
+_ChooseSource = Callable[[Any], SearchStrategy[Any] | None]
+"""Returns the strategy for a type that the object's methods return, and None for any other."""
 
 _SMALL_DOMAINS: Final[dict[Any, SearchStrategy[Any]]] = {
     int: st.integers(0, 2),
@@ -134,21 +149,41 @@ def build_program_strategy(
     return build(calls_by_member) | few.flatmap(build)
 
 
-class CallStrategies:
-    """The strategies for the calls of an object's members. `arguments` is the test's option."""
+class NeverReturned(ControlFlow):
+    """Restarts the test, because no run has returned the types in the argument, which some methods take."""
 
-    def __init__(self, members: Mapping[str, Member], arguments: Mapping[str, SearchStrategy[Any]]) -> None:
+
+class CallStrategies:
+    """The strategies for the calls of an object's members.
+
+    Args:
+        arguments: The test's option.
+        never_returned: The types that are built as arguments, although a method declares them as its result.
+    """
+
+    def __init__(
+        self,
+        members: Mapping[str, Member],
+        arguments: Mapping[str, SearchStrategy[Any]],
+        never_returned: Sequence[Any] = (),
+    ) -> None:
         self.by_member: dict[str, SearchStrategy[MethodCall]] = {}
         self.examples: dict[str, list[MethodCall]] = {}
         """A few calls of each member, with colliding arguments. The first is the simplest."""
         self.skipped: dict[str, str] = {}
-        result_types = [_find_result_type(member.function) for member in members.values()]
+        self.never_returned = never_returned
+        declared = {name: _find_result_type(member.function) for name, member in members.items()}
+        self._result_types = {
+            name: cls for name, cls in declared.items() if cls not in (None, *never_returned)
+        }
+        self._taken_types: list[Any] = []
+        """The types whose only value as an argument is `LAST`."""
         values_by_strategy = dict(_ORDERED_VALUES)
         self._values: dict[str, list[list[Any]]] = {}
         """By member, a list of values for each argument. The examples use the first two of each list."""
         for name, member in members.items():
             try:
-                parts = _build_call_strategies(member.function, arguments, result_types)
+                parts = _build_call_strategies(member.function, arguments, self._choose_source)
                 values_by_strategy |= {
                     part: _find_values(part) for part in parts if part not in values_by_strategy
                 }
@@ -158,6 +193,30 @@ class CallStrategies:
             except Exception as error:  # also from the constructor of an argument
                 reason = str(error).partition("\n")[0][:120]
                 self.skipped[name] = f"its arguments cannot be generated: {reason}"
+
+    def _choose_source(self, annotation: Any) -> SearchStrategy[Any] | None:
+        """Return the strategy for a type that some method returns; None for any other type.
+
+        A resource must come from the object, as in `release(c: Connection)` beside `acquire() -> Connection`.
+        So the argument is `LAST`, the client's last result. A value type is also built.
+        """
+        if annotation not in self._result_types.values():
+            return None
+        if not _is_value_type(annotation):
+            self._taken_types.append(annotation)
+        elif _can_build(annotation):
+            return _build_value_strategy(annotation) | st.just(LAST)
+        return st.just(LAST)
+
+    def require_results(self, producers: Container[str]) -> None:
+        """Raise NeverReturned if an argument needs a result that no call has given.
+
+        That is so for `store(p: Parcel)` beside `top() -> Parcel | None`. `producers` are the members that
+        have returned an object.
+        """
+        returned = [cls for name, cls in self._result_types.items() if name in producers]
+        if missing := [cls for cls in self._taken_types if cls not in returned and _can_build(cls)]:
+            raise NeverReturned([*self.never_returned, *missing])
 
     def skip(self, name: str, reason: str) -> None:
         del self.by_member[name]
@@ -216,7 +275,7 @@ def _find_values(strategy: SearchStrategy[Any]) -> list[Any]:
 
 
 def _build_call_strategies(
-    function: Any, arguments: Mapping[str, SearchStrategy[Any]], result_types: list[Any]
+    function: Any, arguments: Mapping[str, SearchStrategy[Any]], choose_source: _ChooseSource
 ) -> list[SearchStrategy[Any]]:
     """Return a strategy for each argument of a method. An attribute, whose `function` is None, has none.
 
@@ -225,7 +284,7 @@ def _build_call_strategies(
     strategy for each of the three, and that of `default` always gives None. Keyword-only arguments are
     collected in one last item, a `Keywords` dict.
 
-    `result_types` has the types that the object's methods return.
+    A method whose only parameter is an annotated `*items` gets one item.
     """
     if function is None:
         return []
@@ -233,17 +292,21 @@ def _build_call_strategies(
     parts: list[SearchStrategy[Any]] = []
     optional: list[SearchStrategy[Any]] = []
     keywords: dict[str, SearchStrategy[Any]] = {}
-    for parameter in _list_parameters(function):
+    parameters = _list_parameters(function)
+    for parameter in parameters:
+        is_needed = len(parameters) == 1 and hints.get(parameter.name, Any) not in (Any, object)
         if parameter.name in arguments:
             strategy = arguments[parameter.name]
         elif parameter.default is not parameter.empty:
             optional.append(st.just(parameter.default))  # passed only if a later argument is
             continue
-        elif parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
+        elif parameter.kind is parameter.VAR_KEYWORD or (
+            parameter.kind is parameter.VAR_POSITIONAL and not is_needed
+        ):
             continue
         else:
             guess = Callable if parameter.name in _FUNCTION_NAMES else None
-            strategy = _build_value_strategy(hints.get(parameter.name, guess), result_types)
+            strategy = _build_value_strategy(hints.get(parameter.name, guess), choose_source)
         if parameter.kind is parameter.KEYWORD_ONLY:
             keywords[parameter.name] = strategy
         else:
@@ -275,12 +338,10 @@ def _find_original(function: Any) -> Any:
     return function
 
 
-def _build_value_strategy(annotation: Any, result_types: list[Any], depth: int = 0) -> SearchStrategy[Any]:
-    """Return a strategy for a few values of a type.
-
-    If another method returns that type, as `acquire() -> Connection` does for `release(c: Connection)`, the
-    value is `LAST`, which stands for the client's last result.
-    """
+def _build_value_strategy(
+    annotation: Any, choose_source: _ChooseSource = lambda _: None, depth: int = 0
+) -> SearchStrategy[Any]:
+    """Return a strategy for a few values of a type."""
     bound = annotation.__bound__ if isinstance(annotation, TypeVar) else None
     if Callable in (bound, get_origin(bound)):
         annotation = bound
@@ -288,7 +349,8 @@ def _build_value_strategy(annotation: Any, result_types: list[Any], depth: int =
         result = (get_args(annotation) or (None,))[-1]
         is_awaited = (get_origin(result) or result) in (Awaitable, Coroutine)
         value_type = (get_args(result) or (None,))[-1] if is_awaited else result
-        return _build_value_strategy(value_type, result_types).map(partial(Gives, later=is_awaited))
+        values = _build_value_strategy(value_type) if _can_build(value_type) else _UNTYPED_VALUES
+        return values.map(partial(Gives, later=is_awaited))
     is_unconstrained = {annotation, get_origin(annotation)} & {Any, object, Hashable}
     if is_unconstrained or not (isinstance(annotation, type) or get_origin(annotation)):
         return _UNTYPED_VALUES
@@ -297,19 +359,36 @@ def _build_value_strategy(annotation: Any, result_types: list[Any], depth: int =
     if get_origin(annotation) in (Union, UnionType):
         return st.one_of(
             *(
-                st.none() if member is NoneType else _build_value_strategy(member, result_types, depth)
+                st.none() if member is NoneType else _build_value_strategy(member, choose_source, depth)
                 for member in get_args(annotation)
             )
         )
-    if annotation in result_types:
-        return st.just(LAST)
+    if (source := choose_source(annotation)) is not None:
+        return source
     return (
         _build_compound_strategy(annotation, depth + 1) if depth < _MAX_NESTING else st.from_type(annotation)
     )
 
 
+def _can_build(annotation: Any) -> bool:
+    try:
+        _find_values(_build_value_strategy(annotation))
+    except Exception:  # also from a constructor
+        return False
+    return True
+
+
+def _is_value_type(annotation: Any) -> bool:
+    """Whether equal objects of a type are interchangeable, as those of a list or a frozen dataclass are."""
+    cls = get_origin(annotation) or annotation
+    if not isinstance(cls, type):
+        return False
+    is_immutable = any("__eq__" in vars(base) for base in cls.__mro__[:-1]) and issubclass(cls, Hashable)
+    return is_immutable or cls in (list, set, dict) or issubclass(cls, Enum)
+
+
 def _build_compound_strategy(annotation: Any, depth: int) -> SearchStrategy[Any]:
-    build = partial(_build_value_strategy, result_types=[], depth=depth)
+    build = partial(_build_value_strategy, depth=depth)
     origin = get_origin(annotation) or annotation
     first, second, *_ = (*get_args(annotation), Any, Any)  # a missing type argument is Any
     if origin in (list, Sequence, Iterable, Collection, set, frozenset):

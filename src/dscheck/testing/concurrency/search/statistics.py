@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import plural
+from dscheck.testing.concurrency.objects.introspection import is_among
 from dscheck.testing.concurrency.objects.operations import (
     EXIT,
     IN_PLACE_OPERATORS,
@@ -21,11 +22,13 @@ from dscheck.testing.concurrency.objects.operations import (
     LAST,
     SETTER,
     CallRecord,
+    takes_result,
 )
 from dscheck.testing.concurrency.objects.variations import Evidence, weigh_evidence
 
 _MIN_SCHEDULES: Final = 20
 """A test that runs out of time is undecided below this number; see `is_short`."""
+_CONTAINERS: Final = (list, tuple, set, frozenset, dict)
 
 
 class Coverage(NamedTuple):
@@ -51,6 +54,8 @@ class CallStatistics:
         """The schedules for which it is unknown whether some sequential order gives the same results."""
         self.evidence = Evidence.NONE
         """The most that was compared in a result other than None."""
+        self.producers: set[str] = set()
+        """The members that have returned a single object, and so neither None nor a plain container."""
         self._overlaps = self._still_waiting = 0
         """The pairs of calls that overlapped, and the blocked calls that may only have been slow: their run
         was ended after too many timers.
@@ -59,6 +64,8 @@ class CallStatistics:
         self._raised: Counter[str] = Counter()
         self._blocked: Counter[str] = Counter()
         """By member, the calls that never returned."""
+        self._got_none: Counter[str] = Counter()
+        """By member, the calls whose argument `LAST` was None."""
         self._last_errors: dict[str, BaseException] = {}
         self._first_results: dict[str, str] = {}
         """By the text of a call with its arguments, the first outcome that it had."""
@@ -70,9 +77,17 @@ class CallStatistics:
         self.schedules += 1
         # A call that needs its client's previous result is skipped if there is none, and has the result LAST.
         made = [operation for operation in operations if operation.result is not LAST]
+        clients_with_result: set[int] = set()
         for operation in made:
             name = operation.member
             self._calls[name] += 1
+            self._got_none[name] += operation.client not in clients_with_result and takes_result(
+                operation.call
+            )
+            if operation.result is not None:
+                clients_with_result.add(operation.client)
+                if not is_among(type(operation.result), _CONTAINERS):
+                    self.producers.add(name)
             self._blocked[name] += operation.completed is None
             self._still_waiting += operation.is_still_waiting
             self._has_values |= operation.result is not None or name == EXIT
@@ -199,6 +214,11 @@ class CallStatistics:
                 yield Omission(
                     f"method {name}", count, "it never returned" if count else "it was never called"
                 )
+            elif count == self._blocked[name] + self._raised[name]:
+                reason = f"it always blocked or raised {_describe(self._last_errors[name])}"
+                yield Omission(f"method {name}", count, reason)
+            elif count == self._got_none[name]:
+                yield Omission(f"method {name}", count, "it only got None, as no call returned its argument")
         if self.undecided:
             reason = "waiting calls, or the object's threads or tasks, have too many orders to compare"
             is_over_a_tenth = self.undecided * 10 > self.schedules
