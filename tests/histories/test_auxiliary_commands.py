@@ -1,4 +1,4 @@
-"""The readers of tables and the drafts of mappings know the commands that the checker accepts, such as `ack`."""
+"""Tables and drafts of mappings know the commands that the checker accepts, such as `ack`."""
 
 import pytest
 

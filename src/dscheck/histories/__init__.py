@@ -16,9 +16,10 @@
     alternatives         attaches alternative readings; `stored_readings` turns them into plain data
     unused_columns/      finds ignored data that may matter
     not_found            detects errors that may mean "not found"
-    placeholders         detects results that may mean "not found"
+    absent_words         finds words that stand for nil; `placeholders` suspects more in a table
     unwritten_values     detects values that may have been misread
-    accesses             lists the values that are written and read, for those two
+    accesses             lists the values that are written and read, for `unwritten_values` and `placeholders`
+    keyed_triples        finds the keys in `cas [key old new]`
     url_keys             detects keys that are URLs with a query
     simultaneous_calls   orders the calls of one process that have equal times
     python_objects       makes a history of dicts or tuples; `capture/` records one from running code

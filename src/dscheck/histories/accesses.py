@@ -5,14 +5,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 import numpy as np
 
+from dscheck.histories.alternatives import Mask
 from dscheck.histories.history import OK, READ, WRITE, History
 from dscheck.histories.values import NIL, Codes
-from dscheck.specifications.functions import ArgumentKind, Effect, ResultKind
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind
 from dscheck.specifications.meanings import meanings
 
 SAMPLE_ROWS: Final = 2_000
@@ -55,6 +56,13 @@ def list_accesses(history: History) -> Accesses | None:
     decoded = map(history.values.value, np.unique(history.argument[pairs]).tolist())
     new = [history.values.code(pair[-1]) for pair in decoded if isinstance(pair, tuple) and pair]
     return Accesses(np.append(written, np.array(new, np.int64)), history.result[is_hit], history.key[is_hit])
+
+
+def mark_calls(history: History, condition: Callable[[Function], bool]) -> Mask:
+    """Mark the calls of the known functions that meet a condition."""
+    return history.calls(
+        *(name for name, function in meanings(history.functions).items() if condition(function))
+    )
 
 
 def get_stored(value: Any) -> Any:

@@ -50,7 +50,7 @@ from dscheck.histories.simultaneous_calls import doubt_order_of_instants
 from dscheck.histories.sources.raw_input import CHUNK_BYTES
 from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.stored_readings import StoredAlternative, export_alternatives, restore_alternatives
-from dscheck.histories.vocabulary import use_vocabulary
+from dscheck.histories.vocabulary import Vocabulary, use_vocabulary
 
 _MAX_BUCKETS: Final = 1024
 """The most buckets that one pass writes.
@@ -87,6 +87,8 @@ class PartitionMetadata:
     """
     alternatives: Sequence[StoredAlternative]
     """The other interpretations of the input, which every partition checks for its own lines."""
+    vocabulary: Vocabulary
+    """The engine has applied it to functions and errors, but not to results."""
 
     def restore(self, records: bytes) -> tuple[History, npt.NDArray[np.int64]]:
         """Decode a partition.
@@ -192,6 +194,7 @@ class PartitionedHistory:
             self._final_lines,
             self._early_lines,
             export_alternatives(sample),
+            vocabulary,
         )
         self.too_large: list[int] = []
         """An input line of each key that `partitions` dropped as too large, wholly or from some point on."""

@@ -1,33 +1,29 @@
-"""Detect a result that means "nothing was found", as in `get(k) -> "empty"` or `get(k) -> -1`.
+"""Detect a result in a table that means "nothing was found", as in `get(k) -> "empty"` or `get(k) -> -1`.
 
 No call wrote such a placeholder, so its read looks like a violation. The history therefore gets an
-alternative reading, in which those reads returned nil.
+alternative reading, in which those reads returned nil. A table has no fixed notation for nil, so this also
+suspects numbers and any repeated result, which `absent_words` does not.
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
-from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
 
-from dscheck.common.option_names import format_option
+from dscheck.histories.absent_words import adds_up_arguments, apply_declared_words, build_reading
 from dscheck.histories.accesses import SAMPLE_ROWS, get_stored, iter_scalars, list_accesses
 from dscheck.histories.alternatives import Mask, with_alternatives
-from dscheck.histories.errors import shorten_input
-from dscheck.histories.history import OK, READ, WRITE, Alternative, History
+from dscheck.histories.history import OK, READ, WRITE, History
 from dscheck.histories.values import NIL, Codes
 from dscheck.histories.vocabulary import current_vocabulary
-from dscheck.specifications.functions import ArgumentKind
 from dscheck.specifications.meanings import meanings
 
-_SUMMANDS: Final = (ArgumentKind.AMOUNT, ArgumentKind.ID_AND_AMOUNT, ArgumentKind.TRANSFER)
-"""Arguments that are added up. A read then returns their sum, which no call needs to have written."""
 _USUAL_PLACEHOLDERS: Final = (0, -1)
 
 
 def with_placeholders(history: History) -> History:
+    history = apply_declared_words(history, current_vocabulary())
     reads = _select_reads(history)
     results = reads.results
     codes = sorted(
@@ -35,21 +31,10 @@ def with_placeholders(history: History) -> History:
     )
     if not codes:
         return history
-    is_read = np.logical_or.reduce(reads.by_function)
-    words = [str(get_stored(history.values.value(code))) for code in codes]
-    for code, word in zip(codes, words, strict=True):
-        # A placeholder that the user has declared is no guess. Replace it by nil, and look for further ones.
-        if _is_declared_absent(word):
-            return with_placeholders(_find_nothing(is_read & (results == code), history))
-    rows, listed = is_read & np.isin(results, codes), shorten_input(" or ".join(words))
-    option = format_option("outcomes", shorten_input(",".join(f"{word}=absent" for word in words)))
-    cause = f"the result {listed}, which was never written and may mean that nothing was found"
-    remedy = (
-        f"if it does, use {option}; if it is an initial value, use "
-        f"{format_option('initial', 'VALUE')}; if neither, use {format_option('allow_vacuous', 'True')}"
-    )
+    words = {code: str(get_stored(history.values.value(code))) for code in codes}
+    rows = np.logical_or.reduce(reads.by_function) & np.isin(results, codes)
     affected = frozenset(reads.keys[rows].tolist())
-    return with_alternatives(history, Alternative(cause, remedy, affected, partial(_find_nothing, rows)))
+    return with_alternatives(history, build_reading(words, affected))
 
 
 class _Reads(NamedTuple):
@@ -72,7 +57,7 @@ def _select_reads(history: History) -> _Reads:
         return _Reads(masks, micro.value, micro.key, micro.value[micro.kind == WRITE])
     accesses, declared = list_accesses(history), meanings(history.functions)
     written = history.argument if accesses is None else accesses.written
-    has_sums = any(function.argument in _SUMMANDS for function in declared.values())
+    has_sums = adds_up_arguments(history)
     names = [name for name, function in declared.items() if function.may_find_nothing and not has_sums]
     return _Reads([is_ok & history.calls(name) for name in names], history.result, history.key, written)
 
@@ -81,7 +66,7 @@ def _find_placeholder(history: History, results: Codes, written: Codes) -> int:
     """Return the code of the result that probably means "nothing was found", or NIL.
 
     The candidate is the most frequent result that was never written. It counts if it occurs twice, is 0 or
-    -1, has another type than all written values, or is declared so by the user.
+    -1, or has another type than all written values.
     """
     codes, counts = np.unique(results[(results != NIL) & ~np.isin(results, written)], return_counts=True)
     if not len(codes):
@@ -97,15 +82,4 @@ def _find_placeholder(history: History, results: Codes, written: Codes) -> int:
         return NIL  # it may be several appended strings
     has_own_type = bool(written_parts) and type(result) not in map(type, written_parts)
     is_likely = counts.max() > 1 or has_own_type or result in _USUAL_PLACEHOLDERS
-    return code if is_likely or _is_declared_absent(result) else NIL
-
-
-def _is_declared_absent(result: Any) -> bool:
-    return current_vocabulary().lookup_outcome(str(result).lower()) == "absent"
-
-
-def _find_nothing(rows: Mask, history: History) -> History:
-    """The reading in which these operations, or these micro-operations, return nil."""
-    if (micro := history.micro) is None:
-        return replace(history, result=np.where(rows, NIL, history.result))
-    return replace(history, micro=replace(micro, value=np.where(rows, NIL, micro.value)))
+    return code if is_likely else NIL

@@ -24,7 +24,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats import native
 from dscheck.histories.formats.encoding import format_json
 from dscheck.histories.history import History
-from dscheck.histories.reading import Source, read
+from dscheck.histories.reading import Source, finish_reading, read
 from dscheck.histories.sources.records import ReadOptions
 from dscheck.histories.vocabulary import use_vocabulary
 
@@ -83,7 +83,7 @@ def _with_options(
     if others := sorted(options.keys() - allowed):
         raise TypeError(f"unexpected keyword argument {others[0]!r} for a history that is not a file")
     with use_vocabulary(**options) as vocabulary:
-        return vocabulary.finish(build())
+        return finish_reading(build(), vocabulary)
 
 
 def _build_from_operations(operations: list[Any]) -> History:

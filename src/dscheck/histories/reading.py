@@ -32,6 +32,7 @@ from types import ModuleType
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.mappings import MappingSource
+from dscheck.histories.absent_words import apply_declared_words
 from dscheck.histories.accounting import with_account
 from dscheck.histories.errors import HistoryError, WrongOption, advise_draft, advise_draft_instead
 from dscheck.histories.formats.columns.inference.questions import OpenQuestions
@@ -39,6 +40,7 @@ from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.engine_columns import Parse
 from dscheck.histories.formats.jepsen.maelstrom import with_workload, with_workload_of_sample
 from dscheck.histories.history import History
+from dscheck.histories.keyed_triples import split_keyed_triples
 from dscheck.histories.normalize.archives import has_archive_magic
 from dscheck.histories.normalize.folders import (
     extract_archives,
@@ -56,7 +58,7 @@ from dscheck.histories.sources.records import ReadOptions
 from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.sources.streams import as_regular_files, open_stream
 from dscheck.histories.validation import validate
-from dscheck.histories.vocabulary import Names, Pairs, use_vocabulary
+from dscheck.histories.vocabulary import Names, Pairs, Vocabulary, has_own_functions, use_vocabulary
 
 Source = str | os.PathLike[str]
 """The path of a file or folder, or "-" for standard input."""
@@ -158,7 +160,8 @@ def read(
         max_size: the limit on the decompressed bytes of a file (default: 1 GiB or 100 times its stored size,
             whichever is more).
         functions: new names for recorded functions: `{"publish": "enqueue"}` or `"publish=enqueue,0=get"`.
-        outcomes: the meanings of a table's statuses, each ok, fail, unknown or absent: `{404: "absent"}`.
+        outcomes: the meanings of statuses and errors, each ok, fail, unknown or absent: `{404: "absent"}`.
+            A result that is declared absent becomes nil.
         decimal: the decimal separator in a table, "point" or "comma". By default it is detected.
         ignore: columns or fields that do not affect the verdict: `["level", "host"]` or `"level,host"`.
         encoding: the text encoding. By default UTF-8, UTF-16 and cp1252 are detected.
@@ -186,14 +189,22 @@ def read(
             files = {path: path for path in list_files(sources)}
             read_options = build_read_options(encoding, ignore_lines, format=format, **options)
             history = read_mapped(mapping, files, read_options)
-            return vocabulary.finish(doubt_order_of_instants(history, may_be_reordered=True))
+            return finish_reading(doubt_order_of_instants(history, may_be_reordered=True), vocabulary)
         with stage.activate():
             paths, others = _select_files(sources)
             with _explain_python_dicts(paths[0]):
                 history = stage.read(paths, partial(_read_files, paths, format, options))
             history = doubt_order_of_instants(history, may_be_reordered=history.format in _TABLES)
             left_out = list(report_skipped_files(others, paths[0], _score_file))
-        return vocabulary.finish(with_account(with_workload(history, paths[0]), left_out=left_out))
+        return finish_reading(with_account(with_workload(history, paths[0]), left_out=left_out), vocabulary)
+
+
+def finish_reading(history: History, vocabulary: Vocabulary) -> History:
+    """Take the last steps of reading, which are the same for every source."""
+    history, is_own_type = vocabulary.finish(history), has_own_functions.get()
+    if is_own_type is False:
+        history = split_keyed_triples(history)
+    return apply_declared_words(history, vocabulary, is_own_type=bool(is_own_type))
 
 
 @contextmanager

@@ -101,9 +101,10 @@ def reading_options(command: Callable[..., Any]) -> Any:
             _SECTION,
             "--outcomes",
             metavar="STATUS=MEANING,...",
-            help="What each status in a table means, such as 404=absent,503=unknown. MEANING is ok, "
+            help="What each status or error means, such as 404=absent,503=unknown. MEANING is ok, "
             "fail (no effect), unknown (may have taken effect), absent (nothing was found) or refused (the "
-            "condition was false). A * in STATUS stands for any text.",
+            "condition was false). A * in STATUS stands for any text. A result that is declared absent "
+            "becomes nil.",
         ),
         option(
             _SECTION,

@@ -2,6 +2,7 @@
 
 the guess                                       the alternative
 the reader took an unknown error for a timeout  it was a refusal; readers add these to the history
+a read returned the value `:not-found`          it found nothing
 `push` and `pop` are those of a stack           they are those of a queue
 `add(2) -> 2` only repeats the argument         2 is a real result
 versions of a store may be reused               each stands for one value
@@ -32,6 +33,7 @@ from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.readings import AlternativeReading
 from dscheck.consistency.unknown_initial.missing_writes import MISSING_WRITES
 from dscheck.consistency.versioned_kv.readings import iter_version_readings
+from dscheck.histories.absent_words import guess_absent_words
 from dscheck.histories.alternatives import Change
 from dscheck.histories.capture.options import mark_affected
 from dscheck.histories.history import OK, SCAN, Alternative, History, select_rows
@@ -55,6 +57,8 @@ def iter_readings(
         if alternative.change is not None:
             interpret = partial(_change_input, alternative.change)
             yield AlternativeReading(alternative.cause, alternative.remedy, interpret, alternative.doubts)
+    if any(result.verdict is Verdict.VIOLATED for result in results):
+        yield from _iter_word_readings(interpretation)
     if interpretation.decisions.is_guessed:
         yield from _iter_type_readings(interpretation, {result.verdict for result in results})
     if any(result.verdict is Verdict.HOLDS for result in results):  # these can only question a pass
@@ -65,6 +69,20 @@ def iter_readings(
         yield MISSING_WRITES
     yield from _iter_keyless_readings(interpretation)
     yield from _iter_key_readings(interpretation, results)
+
+
+def _iter_word_readings(interpretation: Interpretation) -> Iterator[AlternativeReading]:
+    """Yield the reading in which words such as `:not-found` are nil, unless the reader has added it.
+
+    A user's specification defines its own results. So does a workload of `record` or `simulate`, whose
+    histories have an account of their calls.
+    """
+    source = interpretation.source
+    if is_own(interpretation.decisions.specification) or source.account.exercised:
+        return
+    guess = guess_absent_words(source)
+    if guess and guess.change and all(guess.cause != known.cause for known in source.alternatives):
+        yield AlternativeReading(guess.cause, guess.remedy, partial(_change_input, guess.change))
 
 
 def _iter_keyless_readings(interpretation: Interpretation) -> Iterator[AlternativeReading]:

@@ -22,11 +22,13 @@ from dscheck.consistency.interpretation.acknowledgements import OtherPartitionRe
 from dscheck.consistency.interpretation.passes import Decisions, Interpretation, interpret
 from dscheck.consistency.replication import availability
 from dscheck.consistency.request import Request
+from dscheck.histories.absent_words import apply_declared_words
 from dscheck.histories.capture.option_effects import Effect, classify_options
 from dscheck.histories.capture.watched_calls import KEY, with_watched
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.jepsen.maelstrom import UNDETECTED
 from dscheck.histories.history import OK, History
+from dscheck.histories.keyed_triples import may_have_keyed_triples
 from dscheck.histories.partitioning import Partition, PartitionedHistory, PartitionMetadata
 from dscheck.histories.values import NIL
 from dscheck.specifications.catalogue import by_name, is_own
@@ -59,7 +61,14 @@ class PartitionPlan:
         """Raises DscheckError if the history cannot be checked in partitions."""
         if isinstance(request.model, str) and ".py" in request.model:
             request = replace(request, model=by_name(request.model))
-        interpretation = interpret(partitioned.sample, request)
+        is_own_type, vocabulary = is_own(request.model), partitioned.metadata.vocabulary
+        if not is_own_type and may_have_keyed_triples(partitioned.sample):
+            raise refuse(
+                partitioned.sample, "its cas has three items, the first of which may be a key", IN_MEMORY_FIX
+            )
+        interpretation = interpret(
+            apply_declared_words(partitioned.sample, vocabulary, is_own_type=is_own_type), request
+        )
         sample, calls = interpretation.history, partitioned.watched.calls
         if not request.consistency:
             _check_levels(sample, interpretation.decisions.levels)
@@ -94,6 +103,9 @@ class PartitionPlan:
     def restore(self, partition: Partition) -> tuple[History, npt.NDArray[np.int64]]:
         """Return a partition as it was recorded, and the lines of its back-to-back calls."""
         history, back_to_back = self.metadata.restore(partition.records)
+        history = apply_declared_words(
+            history, self.metadata.vocabulary, is_own_type=is_own(self.specification)
+        )
         # An alternative reading without doubts is tried after a violation, to see whether it explains that.
         # But its `change` could undo the write at the cut, and then the earlier partition would matter. So
         # the change is removed, which means that anything may have happened on its keys.

@@ -48,8 +48,12 @@ def as_history_errors(path: Path) -> Iterator[None]:
         raise HistoryError(problem, file=path, line=line or None, fix=fix or None) from None
 
 
-def create_reader(shape: str, **format_options: Any) -> Reader:
-    return Reader(shape, vocabulary=current_vocabulary().export_to_engine(), **format_options)
+def create_reader(shape: str, *, keeps_arguments: bool = False, **format_options: Any) -> Reader:
+    """With `keeps_arguments`, the engine does not drop the arguments of the reads in Jepsen's files."""
+    functions, outcomes, table = current_vocabulary().export_to_engine()
+    if keeps_arguments:
+        table = table._replace(jepsen_reads=[])
+    return Reader(shape, vocabulary=(functions, outcomes, table), **format_options)
 
 
 def parse_file(path: Path, shape: str, scanner: CallScanner | None = None, **format_options: Any) -> Columns:
@@ -57,7 +61,7 @@ def parse_file(path: Path, shape: str, scanner: CallScanner | None = None, **for
 
     Args:
         scanner: also gets the bytes, to collect the details of calls that `Recorder.watch` recorded.
-        **format_options: passed to `dscheck._engine.Reader`.
+        **format_options: passed to `create_reader`.
 
     Returns:
         The engine's columns, and the entry `ends_in_line`, which is true if the last line has no newline.

@@ -42,12 +42,14 @@ from dscheck.histories.formats.engine_columns import (
 from dscheck.histories.formats.jepsen import final_marks
 from dscheck.histories.formats.jepsen.draining import DRAIN, expand_drains
 from dscheck.histories.history import ALL, APPEND, OK, READ, SCAN, WRITE, History
+from dscheck.histories.keyed_triples import has_keyed_triples, may_have_keyed_triples
 from dscheck.histories.sources.locations import (
     find_common_folder,
     get_line_offset,
     unpack_errors,
     unpack_lines,
 )
+from dscheck.histories.vocabulary import has_own_functions
 
 
 def read_jepsen(path: Path, shape: str, parse: Parse, *, format: str, parts: Sequence[Path] = ()) -> History:
@@ -57,6 +59,16 @@ def read_jepsen(path: Path, shape: str, parse: Parse, *, format: str, parts: Seq
         parts: the files that `parse` reads, if there are several.
     """
     columns = _with_final_marks(parse(path, shape, jepsen=True), path, parts)
+    history = _build(columns, path, format)
+    # The engine has dropped the arguments of the reads, which then are the only record of some keys.
+    if may_have_keyed_triples(history) and not (has_own_functions.get() or columns["drained"]):
+        columns = _with_final_marks(parse(path, shape, jepsen=True, keeps_arguments=True), path, parts)
+        if has_keyed_triples(with_arguments := _build(columns, path, format)):
+            return with_arguments
+    return history
+
+
+def _build(columns: Columns, path: Path, format: str) -> History:
     values = extract_values(columns)
     history = build_history(
         columns,

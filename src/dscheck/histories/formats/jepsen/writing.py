@@ -22,6 +22,7 @@ from dscheck.histories.formats.function_table import FUNCTION_TABLE
 from dscheck.histories.formats.jepsen import final_marks
 from dscheck.histories.formats.log_entries import BEGIN, END, INVOKE, iter_log_entries
 from dscheck.histories.history import ADD, INFO, MICRO_KINDS, OK, READ, SCAN, Event, History
+from dscheck.histories.keyed_triples import has_keyed_triples
 from dscheck.histories.not_found import ERROR, mark_not_found
 from dscheck.histories.simultaneous_calls import pair_neighbours
 from dscheck.histories.values import NIL
@@ -126,7 +127,8 @@ def _check_representable(history: History) -> None:
         problem = "the transactions have database timestamps, which Jepsen's formats lack"
     if _has_touching_calls(history):
         problem = "a process invokes an operation in the same nanosecond in which its previous one returned"
-    if (history.argument[history.calls(*FUNCTION_TABLE.jepsen_reads)] != NIL).any():
+    has_read_arguments = (history.argument[history.calls(*FUNCTION_TABLE.jepsen_reads)] != NIL).any()
+    if has_read_arguments and not has_keyed_triples(history):
         problem = f"Jepsen's formats allow no argument for {', '.join(FUNCTION_TABLE.jepsen_reads)}"
     if _has_results_like_echoes(history):
         problem = "a result equals its argument, which Jepsen's formats would read as no result"
