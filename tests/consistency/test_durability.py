@@ -10,8 +10,11 @@ from typing import Any
 
 import pytest
 
+from consistency.simulated_store import DATA_TYPES, compare
 from dscheck import Verdict, read, verify
+from dscheck.consistency.durability import lost_updates
 from dscheck.consistency.durability.check import Durability, check_durability, include_durability
+from dscheck.consistency.durability.subset_sums import Sums
 from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.request import Request
 from sampling import scale_count
@@ -143,6 +146,8 @@ def on(key: str, step: dict[str, Any]) -> dict[str, Any]:
 REVERTING = [on("y", W1), on("y", W2), call("read", None, 1, key="y"), on("y", call("write", 3))]
 RACE = [W1, W2 | {"overlaps": True}, call("read", None, 2)]
 UNKNOWN = {"type": "info"}
+RACING_INCS = [INC, INC | {"overlaps": True}]
+PAY = call("pay", [0, 5], 7)
 
 
 @pytest.mark.parametrize(
@@ -161,10 +166,10 @@ UNKNOWN = {"type": "info"}
         ("kept", "register", SEQUENTIAL, [W1, W2, KILL, call("read", None, 1), final(2)]),
         ("kept", "cas-register", SEQUENTIAL, [W1, call("cas", [5, 2], False), KILL, final(1)]),
         # the greatest timestamp may win: without faults, among replicas, or if it did before the fault
-        ("kept", "register", SEQUENTIAL, [W1, W2, WAIT, final(1)]),
-        ("kept", "register", "eventual", [W1, W2, KILL, final(1), final(1)]),
+        ("warning", "register", SEQUENTIAL, [W1, W2, WAIT, final(1)]),
+        ("warning", "register", "eventual", [W1, W2, KILL, final(1), final(1)]),
         (
-            "kept",
+            "warning",
             "register",
             "eventual",
             [*REVERTING, on("x", W1), on("x", W2), KILL, final(1, key="x"), final(3, key="y")],
@@ -183,8 +188,62 @@ UNKNOWN = {"type": "info"}
         ("doubt", "counter", SEQUENTIAL, [INC, call("read", None, 0), KILL, INC, final(1)]),
         ("doubt", "unordered-queue", SEQUENTIAL, [call("enqueue", 1), final(None, "dequeue")]),
         # what a level allows
-        ("kept", "counter", "read-committed", [INC, INC | {"overlaps": True}, KILL, final(1)]),
-        ("lost", "counter", "serializable", [INC, INC | {"overlaps": True}, KILL, final(1)]),
+        ("warning", "counter", "read-committed", [*RACING_INCS, KILL, final(1)]),
+        ("lost", "counter", "read-committed", [*RACING_INCS, KILL, final(0)]),
+        ("warning", "counter", "read-committed", [*RACING_INCS * 150, KILL, final(150)]),
+        ("lost", "counter", "read-committed", [*RACING_INCS * 150, KILL, final(149)]),
+        (
+            "warning",
+            "counter",
+            "read-committed",
+            [call("add", 5), call("add", -3, overlaps=True), KILL, final(-3)],
+        ),
+        (
+            "lost",
+            "counter",
+            "read-committed",
+            [call("add", 5), call("add", -3, overlaps=True), KILL, final(0)],
+        ),
+        ("kept", "payments", "snapshot-isolation", [PAY, PAY | {"overlaps": True}, KILL, final(10)]),
+        # a run that names no level gets no excuse
+        ("lost", "counter", "durable", [*RACING_INCS, KILL, final(1)]),
+        ("lost", "counter", "available", [*RACING_INCS, KILL, final(1)]),
+        (
+            "lost",
+            "bank",
+            "durable",
+            [transfer(1), transfer(2, overlaps=True), KILL, final({"a": 9, "b": 11})],
+        ),
+        ("lost", "register", "durable", [W1, W2, KILL, final(1), final(1)]),
+        ("lost", "register", "durable", [W1, W2, *[WAIT] * 6, final(1)]),
+        # an indeterminate write does not hide a loss
+        ("lost", "counter", "durable", [INC, call("add", 2), call("add", 4, **UNKNOWN), KILL, final(5)]),
+        ("lost", "counter", "durable", [INC | UNKNOWN, call("add_and_get", 1, 2), KILL, final(1)]),
+        ("lost", "counter", "durable", [INC | UNKNOWN, call("get_and_add", 1, 1), KILL, final(1)]),
+        ("kept", "counter", "durable", [INC | UNKNOWN, call("add_and_get", 1, 1), KILL, final(1)]),
+        ("doubt", "counter", "durable", [INC | UNKNOWN, call("inc", 1, 2), KILL, final(1)]),  # a revision?
+        ("lost", "cas-register", "eventual", [W1 | UNKNOWN, call("cas", [1, 2], True), KILL, final(1)]),
+        (
+            "lost",
+            "kv",
+            "durable",
+            [call("append", "1"), call("append", "12", **UNKNOWN), KILL, final("12", "get")],
+        ),
+        # nor does a later part of the same data
+        ("lost", "kv", "durable", [call("append", "1"), call("append", "12"), KILL, final("12", "get")]),
+        (
+            "lost",
+            "rw-register",
+            "durable",
+            [txn(["w", 0, 1], ["w", 0, 2]), KILL, txn(["r", 0, 1], final=True)],
+        ),
+        ("doubt", "register", "durable", [W1, final(1), W2, KILL, final(1)]),
+        # a value that no loss explains shows neither that a write was kept, nor that it was lost
+        ("doubt", "register", "durable", [W1, KILL, final(7)]),
+        ("doubt", "counter", "durable", [INC, KILL, final(2)]),
+        ("doubt", "bank", "durable", [transfer(1), KILL, final({"a": 8, "b": 12})]),
+        # what a level forbids
+        ("lost", "counter", "serializable", [*RACING_INCS, KILL, final(1)]),
         ("lost", "counter", "read-committed", [INC, INC | {"overlaps": True}, INC, KILL, final(0)]),
         ("kept", "bank", "read-uncommitted", [transfer(1), KILL, final({"a": 5, "b": 11})]),
         ("kept", "unordered-queue", "at-most-once", [call("enqueue", 1), KILL, final(None, "dequeue")]),
@@ -230,24 +289,67 @@ def test_a_later_check_allows_what_the_level_of_the_run_does(tmp_path: Path) -> 
         assert (result.verdict, "lost write" in str(result)) == (Verdict.VIOLATED, is_lost)
 
 
+@pytest.mark.parametrize(
+    ("levels", "promised", "exit_code", "remark"),
+    [
+        (["durable"], "", 1, "give it as the hint promised_level"),
+        (["durable"], "mine:default", 0, "which mine:default permits"),
+        (["durable"], "postgres:read-committed", 0, "which read-committed permits"),
+        (["durable"], "postgres:serializable", 1, "it should be 7"),
+        (["durable", "non-negative-balances"], "", 0, "which non-negative-balances permits"),
+    ],
+)
+def test_only_a_named_level_excuses_a_lost_update(levels, promised, exit_code, remark, tmp_path):
+    story = [transfer(1), transfer(2, overlaps=True), KILL, final({"a": 9, "b": 11})]
+    result = verify(write_story(tmp_path, "bank", story, promised_level=promised), consistency=levels)
+    assert (result.exit_code, remark in str(result)) == (exit_code, True)
+
+
+def test_one_choice_of_transfers_must_explain_all_accounts(tmp_path: Path) -> None:
+    """The second transfer would explain a, and the third b. But c and d show that neither had an effect."""
+    story = [
+        transfer(1),
+        call("transfer", ["c", "a", 1], **UNKNOWN),
+        call("transfer", ["b", "d", 1], **UNKNOWN),
+    ]
+    balances = dict.fromkeys("abcd", 10)
+    path = write_story(tmp_path, "bank", [*story, KILL, final(balances)])
+    assert verify(path, consistency=["durable"], initial=balances).exit_code == 1
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_subset_sums_are_exact(seed: int) -> None:
+    random = Random(seed)
+    for _ in range(30):
+        amounts = [random.choice([1, 2, 6]) * random.randint(-4, 4) for _ in range(random.randint(0, 6))]
+        totals, sums = {0}, Sums()
+        for amount in amounts:
+            totals, sums = totals | {total + amount for total in totals}, sums.add(amount)
+        assert set(filter(sums.has, range(-150, 150))) == totals, amounts
+
+
+def test_the_bounds_for_long_histories_allow_every_total_that_lost_updates_leave(monkeypatch) -> None:
+    random = Random(0)
+    for _ in range(scale_count(1000)):
+        times, least = random.sample(range(40), 12), random.choice([0, -3])
+        updates = [
+            lost_updates.Update(*sorted(times[at : at + 2]), random.randint(least, 3), random.random() < 0.8)
+            for at in range(0, 12, 2)
+        ]
+        exact = lost_updates.build_total_test(updates)
+        with monkeypatch.context() as patch:
+            patch.setattr(lost_updates, "_MAX_UPDATES", 0)
+            assert all(map(lost_updates.build_total_test(updates), filter(exact, range(-20, 20)))), updates
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("datatype", ["register", "counter"])
-def test_a_loss_is_found_exactly_if_no_linearization_exists(datatype: str, tmp_path: Path) -> None:
-    """With only writes and a final read, the search for linearizability is an independent definition."""
-    outcomes = set()
-    for seed in range(100):
-        rng, story = Random(seed), []
-        for value in range(1, rng.randint(2, 5)):
-            step = call("write" if datatype == "register" else "inc", value, overlaps=rng.random() < 0.4)
-            story.append(step | {"type": rng.choice(["ok", "ok", "info", "fail"])})
-        applied = [one["argument"] for one in story if one["type"] != "fail" and rng.random() < 0.7]
-        value = rng.choice(applied or [None]) if datatype == "register" else sum(applied)
-        path = write_story(tmp_path, datatype, [*story, KILL, final(value)], whole_final_reads=False)
-        is_lost, is_violated = bool(check(path, SEQUENTIAL).violation), verify(path).exit_code == 1
-        acknowledged = sum(one["argument"] for one in story if one["type"] == "ok")
-        assert is_lost == (is_violated and (datatype == "register" or value < acknowledged)), story
-        outcomes.add(is_lost)
-    assert outcomes == {True, False}
+@pytest.mark.parametrize("workload", DATA_TYPES)
+def test_runs_of_a_simulated_store_get_the_verdict_of_the_definition(workload: str, tmp_path: Path) -> None:
+    seeds = range(scale_count(300))
+    comparisons = [compare(workload, seed, tmp_path / "run.jsonl") for seed in seeds]
+    assert [seed for seed in seeds if comparisons[seed].is_wrong] == []
+    assert sum(one.is_needlessly_undecided for one in comparisons) <= 0.05 * len(seeds)
+    assert {Verdict.HOLDS, Verdict.VIOLATED} <= {one.verdict for one in comparisons}
 
 
 def test_without_real_time_an_undecided_check_of_the_final_reads_is_no_pass(tmp_path: Path) -> None:

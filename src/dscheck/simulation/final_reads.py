@@ -68,9 +68,14 @@ def _has_whole_final_reads(run: Run, workload_factory: WorkloadFactory) -> bool:
 
 
 def declare_final_reads(history: History, run: Run, workload_factory: WorkloadFactory) -> History:
-    """Add the hint that a request for `durable` needs, if it is true of this run."""
+    """Add the hint that a request for `durable` needs, if it is true of this run.
+
+    Nodes promise no more than to converge, so their replicas may let a write win over a later one.
+    """
     is_whole = not run.limit and _has_whole_final_reads(run, workload_factory)
-    return replace(history, hints={**history.hints, WHOLE_FINAL_READS: is_whole})
+    return replace(
+        history, hints={**history.hints, WHOLE_FINAL_READS: is_whole, "promised_level": "convergent"}
+    )
 
 
 def add_lost_writes(verification: Verification, history: History, levels: Sequence[str]) -> Verification:

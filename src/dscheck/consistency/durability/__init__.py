@@ -1,10 +1,17 @@
-"""The check that the final reads account for every acknowledged write, whichever level a run requests.
+"""The level `durable`: the final reads show every acknowledged write.
 
+That is, each final read returns what all acknowledged writes and some of the indeterminate ones leave, if
+each takes effect once, in an order that respects real time. Only a weaker level that the run names relaxes
+this.
+
+    promise           what the named levels permit: lost updates, or writes out of order
     cells             splits the state into cells
     timeline          the order of the calls, and `Loss`
     losses            finds the writes that the final reads of each cell lack
     register_losses   its rule for registers
     sum_losses        its rule for sums
+    subset_sums       which indeterminate updates can make up a total
+    lost_updates      the totals that updates can leave if they overwrite each other
     check             decides whether such a write is lost or only late; the entry points
 
 Terms:

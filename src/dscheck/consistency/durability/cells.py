@@ -29,7 +29,9 @@ import numpy.typing as npt
 
 from dscheck.common.formatting import join_with_and, with_article
 from dscheck.consistency.definitions.register_functions import CAS, OVERWRITES, READS
+from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import ALL, FAIL, MICRO_KINDS, OK, READ, SCAN, WRITE, History
+from dscheck.histories.values import NIL
 from dscheck.specifications.bank import account_name, parse_balances, parse_transfer
 from dscheck.specifications.counter import CHANGES
 from dscheck.specifications.equality import typed_key
@@ -47,7 +49,12 @@ class Access(NamedTuple):
     value: Any
     """What was read or written; for a write to a sum, the amount."""
     is_optional: bool = False
-    """Whether it is a removal that found nothing. A replica may or may not have kept it."""
+    """Whether it should have changed nothing: a removal that found nothing, or a repeated payment."""
+    shows: tuple[Any, ...] = ()
+    """The values that an acknowledged write shows the cell to have had: for a sum, by its result; for a
+    register, the one that a `cas` replaced."""
+    attempts: tuple[int, ...] = ()
+    """The rows of earlier calls that timed out, and may have made this write."""
 
 
 @dataclass(slots=True)
@@ -63,6 +70,8 @@ class Cell:
     """The writes that did not fail."""
     reads: list[Access] = field(default_factory=list)
     """The successful reads. Of a collection or an account, only the final ones."""
+    name: str = ""
+    """What messages call a sum, if its key does not say that."""
 
 
 class _Step(NamedTuple):
@@ -130,7 +139,8 @@ def _iter_steps(history: History, *, skips_early_reads: bool) -> Iterator[_Step]
     else:
         # A micro-operation has one value: a write's argument, or a read's result.
         rows, names = micro.owners(), MICRO_KINDS
-        columns = (micro.kind, micro.key, micro.value, micro.value)
+        results = np.where(np.isin(micro.kind, (READ, SCAN)), micro.value, NIL)
+        columns = (micro.kind, micro.key, micro.value, results)
     lists = [column.tolist() for column in (rows, history.outcome[rows], history.final[rows], *columns)]
     for row, outcome, is_final, number, key, argument, result in zip(*lists, strict=True):
         function = names[number]
@@ -171,7 +181,8 @@ def _split_register(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
             cell.reads.append(Access(step.row, step.result))
         elif step.function == CAS:
             if step.result is not False:
-                cell.writes.append(Access(step.row, step.argument[1]))
+                shows = (step.argument[0],) if step.is_ok else ()
+                cell.writes.append(Access(step.row, step.argument[1], shows=shows))
         elif step.function in OVERWRITES:
             value = None if step.function == "delete" else step.argument
             cell.writes.append(Access(step.row, value, _removes_nothing(step)))
@@ -186,6 +197,7 @@ def _split_entry(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
         [cell] = _split_register(steps, None if initial == "" else initial)
         for accesses in (cell.reads, cell.writes):
             accesses[:] = (one._replace(value=None) if one.value == "" else one for one in accesses)
+        cell.writes[:] = (one._replace(shows=(None,)) if one.shows == ("",) else one for one in cell.writes)
         yield cell
         return
     reads = [
@@ -198,9 +210,36 @@ def _split_entry(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
     for step in steps:
         if step.function == "append" and step.argument:
             appends[step.argument].append(step)
+    has_all = True
     for text, group in appends.items():
         counts = [Access(read.row, read.value.count(text)) for read in reads]
+        has_all = has_all and all(count.value >= sum(step.is_ok for step in group) for count in counts)
         yield _build_element(group, text, (initial or "").count(text), counts)
+    if has_all:
+        yield from _split_characters(appends, initial or "", reads)
+
+
+def _split_characters(
+    appends: Mapping[str, Sequence[_Step]], initial: str, reads: Sequence[Access]
+) -> Iterator[Cell]:
+    """A lost "1" still occurs in "12". So make sums of the length, and of characters that a read lacks."""
+    if not (steps := [step for group in appends.values() for step in group]):
+        return
+    expected = Counter(initial + "".join(step.argument for step in steps if step.is_ok))
+    for character, count in expected.items():
+        counts = [Access(read.row, read.value.count(character)) for read in reads]
+        if any(one.value < count for one in counts):
+            writes = sorted(
+                Access(one.row, one.argument.count(character)) for one in steps if character in one.argument
+            )
+            yield Cell(steps[0].key, initial.count(character), True, (character,), writes, counts)
+    if not all(step.is_ok for step in steps):  # a text that timed out may have supplied the characters
+        writes = sorted(Access(step.row, len(step.argument)) for step in steps)
+        lengths = [Access(read.row, len(read.value)) for read in reads]
+        name = "the length of " + (
+            "the string" if steps[0].key is None else f"key {format_value(steps[0].key)}"
+        )
+        yield Cell(steps[0].key, len(initial), is_sum=True, writes=writes, reads=lengths, name=name)
 
 
 def _split_collection(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
@@ -238,7 +277,8 @@ def _build_element(changes: Sequence[_Step], element: Any, initial: int, counts:
     """Return the register of whether an element is there, or for a list the sum of its several copies."""
     key = changes[0].key
     if changes[0].function == "append" and len(changes) + initial > 1:
-        return Cell(key, initial, True, (element,), [Access(step.row, 1) for step in changes], counts)
+        copies = [Access(row, count) for row, count in Counter(step.row for step in changes).items()]
+        return Cell(key, initial, True, (element,), copies, counts)
     writes = [Access(step.row, step.function in _ADDS, _removes_nothing(step)) for step in changes]
     reads = [Access(read.row, read.value > 0) for read in counts]
     return Cell(key, initial > 0, False, (element,), writes, reads)
@@ -256,12 +296,21 @@ def _reads_all_elements(step: _Step) -> bool:
 def _split_counter(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
     cell = _start_sum(steps, initial)
     for step in steps:
-        if step.function in CHANGES:
+        if step.function in _UPDATES:
             amount = _require_integer(1 if step.argument is None else step.argument)
-            cell.writes.append(Access(step.row, -amount if step.function == "dec" else amount))
+            amount = -amount if step.function == "dec" else amount
+            shows = _list_shown_values(step, amount) if type(step.result) is int else ()
+            cell.writes.append(Access(step.row, amount, False, shows))
         elif step.function not in READS:
             raise _NotUnderstoodError
     yield cell
+
+
+def _list_shown_values(step: _Step, amount: int) -> tuple[int, ...]:
+    """The result of `add`, `inc` or `dec` may be the value before or after it, so it shows only itself."""
+    if step.function in CHANGES:
+        return (step.result,)
+    return step.result, step.result + (amount if step.function == "get_and_add" else -amount)
 
 
 def _split_payments(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
@@ -269,18 +318,23 @@ def _split_payments(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
 
     A call is `pay(id, amount)`, and a client may repeat it with the same id. Each id counts once. Suppose
     that a call timed out, and that its repetition was acknowledged. The one write then has the row of the
-    repetition, so that the sum must include it. An id with two different amounts does not fit a sum.
+    repetition, so that the sum must include it. The other calls are optional writes, since weak isolation may
+    let them pay again. An id with two different amounts does not fit a sum.
     """
-    payments: dict[Any, Access] = {}
-    # Acknowledged calls come first, so that one of them stands for its payment.
-    for step in sorted(steps, key=lambda step: not step.is_ok):
+    payments = defaultdict(list)
+    for step in steps:
         if step.function == "pay" and step.result is not False:
-            payment, amount = step.argument
-            if payments.setdefault(typed_key(payment), Access(step.row, amount)).value != amount:
-                raise _NotUnderstoodError
-            _require_integer(amount)
+            payments[typed_key(step.argument[0])].append(step)
     cell = _start_sum(steps, initial)
-    cell.writes += sorted(payments.values())
+    for calls in payments.values():
+        amount = _require_integer(calls[0].argument[1])
+        if any(call.argument[1] != amount for call in calls):
+            raise _NotUnderstoodError
+        paying = next((call for call in calls if call.is_ok), calls[0])
+        attempts = tuple(call.row for call in calls if call.row < paying.row)
+        cell.writes.append(Access(paying.row, amount, attempts=attempts))
+        cell.writes += [Access(call.row, amount, is_optional=True) for call in calls if call is not paying]
+    cell.writes.sort()
     yield cell
 
 
@@ -291,7 +345,9 @@ def _start_sum(steps: Sequence[_Step], initial: Any) -> Cell:
 
 def _split_bank(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
     cells = {
-        account_name(account): Cell(account, _require_integer(balance), is_sum=True)
+        account_name(account): Cell(
+            account, _require_integer(balance), is_sum=True, name=f"account {format_value(account)}"
+        )
         for account, balance in (parse_balances(initial) or {}).items()
     }
     if not cells:
@@ -401,6 +457,7 @@ def _list_functions(effect: Effect, *datatypes: str) -> frozenset[str]:
 
 
 _ADDS: Final = _list_functions(Effect.WRITE, "append-list", "set", "sorted-set")
+_UPDATES: Final = _list_functions(Effect.WRITE, "counter")
 _SCAN: Final = MICRO_KINDS[SCAN]
 _REMOVALS: Final = _list_functions(Effect.REMOVE, "set", "sorted-set")
 _READS: Final = READS | _list_functions(Effect.READ, "set", "sorted-set", "versioned-kv")

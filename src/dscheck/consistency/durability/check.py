@@ -15,24 +15,22 @@ Otherwise it causes a doubt or a warning.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import replace
 from typing import Final, NamedTuple
 
 import numpy as np
 
 from dscheck.common.account import Account, Doubt, Omission
-from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_data_type
-from dscheck.consistency.definitions.implications import implies
 from dscheck.consistency.durability.cells import Cell, has_cells, list_cells
 from dscheck.consistency.durability.losses import LossFinder
-from dscheck.consistency.durability.timeline import Loss
+from dscheck.consistency.durability.promise import find_promise, implies_any, list_promised
+from dscheck.consistency.durability.timeline import Cause, Loss
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, mark_unchecked
-from dscheck.consistency.levels import DURABLE, IMPLICATIONS, Family, resolve
+from dscheck.consistency.levels import DURABLE, Family, resolve
 from dscheck.consistency.operation_formatting import format_size, format_value
 from dscheck.consistency.verification import Verification
 from dscheck.histories.history import NEVER, OK, History
@@ -44,10 +42,6 @@ _SETTLE_NS: Final = 1_000_000_000
 """The time that `record` gives a cluster to settle."""
 _AMPLE_NS: Final = 10 * _SETTLE_NS
 """The age from which a write is due in a run without faults."""
-_WITHOUT_LOST_UPDATES: Final = ("snapshot-isolation", "parallel-snapshot", "repeatable-read", "coherent")
-"""Under a level that implies none of these, concurrent increments may overwrite each other."""
-_WITH_ORDERED_WRITES: Final = (*_WITHOUT_LOST_UPDATES, "prefix", "consistent-prefix")
-"""Under a level that implies none of these, a write may win over a later one, by its timestamp."""
 _FINDING_LOSSES: Final = (
     "linearizable",
     "strong-read-atomic",
@@ -57,6 +51,9 @@ _FINDING_LOSSES: Final = (
 )
 """A final read that lacks an acknowledged write violates each of these levels."""
 _DELIVERY: Final = "at-least-once"
+_EXPLAIN_VALUE: Final = (
+    "request linearizable, which also finds writes that took effect twice, or although they failed"
+)
 
 
 class Durability(NamedTuple):
@@ -77,7 +74,7 @@ class Durability(NamedTuple):
         """
         is_violated = result.verdict is Verdict.VIOLATED
         if self.violation is None:
-            left_out = () if _implies_any(result.requested_levels, _FINDING_LOSSES) else self.left_out
+            left_out = () if implies_any(result.requested_levels, _FINDING_LOSSES) else self.left_out
             if is_violated or not (self.doubts or self.warnings or left_out):
                 return result
             results = tuple(
@@ -112,28 +109,21 @@ def include_durability(interpretation: Interpretation, result: Verification) -> 
         return result
     levels = result.requested_levels
     if not interpretation.decisions.levels:
-        levels = _list_promised(interpretation.history) or levels
+        levels = list_promised(interpretation.history) or levels
     return check_durability(interpretation, levels).add_to(result)
-
-
-def _list_promised(history: History) -> tuple[str, ...]:
-    promised = history.metadata.promised_level or ""
-    for name in (promised, promised.rpartition(":")[2]):
-        with suppress(DscheckError):
-            return (resolve(name)[0],)
-    return ()
 
 
 def check_durable_level(interpretation: Interpretation) -> LevelResult:
     """Return the result of `durable` as a requested level, which holds only if nothing is in doubt.
 
-    Which writes may overwrite each other follows from the level that the system promised, if any.
+    Which writes may overwrite each other follows from the other requested levels and the promised one.
     """
     history, datatype = interpretation.history, interpretation.decisions.datatype
     if history.final is None or not history.metadata.has_whole_final_reads:
         return mark_unchecked(DURABLE, "it needs final reads of all data, and the hint whole_final_reads")
+    named = [*(resolve(name)[0] for name in interpretation.decisions.levels), *list_promised(history)]
     # A delivery guarantee would exempt a queue from the comparison.
-    levels = [level for level in _list_promised(history) if resolve(level)[1] is not Family.DELIVERIES]
+    levels = [level for level in dict.fromkeys(named) if resolve(level)[1] is not Family.DELIVERIES]
     if datatype == "bank" and "read-uncommitted" in levels:
         return mark_unchecked(DURABLE, "at read-uncommitted, a wrong balance does not show a lost write")
     found = check_durability(interpretation, levels)
@@ -171,7 +161,7 @@ def check_durability(
     history, decisions = interpretation.history, interpretation.decisions
     has_deliveries = _DELIVERY in get_data_type(decisions.datatype).guarantees
     # The check of such a level covers a queue or a log, unless the level allows it to lose messages.
-    if has_deliveries and (_implies_any(levels, (_DELIVERY,)) or "at-most-once" in levels):
+    if has_deliveries and (implies_any(levels, (_DELIVERY,)) or "at-most-once" in levels):
         return Durability()
     if history.final is None and not (has_deliveries or has_cells(history, decisions.datatype)):
         return Durability()  # such as a lock, for which `record` gives the hint too
@@ -186,12 +176,10 @@ def check_durability(
         # At this level, a balance may be based on a transfer that was rolled back. So a wrong total does not
         # show that a write was lost.
         return Durability()
-    finder = LossFinder(
-        history,
-        cells,
-        orders_writes=_implies_any(levels, _WITH_ORDERED_WRITES) and not replicas_may_reorder,
-        allows_lost_updates=not _implies_any(levels, (*_WITHOUT_LOST_UPDATES, "convergent")),
-    )
+    promise = find_promise(history, decisions.datatype, levels)
+    if replicas_may_reorder:
+        promise = promise._replace(permits_reordering=True, orders_writes=False)
+    finder = LossFinder(history, cells, promise, is_bank=decisions.datatype == "bank")
     durability = _check_cells(history, cells, finder)
     return durability._replace(left_out=_leave_out(obstacle)) if obstacle else durability
 
@@ -223,6 +211,22 @@ def _is_total_kept(accounts: Sequence[Cell]) -> bool:
 
 
 def _check_cells(history: History, cells: Sequence[Cell], finder: LossFinder) -> Durability:
+    findings = finder.list_findings()
+    by_cause = {cause: [loss for loss in findings if loss.cause is cause] for cause in Cause}
+    missing = by_cause[Cause.MISSING]
+    found = _classify_missing(history, cells, finder, missing) if missing else Durability()
+    if found.violation:
+        return found
+    unexplained = (Doubt(loss.sentence, _EXPLAIN_VALUE) for loss in by_cause[Cause.UNKNOWN][:1])
+    return Durability(
+        doubts=(*_doubt_unread(list(finder.iter_unread())), *found.doubts, *unexplained),
+        warnings=(*found.warnings, *(loss.sentence for loss in by_cause[Cause.PERMITTED][:1])),
+    )
+
+
+def _classify_missing(
+    history: History, cells: Sequence[Cell], finder: LossFinder, missing: Sequence[Loss]
+) -> Durability:
     """Classify the missing writes. The first line that applies decides:
 
         the write is due     final reads that lack it     result
@@ -234,10 +238,6 @@ def _check_cells(history: History, cells: Sequence[Cell], finder: LossFinder) ->
     `missing` treats every write as due. It also has the cases that a reordering of writes could explain,
     which are never in `overdue`, and so give at most a doubt.
     """
-    doubts = _doubt_unread(list(finder.iter_unread()))
-    missing = list(finder.iter_losses(NEVER, includes_unproven=True))
-    if not missing:
-        return Durability(doubts=doubts)
     newest = finder.registers.find_newest_visible()
     due = _find_due_position(history)
     if newest is not None:  # a write is due too if a much later one is visible
@@ -248,15 +248,15 @@ def _check_cells(history: History, cells: Sequence[Cell], finder: LossFinder) ->
         # total looks as if only the recent one were late. But no read lagged before the first fault, so
         # lateness is not accepted as an explanation, and all updates are due.
         due = NEVER
-    overdue = list(finder.iter_losses(due))
+    overdue = finder.list_overdue(due)
     if lost := [loss for loss in overdue if loss.is_everywhere]:
         return Durability(_report(history, min(lost, key=lambda loss: len(loss.rows)), len(lost)))
     # No loss is proved. One is possible if every final read lacks a write, or if, after a fault, some lack
     # one that is due. Anything else is explained by a replica that lags.
     possible = [loss for loss in missing if loss.is_everywhere] or (overdue if history.events else [])
     if possible:
-        return Durability(doubts=(*doubts, _doubt_loss(possible[0].sentence)))
-    return Durability(doubts=doubts, warnings=(f"the final reads may be stale: {missing[0].sentence}",))
+        return Durability(doubts=(_doubt_loss(possible[0].sentence),))
+    return Durability(warnings=(f"the final reads may be stale: {missing[0].sentence}",))
 
 
 def _check_deliveries(history: History, datatype: str) -> Durability:
@@ -276,10 +276,6 @@ def _check_deliveries(history: History, datatype: str) -> Durability:
     if history.invoked[list(rows)].min(initial=NEVER) >= _find_due_position(history):
         return Durability(doubts=(_doubt_loss(sentence),))
     return Durability(_report(history, Loss(anomaly.key, rows, sentence, is_everywhere=True), anomaly.count))
-
-
-def _implies_any(levels: Sequence[str], weaker: Sequence[str]) -> bool:
-    return any(implies(level, other, IMPLICATIONS) for level in levels for other in weaker)
 
 
 def _find_due_position(history: History) -> int:

@@ -6,28 +6,23 @@ In `write(1), write(2), a crash, final read -> 1`, the write of 2 is missing.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 
-from dscheck.consistency.durability.cells import Cell
+from dscheck.consistency.durability.cells import Access, Cell
+from dscheck.consistency.durability.promise import Promise
 from dscheck.consistency.durability.register_losses import RegisterLosses
-from dscheck.consistency.durability.sum_losses import check_sum, has_lagging_sum
-from dscheck.consistency.durability.timeline import Loss, Timeline
+from dscheck.consistency.durability.sum_losses import SumCheck, find_joint_loss, has_lagging_sum
+from dscheck.consistency.durability.timeline import Cause, Loss, Timeline
 from dscheck.histories.history import NEVER, History
 
 
 class LossFinder:
-    """Compares the final reads of a history with its writes.
+    """Compares the final reads of a history with its writes. `is_bank` says that the cells share calls."""
 
-    Args:
-        orders_writes: whether the level has one order of all writes. Otherwise replicas may resolve
-            conflicts by their own clocks, and keep a write although another began after it.
-        allows_lost_updates: whether concurrent updates of a sum may overwrite each other.
-    """
-
-    def __init__(
-        self, history: History, cells: Sequence[Cell], *, orders_writes: bool, allows_lost_updates: bool
-    ) -> None:
-        self._timeline, self._cells, self._allows_lost_updates = Timeline(history), cells, allows_lost_updates
-        self.registers = RegisterLosses(self._timeline, cells, orders_writes=orders_writes)
+    def __init__(self, history: History, cells: Sequence[Cell], promise: Promise, *, is_bank: bool) -> None:
+        self._timeline, self._cells, self._promise = Timeline(history), cells, promise
+        self._checks_jointly = is_bank and not promise.permits_lost_updates
+        self.registers = RegisterLosses(self._timeline, promise, cells)
 
     def iter_unread(self) -> Iterator[Cell]:
         """Yield the cells that have an acknowledged write, but no final read that ended after it began."""
@@ -38,31 +33,78 @@ class LossFinder:
             if starts and max(ends, default=-1) < max(starts):
                 yield cell
 
-    def iter_losses(self, due: int, *, includes_unproven: bool = False) -> Iterator[Loss]:
-        """Yield a loss for each cell that lacks an acknowledged write begun before the event position `due`.
+    def list_findings(self) -> list[Loss]:
+        """Return what is wrong with each cell if every write is due.
 
-        With `includes_unproven`, also yield those that a reordering of the writes could explain.
+        That includes losses that a reordering of the writes could explain, and those of writes that were
+        acknowledged between two final reads.
         """
+        return [loss for _, loss in self._findings] or self._check_accounts(NEVER)
+
+    def list_overdue(self, due: int) -> list[Loss]:
+        """Return a loss for each cell that lacks an acknowledged write begun before the position `due`."""
+        cells = (cell for cell, _ in self._findings)
+        found = (self._check(cell, self._timeline.list_final_reads(cell), due) for cell in cells)
+        losses = [loss for loss in found if loss] or self._check_accounts(due)
+        return [loss for loss in losses if loss.cause is Cause.MISSING]
+
+    @cached_property
+    def _findings(self) -> list[tuple[Cell, Loss]]:
+        findings = []
         for cell in self._cells:
-            if reads := self._timeline.list_final_reads(cell):
-                start = min(self._timeline.invoked[read.row] for read in reads)
-                required = [
-                    write
-                    for write in cell.writes
-                    if not write.is_optional
-                    and self._timeline.invoked[write.row] < due
-                    and self._timeline.returned[write.row] < start
-                ]
-                if not required:
-                    continue
-                if cell.is_sum:
-                    loss = check_sum(
-                        self._timeline, cell, required, reads, allows_lost_updates=self._allows_lost_updates
-                    )
-                else:
-                    loss = self.registers.check(cell, required, reads, includes_unproven=includes_unproven)
-                if loss:
-                    yield loss
+            if _is_plainly_kept(cell):
+                continue
+            reads = self._timeline.list_final_reads(cell)
+            loss = self._check(cell, reads, NEVER, includes_unproven=True)
+            if loss is None and len(reads) > 1 and len(later := self._select_later(cell, reads)) < len(reads):
+                loss = self._check(cell, later, NEVER, includes_unproven=True)
+            if loss:
+                findings.append((cell, loss))
+        return findings
+
+    def _check(
+        self, cell: Cell, reads: Sequence[Access], due: int, *, includes_unproven: bool = False
+    ) -> Loss | None:
+        if not reads or not (required := self._list_required(cell, reads, due)):
+            return None
+        if cell.is_sum:
+            return SumCheck(self._timeline, self._promise, cell, required, reads).find_loss()
+        return self.registers.check(cell, required, reads, includes_unproven=includes_unproven)
+
+    def _check_accounts(self, due: int) -> list[Loss]:
+        """Check the accounts of a bank together, once each is explained alone."""
+        if not self._checks_jointly:
+            return []
+        accounts = [
+            SumCheck(
+                self._timeline, self._promise, cell, self._list_required(cell, cell.reads, due), cell.reads
+            )
+            for cell in self._cells
+            if cell.reads
+        ]
+        return [loss] if (loss := find_joint_loss(self._timeline, accounts)) else []
+
+    def _select_later(self, cell: Cell, reads: Sequence[Access]) -> list[Access]:
+        """Return the reads that began after the last acknowledgement of a write."""
+        ends = (self._timeline.returned[write.row] for write in cell.writes)
+        last = max((end for end in ends if end != NEVER), default=-1)
+        return [read for read in reads if self._timeline.invoked[read.row] > last]
+
+    def _list_required(self, cell: Cell, reads: Sequence[Access], due: int) -> list[Access]:
+        invoked, returned = self._timeline.invoked, self._timeline.returned
+        start = min(invoked[read.row] for read in reads)
+        return [
+            write
+            for write in cell.writes
+            if not write.is_optional and invoked[write.row] < due and returned[write.row] < start
+        ]
 
     def has_lagging_sum(self) -> bool:
         return has_lagging_sum(self._timeline, self._cells)
+
+
+def _is_plainly_kept(cell: Cell) -> bool:
+    """Whether it is an element with one write that every read shows: the usual case, and much faster."""
+    if cell.is_sum or not cell.element or len(cell.writes) > 1:
+        return False
+    return all(read.value is cell.writes[0].value for read in cell.reads)

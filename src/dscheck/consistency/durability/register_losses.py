@@ -3,9 +3,10 @@
     write(1), write(2), a crash, final read -> 1       the write of 2 is missing
 
 This assumes that a later write replaces an earlier one. A consistency level without real time does not
-promise that: it may order write(2) before write(1). So an older value proves a loss only if the system was
-never seen to return to an older value outside a fault. Otherwise the loss is *unproven*. A final read of the
-initial value needs no such assumption, since no order puts that value after a write.
+promise that: it may order write(2) before write(1). At such a level, an older value proves a loss only if the
+system was never seen to return to an older value outside a fault. Otherwise the loss is *unproven*, or the
+level permits it. A final read of the initial value needs no such assumption, since no order puts that value
+after a write. Nor does one of a value that a `cas` has replaced.
 
 Each element of a collection is a register of its own, to which an add writes True and a removal False.
 """
@@ -20,7 +21,8 @@ from itertools import accumulate
 from typing import Final, NamedTuple
 
 from dscheck.consistency.durability.cells import UNSEEN, Access, Cell
-from dscheck.consistency.durability.timeline import Loss, Timeline, format_key
+from dscheck.consistency.durability.promise import Promise
+from dscheck.consistency.durability.timeline import Cause, Loss, Timeline, format_key
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 from dscheck.histories.history import NEVER
 from dscheck.specifications.equality import typed_key
@@ -50,31 +52,65 @@ class _Sourced(NamedTuple):
 
 
 class RegisterLosses:
-    """`orders_writes` says whether the level has one order of all writes, also among replicas."""
-
-    def __init__(self, timeline: Timeline, cells: Sequence[Cell], *, orders_writes: bool) -> None:
-        self._timeline, self._cells, self._orders_writes = timeline, cells, orders_writes
+    def __init__(self, timeline: Timeline, promise: Promise, cells: Sequence[Cell]) -> None:
+        self._timeline, self._promise, self._cells = timeline, promise, cells
+        self._has_transactions = timeline.history.micro is not None
 
     def check(
         self, cell: Cell, required: Sequence[Access], reads: Sequence[Access], *, includes_unproven: bool
     ) -> Loss | None:
         """Return the loss, if one of the final `reads` is older than the newest of the `required` writes."""
-        if len(cell.writes) == 1 and all(
-            _identify(read.value) == _identify(required[0].value) for read in reads
-        ):
+        if len(cell.writes) == 1 and all(_is_same(read.value, required[0].value) for read in reads):
             return None  # the usual case, and much faster
-        sources = self._find_sources(cell, _group_writers(cell))
-        for write, confirming in self._iter_newest(cell, required):
-            stale = [
-                read
-                for read in reads
-                if self._is_replaced(read, sources, write, confirming, includes_unproven)
-            ]
-            if stale and (confirming == write.row or self._has_fresh_reads):
-                break
-        else:
+        writers = _group_writers(cell)
+        if not (sources := self._find_sources(cell, writers)):
             return None
-        read, is_everywhere = stale[0], len(stale) == len(reads)
+        # For each read that is too old, the write that replaced its value, and the call that confirms that.
+        stale: dict[int, tuple[Access, Access, int]] = {}
+        permitted = None
+        known = [read for read in reads if _identify(read.value) in sources]
+        for write, confirming in self._iter_newest(cell, required):
+            for read in known:
+                source = sources[_identify(read.value)]
+                if source.end > self._timeline.invoked[confirming] or _is_same(read.value, write.value):
+                    continue
+                if confirming != write.row and not self._has_fresh_reads:
+                    break
+                if source.is_initial or self._keeps_later_write(write, includes_unproven):
+                    stale.setdefault(read.row, (read, write, confirming))
+                else:
+                    permitted = permitted or (read, write, confirming)
+        for read in known:
+            if write := _find_replacing_cas(cell, required, writers, read.value):
+                stale.setdefault(read.row, (read, write, write.row))
+        if stale:
+            read, write, confirming = next(iter(stale.values()))
+            is_everywhere = all(one.row in stale for one in reads)
+            return self._describe(
+                cell, read, write, (sources[_identify(read.value)].row, confirming), is_everywhere
+            )
+        for read in reads:
+            if read.value is not UNSEEN and _identify(read.value) not in sources:
+                return self._describe_unwritten(cell, read)
+        if permitted is None:
+            return None
+        loss = self._describe(cell, permitted[0], permitted[1], (), is_everywhere=False)
+        permission = self._promise.qualify("the earlier write may have won")
+        return loss._replace(sentence=f"{loss.sentence}; {permission}", cause=Cause.PERMITTED)
+
+    def _describe_unwritten(self, cell: Cell, read: Access) -> Loss:
+        if cell.element:
+            found = f"has {format_value(cell.element[0])} in {format_key(cell.key, 'the collection')}"
+        else:
+            found = f"returned {format_value(read.value)} for {format_key(cell.key, 'the register')}"
+        reader = format_transaction(self._timeline.history, read.row)
+        sentence = f"the final read of {reader} {found}, but no acknowledged or indeterminate call wrote that"
+        return Loss(cell.key, (read.row,), sentence, is_everywhere=False, cause=Cause.UNKNOWN)
+
+    def _describe(
+        self, cell: Cell, read: Access, write: Access, others: Sequence[int], is_everywhere: bool
+    ) -> Loss:
+        """`others` has further rows for the witness, or -1."""
         writer = format_transaction(self._timeline.history, write.row)
         reader = (
             "every final read"
@@ -90,9 +126,7 @@ class RegisterLosses:
             change = "deleted" if write.value is None else f"wrote {format_value(write.value)} to"
             finding = "returned an older value"
         sentence = f"{writer} {change} {target}, which was acknowledged, but {reader} {finding}"
-        source = sources[_identify(read.value)].row
-        rows = tuple(sorted({source, write.row, confirming, read.row} - {-1}))
-        return Loss(cell.key, rows, sentence, is_everywhere)
+        return Loss(cell.key, tuple(sorted({*others, write.row, read.row} - {-1})), sentence, is_everywhere)
 
     def find_newest_visible(self) -> int | None:
         """Return the row of the last acknowledged write of a register that a final read returned.
@@ -140,8 +174,17 @@ class RegisterLosses:
         if _identify(UNSEEN) in writers:
             return {}
         initial, sources = _identify(cell.initial), {}
+        invoked, returned = self._timeline.invoked, self._timeline.returned
+        last_values = {write.row: write.value for write in cell.writes} if self._has_transactions else {}
         for value, rows in writers.items():
-            sources[value] = max(_Source(self._timeline.returned[row], row) for row in rows)
+            # A transaction that writes a key again has replaced its first value from the start.
+            sources[value] = max(
+                _Source(
+                    invoked[row] if last_values and _identify(last_values[row]) != value else returned[row],
+                    row,
+                )
+                for row in rows
+            )
         for read in cell.reads:  # a write has taken effect once its value is read
             value = _identify(read.value)
             if value != initial and len(writers.get(value, ())) == 1:
@@ -151,29 +194,13 @@ class RegisterLosses:
         sources.setdefault(initial, _INITIAL)
         return sources
 
-    def _is_replaced(
-        self,
-        read: Access,
-        sources: Mapping[Hashable, _Source],
-        write: Access,
-        confirming: int,
-        includes_unproven: bool,
-    ) -> bool:
-        """Whether `write`, in effect by the call in the row `confirming`, must have replaced what `read`
-        returned.
-
-        A value that nothing wrote is left to the checkers of the levels.
-        """
-        source = sources.get(_identify(read.value))
-        # There is no loss if the value may have been stored after that call began, or by `write` itself.
-        if source is None or source.end > self._timeline.invoked[confirming] or source.row == write.row:
-            return False
-        if source.is_initial:
+    def _keeps_later_write(self, write: Access, includes_unproven: bool) -> bool:
+        """Whether `write` must have replaced those that took effect before it."""
+        if not self._promise.permits_reordering:
             return True
-        # The read returned an older write. That is a loss only if the system keeps writes in real-time order.
-        # To count as proven, it also needs a fault that could have destroyed `write`.
         if includes_unproven:
             return self._followed_real_time_at_first
+        # To count as proven, the loss also needs a fault that could have destroyed `write`.
         return self._precedes_fault(write.row) and self._follows_real_time
 
     def _precedes_fault(self, row: int) -> bool:
@@ -197,14 +224,14 @@ class RegisterLosses:
 
         A stale read of the initial value does not count, since it shows no order of two writes.
         """
-        if self._is_replicated and not self._orders_writes:
+        if self._is_replicated and not self._promise.orders_writes:
             return False
         return all(source.is_initial for _, source in self._stale_reads)
 
     @cached_property
     def _followed_real_time_at_first(self) -> bool:
         """As `_follows_real_time`, but only up to the first fault, which may have caused what came later."""
-        if not self._timeline.history.events or (self._is_replicated and not self._orders_writes):
+        if not self._timeline.history.events or (self._is_replicated and not self._promise.orders_writes):
             return False
         first_fault = min(event.begin for event in self._timeline.history.events)
         return all(
@@ -271,11 +298,25 @@ class RegisterLosses:
                 yield _Sourced(read.row, -1 if is_initial else invoked[rows[0]], source)
 
 
+def _find_replacing_cas(
+    cell: Cell, required: Sequence[Access], writers: Mapping[Hashable, list[int]], value: object
+) -> Access | None:
+    """Return a `cas` that replaced `value`, if only one write had stored that."""
+    if len(writers.get(_identify(value), ())) != 1 or _is_same(value, cell.initial):
+        return None
+    replacing = (write for write in required if write.shows and _is_same(write.shows[0], value))
+    return next((write for write in replacing if not _is_same(write.value, value)), None)
+
+
 def _group_writers(cell: Cell) -> dict[Hashable, list[int]]:
     writers = defaultdict(list)
     for write in cell.writes:
         writers[_identify(write.value)].append(write.row)
     return writers
+
+
+def _is_same(value: object, other: object) -> bool:
+    return _identify(value) == _identify(other)
 
 
 def _identify(value: object) -> Hashable:

@@ -3,114 +3,254 @@
 The value must be the sum of the acknowledged updates and some of those that timed out:
 
     add(1), add(2), add(4) timed out, final read -> 5      only 3 and 7 are possible
+
+The same choice of updates must explain the values that acknowledged updates returned, and all accounts of a
+bank, since a transfer takes effect on both of its accounts or on neither.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Callable, Sequence
-from itertools import accumulate
-from math import inf
+from collections import Counter, defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from functools import cached_property
+from itertools import accumulate, islice
 from typing import Final
 
 from dscheck.common.formatting import plural
 from dscheck.consistency.durability.cells import Access, Cell
-from dscheck.consistency.durability.timeline import Loss, Timeline, format_key
+from dscheck.consistency.durability.lost_updates import Update, build_total_test
+from dscheck.consistency.durability.promise import Promise
+from dscheck.consistency.durability.subset_sums import Sums, TooManyChoicesError, add_up, iter_choices
+from dscheck.consistency.durability.timeline import Cause, Loss, Timeline, format_key
+from dscheck.consistency.interpretation import counter_results
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 
-_MAX_BIT_STEPS: Final = 1 << 30
-"""The work allowed for the subset sums of one cell. Beyond it, only the least and the greatest are used."""
-_MAX_WITNESS_UPDATES: Final = 4
+_MAX_WITNESS_UPDATES: Final = 6
+_MAX_UPDATES_REPLAYED: Final = 20_000
+"""The work allowed for comparing the choices of updates with the values that updates returned."""
+_LOST_OR_EXTRA: Final = "an update was lost, unless one was applied twice or although it failed"
+_CHECKED_ALONE: Final = (
+    "the check for lost writes took each account alone, since too many transfers are indeterminate"
+)
 
 
-def check_sum(
-    timeline: Timeline,
-    cell: Cell,
-    required: Sequence[Access],
-    reads: Sequence[Access],
-    *,
-    allows_lost_updates: bool,
-) -> Loss | None:
-    # An update that overlaps another may then be overwritten, so it becomes optional.
-    if allows_lost_updates and not cell.element:
-        concurrent = _find_concurrent(timeline, cell.writes)
-        required = [write for write in required if write.row not in concurrent]
-    rows = {write.row for write in required}
-    expected = cell.initial + sum(write.value for write in required)
-    optional = [write.value for write in cell.writes if write.row not in rows]
-    if _only_grows(cell):  # without negative amounts, a loss can only make the total too small
-        wrong = [read for read in reads if read.value < expected]
-    else:
-        is_reachable = _build_subset_test(optional)
-        wrong = [read for read in reads if not is_reachable(read.value - expected)]
-    if not (required and wrong):
-        return None
-    reader = format_transaction(timeline.history, wrong[0].row)
-    subject = format_key(cell.key, "the total")
-    if cell.element:
-        subject = (
-            f"the number of copies of {format_value(cell.element[0])} in {format_key(cell.key, 'the list')}"
+class SumCheck:
+    """Compares the final reads of one sum with its updates, of which the `required` ones must be included."""
+
+    def __init__(
+        self,
+        timeline: Timeline,
+        promise: Promise,
+        cell: Cell,
+        required: Sequence[Access],
+        reads: Sequence[Access],
+    ) -> None:
+        self._timeline, self._promise = timeline, promise
+        self.cell, self.reads = cell, reads
+        self.required = {write.row for write in required}
+        self.expected: int = cell.initial + sum(write.value for write in required)
+        end = max(timeline.returned[read.row] for read in reads)
+        self.optional = [
+            write
+            for write in cell.writes
+            if write.row not in self.required
+            and timeline.invoked[write.row] < end
+            and (promise.permits_repeats or not write.is_optional)
+        ]
+        """The other updates that a final read may include."""
+
+    def find_loss(self) -> Loss | None:
+        """Return the most serious finding about a final read, if there is any."""
+        found = {value: self._explain(value) for value in dict.fromkeys(read.value for read in self.reads)}
+        findings = [(*finding, read) for read in self.reads if (finding := found[read.value])]
+        if not findings:
+            return None
+        cause, reason, read = min(findings, key=lambda finding: finding[0])
+        reader = format_transaction(self._timeline.history, read.row)
+        sentence = f"the final read of {reader} returned {read.value:,} for {self._subject}, but {reason}"
+        is_everywhere = sum(finding[0] is cause for finding in findings) == len(self.reads)
+        return Loss(self.cell.key, (*_list_shown(self.cell.writes), read.row), sentence, is_everywhere, cause)
+
+    @property
+    def _subject(self) -> str:
+        if not self.cell.element:
+            return self.cell.name or format_key(self.cell.key, "the total")
+        element, collection = format_value(self.cell.element[0]), format_key(self.cell.key, "the list")
+        return f"the number of copies of {element} in {collection}"
+
+    def _explain(self, value: int) -> tuple[Cause, str] | None:
+        """Return why a final read of `value` is wrong; None if it is not."""
+        if self._optional_sums.has(value - self.expected):
+            return None if self._promise.permits_lost_updates else self._compare_results(value)
+        reason = self._describe_expected()
+        promise = self._promise
+        if not self.cell.element and (promise.permits_lost_updates or self._may_advise):
+            if self._is_left_by_lost_updates(value - self.cell.initial):
+                cause = Cause.PERMITTED if promise.permits_lost_updates else Cause.MISSING
+                return (
+                    cause,
+                    f"{reason}; {promise.qualify('concurrent updates may have overwritten each other')}",
+                )
+            if promise.permits_lost_updates:
+                reason += f"; the lost updates that {promise.name} permits cannot explain that"
+        amounts = [write.value for write in self.cell.writes]
+        if all(
+            amount * (value - self.expected) <= 0 for amount in amounts
+        ):  # no update leads towards `value`
+            return Cause.MISSING, reason
+        if add_up(amounts).has(value - self.cell.initial):
+            return Cause.MISSING, f"{reason}; {_LOST_OR_EXTRA}"
+        if self.cell.element:  # further copies are no loss, and a string may contain a text by chance
+            return None
+        return Cause.UNKNOWN, f"{reason}; no loss of updates gives that value either"
+
+    @property
+    def _may_advise(self) -> bool:
+        """Whether to find out if a weak level, had the run named one, would explain a loss."""
+        return not self._promise.name and len(self.cell.writes) <= _MAX_UPDATES_REPLAYED
+
+    def _describe_expected(self) -> str:
+        text = f"it should be {self.expected:,} after {plural(len(self.required), 'acknowledged update')}"
+        if self.optional:
+            text += (
+                f", and no choice among {plural(len(self.optional), 'other update')} makes up the difference"
+            )
+        return text
+
+    @cached_property
+    def _optional_sums(self) -> Sums:
+        return add_up(write.value for write in self.optional)
+
+    @cached_property
+    def _is_left_by_lost_updates(self) -> Callable[[int], bool]:
+        begins, ends = self._timeline.invoked, self._timeline.returned
+        return build_total_test(
+            [
+                Update(
+                    begins[min((write.row, *write.attempts))],
+                    ends[write.row],
+                    write.value,
+                    write.row in self.required,
+                )
+                for write in self.cell.writes
+            ]
         )
+
+    def _compare_results(self, value: int) -> tuple[Cause, str] | None:
+        """An indeterminate update must be among the chosen ones if an acknowledged result includes it.
+
+        For example, add(1) times out, and then add_and_get(1) returns 2. A final read of 1 lacks one of them.
+        """
+        if not self.optional or not any(write.shows for write in self.cell.writes):
+            return None
+        changes = [((0, write.value),) for write in self.optional]
+        most, wrong = max(1, _MAX_UPDATES_REPLAYED // len(self.cell.writes)), []
+        try:
+            choices = list(islice(iter_choices(changes, {0: value - self.expected}), most + 1))
+        except TooManyChoicesError:
+            return None
+        if not 0 < len(choices) <= most:
+            return None
+        for choice in choices:
+            counts = {change[0][1]: count for change, count in choice.items()}
+            if (write := self._find_unexplained_result(counts)) is None:
+                return None
+            wrong.append(write)
+        # Results that no choice at all explains are wrong, or no values of the sum. They show no loss.
+        if self._find_unexplained_result(Counter(write.value for write in self.optional)):
+            return None
+        history, write = self._timeline.history, max(wrong)
+        reason = (
+            f"{format_transaction(history, write.row)} had already got {write.shows[0]:,} from an update; "
+            "no choice among the indeterminate updates explains both the results of updates and this read"
+        )
+        is_ambiguous = counter_results.mark_updates_with_results(history)[write.row]
+        if is_ambiguous and counter_results.may_be_revisions(history):
+            advice = "record null if they are revisions of the store, and else call the function add_and_get"
+            return Cause.UNKNOWN, f"{reason} ({advice})"
+        return Cause.MISSING, reason
+
+    def _find_unexplained_result(self, counts: Mapping[int, int]) -> Access | None:
+        """Return a required update whose result is no total of updates that had begun when it returned.
+
+        Besides the required updates, `counts` has how many of each amount there are. The earliest are taken,
+        since they can explain the most.
+        """
+        left, kept = Counter(counts), []
+        for write in self.cell.writes:
+            if write.row in self.required:
+                kept.append(write)
+            elif left[write.value]:
+                left[write.value] -= 1
+                kept.append(write)
+        starts = [self._timeline.invoked[write.row] for write in kept]
+        sums = list(accumulate((write.value for write in kept), Sums.add, initial=Sums()))
+        for write in kept:
+            if write.shows and write.row in self.required:
+                possible = sums[bisect_left(starts, self._timeline.returned[write.row])]
+                if not all(possible.has(value - self.cell.initial) for value in write.shows):
+                    return write
+        return None
+
+
+def find_joint_loss(timeline: Timeline, accounts: Sequence[SumCheck]) -> Loss | None:
+    """Return a loss if no one choice of transfers explains all balances of a final read."""
+    if not any(account.required for account in accounts):
+        return None
+    reads: dict[int, dict[int, int]] = defaultdict(dict)
+    for index, account in enumerate(accounts):
+        for read in account.reads:
+            reads[read.row][index] = read.value
+    distinct = dict.fromkeys(tuple(balances.items()) for balances in reads.values())
+    try:
+        right = {balances for balances in distinct if _is_reachable(accounts, dict(balances), may_lose=False)}
+    except TooManyChoicesError:
+        return Loss(None, (), _CHECKED_ALONE, is_everywhere=False, cause=Cause.PERMITTED)
+    if not (wrong := [row for row, balances in reads.items() if tuple(balances.items()) not in right]):
+        return None
+    cause, finding = Cause.MISSING, _LOST_OR_EXTRA
+    with suppress(TooManyChoicesError):
+        if not _is_reachable(accounts, reads[wrong[0]], may_lose=True):
+            cause, finding = Cause.UNKNOWN, "no loss explains that either"
     sentence = (
-        f"the final read of {reader} returned {wrong[0].value:,} for {subject}, but it is {expected:,} after "
-        f"{plural(len(required), 'acknowledged update')}"
+        f"the final read of {format_transaction(timeline.history, wrong[0])} returned balances that the "
+        f"acknowledged transfers do not leave, whichever of the others took effect; {finding}"
     )
-    if optional:
-        sentence += f", and no choice among {plural(len(optional), 'other update')} explains that"
-    shown = sorted(rows) if len(rows) <= _MAX_WITNESS_UPDATES else []
-    return Loss(cell.key, (*shown, wrong[0].row), sentence, len(wrong) == len(reads))
+    shown = _list_shown([write for account in accounts for write in account.cell.writes])
+    return Loss(None, (*shown, wrong[0]), sentence, len(wrong) == len(reads), cause)
+
+
+def _is_reachable(accounts: Sequence[SumCheck], balances: Mapping[int, int], *, may_lose: bool) -> bool:
+    """Whether some transfers leave these balances. Unless `may_lose`, they include the required ones."""
+    changes: dict[int, Counter[int]] = defaultdict(Counter)
+    totals = {}
+    for index, balance in balances.items():
+        account = accounts[index]
+        totals[index] = balance - (account.cell.initial if may_lose else account.expected)
+        for write in account.cell.writes if may_lose else account.optional:
+            changes[write.row][index] += write.value
+    choices = iter_choices((tuple(change.items()) for change in changes.values()), totals)
+    return next(choices, None) is not None
+
+
+def _list_shown(writes: Sequence[Access]) -> set[int]:
+    """Return the rows of the updates for a witness. A sum does not show which of many are lost."""
+    rows = {write.row for write in writes}
+    return rows if len(rows) <= _MAX_WITNESS_UPDATES else set()
 
 
 def has_lagging_sum(timeline: Timeline, cells: Sequence[Cell]) -> bool:
     """Whether a read before the first fault missed an acknowledged update of a sum that only grows."""
     first_fault = min(event.begin for event in timeline.history.events)
-    for cell in filter(_only_grows, cells):
-        writes = sorted((timeline.returned[write.row], write.value) for write in cell.writes)
+    for cell in cells:
+        if any(write.value < 0 for write in cell.writes):
+            continue
+        writes = sorted((timeline.returned[one.row], one.value) for one in cell.writes if not one.is_optional)
         totals = list(accumulate((amount for _, amount in writes), initial=cell.initial))
         for read in cell.reads:
             expected = totals[bisect_left(writes, (timeline.invoked[read.row],))]
             if timeline.returned[read.row] < first_fault and read.value < expected:
                 return True
     return False
-
-
-def _find_concurrent(timeline: Timeline, writes: Sequence[Access]) -> set[int]:
-    """`writes` must be sorted by start."""
-    concurrent, latest_end = set(), -inf
-    for index, write in enumerate(writes):
-        begin, end = _get_span(timeline, write.row)
-        is_overtaken = index + 1 < len(writes) and _get_span(timeline, writes[index + 1].row)[0] <= end
-        if begin <= latest_end or is_overtaken:
-            concurrent.add(write.row)
-        latest_end = max(latest_end, end)
-    return concurrent
-
-
-def _get_span(timeline: Timeline, row: int) -> tuple[float, float]:
-    """Return when an update began and ended, by the clock if there is one.
-
-    An update that timed out ends when its client gave up: it sends no further write, and only its commit
-    may be late.
-    """
-    history = timeline.history
-    if history.invoke_time is None or history.return_time is None:
-        return timeline.invoked[row], timeline.returned[row]
-    return int(history.invoke_time[row]), int(history.return_time[row])
-
-
-def _only_grows(cell: Cell) -> bool:
-    return all(write.value >= 0 for write in cell.writes)
-
-
-def _build_subset_test(amounts: Sequence[int]) -> Callable[[int], bool]:
-    """Return a test that is false only for a number that no subset of the amounts adds up to."""
-    least, width = sum(amount for amount in amounts if amount < 0), sum(map(abs, amounts))
-    if width * len(amounts) > _MAX_BIT_STEPS:
-        return lambda total: 0 <= total - least <= width
-    # `least` is the sum of the subset with just the negative amounts. Adding a positive amount to that
-    # subset, or removing a negative one, raises the sum by the absolute value. For [-1, 4], `least` is -1,
-    # and the bits 0, 1, 4 and 5 get set. They stand for the sums -1, 0, 3 and 4.
-    sums = 1  # bit n stands for least + n
-    for amount in amounts:
-        sums |= sums << abs(amount)
-    return lambda total: total >= least and bool(sums >> (total - least) & 1)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from enum import IntEnum, auto
 from typing import NamedTuple
 
 from dscheck.consistency.durability.cells import Access, Cell
@@ -24,6 +25,17 @@ class Timeline:
         return any(event.begin < end and begin < event.end for event in self.history.events)
 
 
+class Cause(IntEnum):
+    """Why a final read differs from what the acknowledged writes leave; the most serious comes first."""
+
+    MISSING = auto()
+    """It lacks a write, which is lost or late."""
+    UNKNOWN = auto()
+    """No choice of the writes gives its value, which therefore does not show whether one is missing."""
+    PERMITTED = auto()
+    """The run's level permits it, or the check could not tell."""
+
+
 class Loss(NamedTuple):
     """Writes of one cell that a final read lacks."""
 
@@ -33,6 +45,7 @@ class Loss(NamedTuple):
     sentence: str
     is_everywhere: bool
     """Whether all final reads of the cell lack them."""
+    cause: Cause = Cause.MISSING
 
 
 def format_key(key: object, without_key: str) -> str:
