@@ -247,8 +247,8 @@ class _Simulation:
     def execute(self, entry: _Entry) -> None:
         call, state = entry.call, self.compute_state()
         if call["f"] == "cas":
-            is_current = state.get(None) is not None and self.random.random() < 0.8
-            call["argument"][0] = state[None] if is_current else -1
+            is_current = self.random.random() < 0.8
+            call["argument"][0] = state.get(None) if is_current else -1
         is_update, result = self.apply(state, entry)
         if call["type"] == "ok":
             call["result"] = result
