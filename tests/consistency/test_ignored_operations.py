@@ -59,10 +59,12 @@ def test_totals_of_a_bank_are_compared_with_its_reads(tmp_path):
 
 
 def test_harmless_functions_are_counted_and_synonyms_still_apply(tmp_path):
-    operations = [op("publish", 1), op("consume", None, 1), op("ack", 1)]
+    operations = [op("publish", 1), op("consume", None, 1), op("ack", 1), op("ping")]
     result = verify(save_history(tmp_path, operations), model="total-queue")
     assert result
-    assert [(omission.what, omission.count) for omission in result.account.left_out] == [("1 call of ack", 1)]
+    assert [(omission.what, omission.count) for omission in result.account.left_out] == [
+        ("1 call of ping", 1)
+    ]
     assert "consume=dequeue, publish=enqueue" in str(result)
     assert (
         verify(save_history(tmp_path, [*operations, operations[1]]), model="total-queue").verdict

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from random import Random
 
 import pytest
@@ -11,7 +12,7 @@ from brute.orders import is_linearizable
 from dscheck import DscheckError, Verdict, verify
 from dscheck.consistency.deliveries.check import QUEUE_LEVELS
 from dscheck.histories.building import Builder
-from dscheck.histories.history import History
+from dscheck.histories.history import OK, History
 from dscheck.specifications.catalogue import by_name
 from linearizability.menus import MENUS
 from linearizability.small import generate_history, with_info
@@ -32,15 +33,11 @@ def test_a_drained_queue_agrees_with_brute_force_counting() -> None:
     random, outcomes = Random(1), set()
     for _ in range(scale_count(2000)):
         history = generate_history(with_info(MENUS["total-queue"]), random.randint(2, 7), random)
+        history = replace(history, ordered_in_time=False)  # with real time, the order of equal values matters
         expected = check_guarantees(history)
         result = verify(history, model="total-queue", allow_vacuous=True)
         if result.level_result("at-least-once").verdict is Verdict.UNDECIDED:
-            calls = [history.operation(row) for row in range(len(history))]
-            first = min(
-                call.invoked for call in calls if call.function == "enqueue" and call.outcome != "fail"
-            )
-            takes = [call for call in calls if call.function == "dequeue" and call.outcome == "ok"]
-            assert all(take.returned < first for take in takes)
+            assert not (history.calls("dequeue") & (history.outcome == OK)).any()
         verdicts = {entry.level: entry.verdict is Verdict.HOLDS for entry in result.level_results}
         assert verdicts == {"exactly-once": all(expected.values()), **expected}
         outcomes.add(tuple(expected.values()))
@@ -75,6 +72,35 @@ def test_an_element_that_may_still_be_queued_is_not_lost() -> None:
     undrained = build_sequential(("enqueue", 1), ("enqueue", 2), ("dequeue", 1))
     assert verify(undrained, consistency=["at-least-once"]).verdict is Verdict.UNDECIDED
     assert verify(undrained, model="total-queue").verdict is Verdict.VIOLATED
+
+
+def test_a_later_enqueue_of_the_same_value_excuses_neither_a_duplicate_nor_its_own_loss() -> None:
+    history = build_sequential(
+        ("enqueue", 1), ("dequeue", 1), ("dequeue", 1), ("enqueue", 1), ("dequeue", None)
+    )
+    assert "which was added once by then" in str(verify(history, consistency=["at-most-once"]))
+    assert "1 was added once, but never removed" in str(verify(history, consistency=["at-least-once"]))
+
+
+def test_without_real_time_a_timeout_excuses_a_missing_element_and_nothing_proves_its_loss() -> None:
+    def check(timeouts: int) -> Verdict:
+        builder = Builder(ordered_in_time=False)
+        for element in (1, 2):
+            builder.respond(builder.invoke("shop", "enqueue", element))
+        for result in (1, None):
+            builder.respond(builder.invoke("cook", "dequeue"), result)
+        for _ in range(timeouts):
+            builder.invoke("help", "dequeue")
+        return verify(builder.build(), consistency=["at-least-once"]).verdict
+
+    assert (check(timeouts=1), check(timeouts=0)) == (Verdict.HOLDS, Verdict.UNDECIDED)
+
+
+def test_a_lost_initial_element_is_named_as_such() -> None:
+    history = build_sequential(("dequeue", None), initial=(1,))
+    assert "the queue began with 1, but 1 was never removed" in str(
+        verify(history, consistency=["at-least-once"])
+    )
 
 
 def test_a_reordering_still_satisfies_exactly_once() -> None:

@@ -21,6 +21,7 @@ import numpy as np
 
 from dscheck.common.formatting import plural, shorten
 from dscheck.common.option_names import current_formatter, format_keyword, format_option
+from dscheck.consistency.definitions.auxiliary_functions import select_settlements
 from dscheck.histories.history import History, Operation
 from dscheck.specifications.equality import same
 from dscheck.specifications.meanings import list_names
@@ -95,7 +96,9 @@ def format_call(operation: Operation, result_marker: str = "returned") -> str:
     # `write 3` has no result to show, but `read returned nil` has. So a nil result is omitted if the call has
     # an argument, or if its function needs no result.
     is_void = operation.result is None and (
-        operation.argument is not None or operation.function in _VOID_FUNCTIONS
+        operation.argument is not None
+        or operation.function in _VOID_FUNCTIONS
+        or bool(select_settlements([operation.function]))
     )
     result = "" if is_void else f" {result_marker} {format_value(operation.result)}"
     return f"{operation.function}{argument}{key}{result}"

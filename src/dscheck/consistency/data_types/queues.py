@@ -15,6 +15,7 @@ import numpy as np
 
 from dscheck.common.limits import Limits
 from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle
+from dscheck.consistency.definitions.auxiliary_functions import select_settlements
 from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.deliveries.queues import QueueChecker
 from dscheck.consistency.groups import Rows, number_groups
@@ -48,6 +49,7 @@ class QueueType(DataType):
     returns_written_values = True
     guarantees = deliveries.QUEUE_LEVELS
     final_read_level = "at-least-once"
+    places_final_reads = False
     is_drained = False
     """Whether the workload empties the collection at its end, so that whatever is left was lost."""
 
@@ -58,7 +60,12 @@ class QueueType(DataType):
         )
 
     def mark_used(self, history: History) -> Rows:
-        return history.calls(*PUTS_AND_TAKES[self.specification.name])
+        return history.calls(*PUTS_AND_TAKES[self.specification.name], *select_settlements(history.functions))
+
+    def find_partition_obstacle(self, sample: History, *, is_guessed: bool) -> PartitionObstacle | None:
+        if select_settlements(sample.functions):
+            return PartitionObstacle("a queue with acks is checked for delivery guarantees")
+        return None
 
 
 class FifoQueueType(QueueType):

@@ -4,6 +4,7 @@
     queues          the checker of queues, which uses:
     queue_calls     indexes the puts and the takes
     settlements     matches acks and nacks with the deliveries that they may settle
+    queue_losses    reports lost messages; accounting matches the messages with their last deliveries
     redeliveries    reports deliveries after a confirmed ack
     logs            the checker of logs, which uses all the other modules:
     records         extracts the sent and the polled records

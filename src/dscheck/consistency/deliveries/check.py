@@ -58,6 +58,7 @@ def check(
     warnings: tuple[str, ...] = ()
     if checker.is_vacuous and list(levels) != ["in-order"]:
         warnings = ("no message was received, so delivery was not tested",)
+    loss_warnings: tuple[str, ...] = ()
     undelivered, workload = Account(), "total-queue"
     if isinstance(checker, LogChecker):
         workload = "kafka workload"
@@ -75,7 +76,7 @@ def check(
         if not findings["at-least-once"].anomalies and {"at-least-once", "exactly-once"}.isdisjoint(levels):
             warnings = warnings or checker.warn_of_unpolled()
     elif not findings["at-least-once"].anomalies:
-        undelivered = Account(untested=checker.list_doubts())
+        undelivered, loss_warnings = Account(untested=checker.list_doubts()), checker.list_warnings()
     results = []
     for level in levels:
         finding = findings[level]
@@ -86,7 +87,7 @@ def check(
             covered=f"{checker}; {finding.reason}" if finding.reason else str(checker),
             algorithm=f"counting of sent and received messages (Jepsen's {workload})",
             anomalies=finding.anomalies,
-            warnings=() if finding.anomalies else warnings,
+            warnings=() if finding.anomalies else warnings + (loss_warnings if forbids_loss else ()),
             seconds=perf_counter() - start,
             account=history.account + undelivered if forbids_loss else history.account,
         )

@@ -23,11 +23,12 @@ class QueueCalls:
         """A put of each initial element follows these rows, with a time before all calls."""
         self.history = history = add_initial_puts(history, put) if history.metadata.initial else history
         self.has_acks = bool(select_settlements(history.functions))
-        self.puts = np.flatnonzero(history.calls(put) & (history.outcome != FAIL))
+        self._attempts = np.flatnonzero(history.calls(put))
+        self.puts = self._attempts[history.outcome[self._attempts] != FAIL]
         self.takes = np.flatnonzero(history.calls(take) & (history.outcome != FAIL))
         has_element = (history.outcome[self.takes] == OK) & (history.result[self.takes] != NIL)
         self.deliveries = self.takes[has_element]
-        rows = np.concatenate([self.puts, self.deliveries])
+        rows = np.concatenate([self._attempts, self.deliveries])
         self.value = np.where(history.calls(take), history.result, history.argument)
         """By row, the result of a take, and the argument of any other call."""
         self.element = np.full(len(history), -1)
@@ -48,38 +49,60 @@ class QueueCalls:
         elements = self.element[rows]
         return np.arange(len(rows)) - np.searchsorted(elements, elements)
 
-    def count_earlier(self, puts: Codes, deliveries: Codes) -> Codes:
-        """Return, for each delivery, how many of these puts may have sent its message.
+    def select(self, rows: Codes, like: int) -> Codes:
+        """Return those of these puts or deliveries that have the element of the row `like`."""
+        selected: Codes = rows[self.element[rows] == self.element[like]]
+        return selected
 
-        Those are the puts of its element that began before it returned. The first put of an element always
-        counts, so that skewed clocks do not matter where each value is sent once.
+    @cached_property
+    def sent_at(self) -> Codes:
+        """By the row of a put, the position after which its message can be delivered.
+
+        That is its invocation. But the first put of an element precedes everything, so that skewed clocks do
+        not matter where each value is sent once. So does every put of a history without real time.
         """
-        history, elements = self.history, self.element[deliveries]
-        total: Codes = self.count(puts)[elements]
-        if not history.ordered_in_time or total.max(initial=0) <= 1:
-            return total
+        history = self.history
+        positions = np.full(len(history), history.invoked.min(initial=0) - 1)
+        if history.ordered_in_time:
+            puts = self.sort(self._attempts, history.invoked)
+            repeated = puts[self.rank(puts) > 0]
+            positions[repeated] = history.invoked[repeated]
+        return positions
+
+    def count_earlier(self, puts: Codes, deliveries: Codes, sent_at: Codes) -> Codes:
+        """Return, for each delivery, how many of these puts sent its element before it returned."""
         # Give each element its own range of positions, so that one search serves all elements.
-        begin = min(history.invoked[puts].min(), history.returned[deliveries].min())
-        span = max(history.invoked[puts].max(), history.returned[deliveries].max()) - begin + 1
-        starts = np.sort(self.element[puts] * span + history.invoked[puts] - begin)
-        ends = elements * span + history.returned[deliveries] - begin
-        earlier = np.searchsorted(starts, ends) - np.searchsorted(starts, elements * span)
-        return np.maximum(earlier, np.minimum(total, 1))
+        ends, begin = self.history.returned[deliveries], sent_at.min(initial=0)
+        span = max(sent_at.max(initial=0), ends.max(initial=0)) - begin + 1
+        starts = np.sort(self.element[puts] * span + sent_at[puts] - begin)
+        ranges = self.element[deliveries] * span
+        counts: Codes = np.searchsorted(starts, ranges + ends - begin) - np.searchsorted(starts, ranges)
+        return counts
+
+    @cached_property
+    def last_delivery(self) -> Codes:
+        """By element, the row of the delivery that began last; 0 if there is none."""
+        rows = np.zeros_like(self.count(self.deliveries))
+        np.maximum.at(rows, self.element[self.deliveries], self.deliveries)
+        return rows
 
     @cached_property
     def surplus(self) -> Codes:
         """The deliveries that outnumber the earlier puts of their element, sorted by element and time."""
         deliveries = self.sort(self.deliveries, self.history.returned)
-        return deliveries[self.rank(deliveries) >= self.count_earlier(self.puts, deliveries)]
+        is_surplus = self.rank(deliveries) >= self.count_earlier(self.puts, deliveries, self.sent_at)
+        return deliveries[is_surplus]
 
     def mark_before(self, rows: Codes, later: Codes) -> Rows:
         """Return which of `rows` certainly completed before the corresponding row of `later` began."""
         history = self.history
-        process = history.process[rows]
-        is_own = (process == history.process[later]) & (process != NIL) & (rows < later)
+        is_own = (history.process[rows] == history.process[later]) & (rows < later)
         is_earlier = history.ordered_in_time & (history.returned[rows] < history.invoked[later])
         before: Rows = is_earlier | (is_own & (history.outcome[rows] == OK)) | (rows >= self._recorded_rows)
         return before
+
+    def is_initial(self, row: int) -> bool:
+        return row >= self._recorded_rows
 
     def format_element(self, row: int) -> str:
         return format_value(self.history.values.value(int(self.value[row])))
@@ -93,7 +116,7 @@ class QueueCalls:
         count: int,
         details: Iterable[str] = (),
     ) -> Finding:
-        shown = tuple(sorted({int(row) for row in rows if row < self._recorded_rows}))
+        shown = tuple(sorted({int(row) for row in rows if not self.is_initial(row)}))
         details = tuple(details)
         witness = Witness(operations=shown, sentence=sentence, details=details, minimal=not details)
         return Finding(anomalies=(Anomaly(name=name, everyday=everyday, witness=witness, count=int(count)),))

@@ -16,8 +16,6 @@ values it is only a guess, so a violation counts only if it remains without thei
 from __future__ import annotations
 
 from bisect import insort
-from collections import defaultdict
-from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -29,52 +27,39 @@ from dscheck.consistency.groups import Rows
 from dscheck.consistency.level_result import Finding
 from dscheck.consistency.operation_formatting import cite
 from dscheck.histories.history import NEVER, OK
-from dscheck.histories.values import NIL
+from dscheck.histories.values import Codes
 
-_HARMLESS: Final = -1
-"""The time of the last redelivery of an element that has none."""
+_NONE: Final = -1
 
 
 class _Redelivery(NamedTuple):
-    settled: int
-    """The row of the delivery that `ack` settled."""
-    ack: int
     delivery: int
-
-
-@dataclass(slots=True)
-class _Message:
-    number: int
-    """It needs this many puts of its element."""
-    acknowledged_at: int = NEVER
-    """When its first confirmed ack completed."""
-    first_ack: tuple[int, int] | None = None
-    """The rows of the settled delivery and of that ack."""
-    acks: dict[int, tuple[int, int]] = field(default_factory=dict)
-    """The same for each process that has acknowledged it."""
+    settled: int
+    """The row of the earlier delivery, which `ack` settled."""
+    ack: int
 
 
 def find_forgotten_acks(calls: QueueCalls, windows: Windows) -> Finding:
     history = calls.history
     is_redelivered = windows.is_delivery & (calls.count(calls.surplus) > 0)[calls.element[windows.row]]
-    is_relevant = windows.spread(is_redelivered)
-    windows, is_redelivered = windows.select(is_relevant), is_redelivered[is_relevant]
-    is_ambiguous = _mark_ambiguous(calls, windows)
+    is_ambiguous = windows.mark_mixed(calls.element[windows.row])
     is_repeated = calls.count(calls.puts)[calls.element[windows.row]] > 1
     if history.ordered_in_time:
         is_exact = is_redelivered & ~(is_ambiguous & is_repeated)
     else:
         is_exact = is_redelivered & ~is_ambiguous & ~is_repeated
-    if found := _replay(calls, windows, is_exact):
+    if found := _replay(calls, _choose_acks(calls, windows, is_exact)):
         return _report(calls, found, is_ambiguous=found[0].ack in windows.row[is_ambiguous])
     if not history.ordered_in_time:
-        if not (windows.is_ack & (history.outcome[windows.row] == OK)).any():
+        if not (windows.spread(is_redelivered) & windows.is_ack & (history.outcome[windows.row] == OK)).any():
             return Finding()
         element = calls.format_element(windows.row[is_redelivered][0])
         return Finding(
             inconclusive=f"{element} was delivered again, and no real time shows when it was acked"
         )
-    if (is_exact != is_redelivered).any() and (found := _replay(calls, windows, is_redelivered)):
+    if np.array_equal(is_exact, is_redelivered):
+        return Finding()
+    if found := _replay(calls, _choose_acks(calls, windows, is_redelivered)):
         return Finding(
             inconclusive=f"{cite(history, found[0].delivery)} may repeat a message that was acked, but its "
             "value was sent several times, and the acks name no element: record it as their argument"
@@ -82,58 +67,70 @@ def find_forgotten_acks(calls: QueueCalls, windows: Windows) -> Finding:
     return Finding()
 
 
-def _mark_ambiguous(calls: QueueCalls, windows: Windows) -> Rows:
-    """Return the calls of the windows that have deliveries of several elements."""
-    elements = calls.element[windows.row]
-    first = elements[np.searchsorted(windows.window, windows.window)]
-    return windows.spread(windows.is_delivery & (elements != first))
-
-
-def _replay(calls: QueueCalls, windows: Windows, is_followed: Rows) -> list[_Redelivery]:
-    """Return the redeliveries after a confirmed ack of one of the deliveries in `is_followed`."""
-    history, rows = calls.history, windows.row
-    last_redelivery = np.full(len(history), _HARMLESS)
+def _choose_acks(calls: QueueCalls, windows: Windows, is_followed: Rows) -> Codes:
+    """Return, by the row of a delivery in `is_followed`, the row of its confirmed ack, if it has one."""
+    history = calls.history
+    last_redelivery = np.full(len(history), _NONE)
     np.maximum.at(last_redelivery, calls.element[calls.surplus], history.invoked[calls.surplus])
-    deadlines = np.where(is_followed, last_redelivery[calls.element[rows]], _HARMLESS)
-    settled_by: dict[int, int] = {}
-    open_deliveries = defaultdict[int, list[tuple[int, int]]](list)
-    is_confirmed = windows.is_ack & (history.outcome[rows] == OK)
-    columns = (rows, windows.window, windows.change, is_confirmed, deadlines)
-    for row, window, change, confirms, deadline in zip(*(column.tolist() for column in columns), strict=True):
+    is_used = windows.spread(is_followed)
+    windows, is_followed = windows.select(is_used), is_followed[is_used]
+    deadlines = np.where(is_followed, last_redelivery[calls.element[windows.row]], _NONE)
+    is_confirmed = windows.is_ack & (history.outcome[windows.row] == OK)
+    acks = [_NONE] * len(history)
+    open_deliveries: list[tuple[int, int]] = []
+    columns = (windows.row, windows.change, windows.is_last, is_confirmed, deadlines)
+    for row, change, is_last, confirms, deadline in zip(*(one.tolist() for one in columns), strict=True):
         if change > 0:
-            insort(open_deliveries[window], (deadline, row))
+            insort(open_deliveries, (deadline, row))
         elif change < 0:
-            deadline, delivery = open_deliveries[window].pop(0 if confirms else -1)
-            if confirms and deadline != _HARMLESS:
-                settled_by[delivery] = row
-    deliveries = calls.deliveries[last_redelivery[calls.element[calls.deliveries]] != _HARMLESS]
-    messages: dict[int, _Message] = {}
-    found = []
+            deadline, delivery = open_deliveries.pop(0 if confirms else -1)
+            if confirms and deadline != _NONE:
+                acks[delivery] = row
+        if is_last:
+            open_deliveries.clear()
+    return np.array(acks, np.int64)
+
+
+def _replay(calls: QueueCalls, acks: Codes) -> list[_Redelivery]:
+    """Return the deliveries that need more messages than were sent. `acks` is from `_choose_acks`."""
+    history = calls.history
+    is_acked = calls.count(np.flatnonzero(acks != _NONE)) > 0
+    deliveries = calls.sort(calls.deliveries[is_acked[calls.element[calls.deliveries]]], history.invoked)
+    own_acks = acks[deliveries]
     columns = (
         deliveries,
-        calls.element[deliveries],
+        calls.rank(deliveries) == 0,
         history.process[deliveries],
         history.invoked[deliveries] if history.ordered_in_time else np.zeros_like(deliveries),
-        calls.count_earlier(calls.puts, deliveries),
+        calls.count_earlier(calls.puts, deliveries, calls.sent_at),
+        own_acks,
+        history.process[own_acks],
+        history.returned[own_acks],
     )
-    for row, element, process, invoked, put_count in zip(*(one.tolist() for one in columns), strict=True):
-        message = messages.get(element) or messages.setdefault(element, _Message(1))
-        earlier = message.first_ack if message.acknowledged_at < invoked else message.acks.get(process)
-        if earlier and (earlier[1] < row or message.acknowledged_at < invoked):
-            if message.number >= put_count:
-                found.append(_Redelivery(*earlier, row))
+    found = []
+    message_count, acknowledged_at, settled = 0, NEVER, _NONE
+    # A process orders its own ack and take, even where the times do not.
+    settled_by_process: dict[int, int] = {}
+    for row, is_first, process, invoked, put_count, ack, acker, ack_end in zip(
+        *(column.tolist() for column in columns), strict=True
+    ):
+        if is_first:
+            message_count, acknowledged_at, settled_by_process = min(put_count, 1), NEVER, {}
+        earlier = settled if acknowledged_at < invoked else settled_by_process.get(process, _NONE)
+        if earlier != _NONE and (acknowledged_at < invoked or acks[earlier] < row):
+            if message_count >= put_count:
+                found.append(_Redelivery(row, earlier, int(acks[earlier])))
                 continue
-            message = messages[element] = _Message(message.number + 1)
-        if (ack := settled_by.get(row)) is not None:
-            if (acker := int(history.process[ack])) != NIL:
-                message.acks.setdefault(acker, (row, ack))
-            if (returned := int(history.returned[ack])) < message.acknowledged_at:
-                message.acknowledged_at, message.first_ack = returned, (row, ack)
-    return found
+            message_count, acknowledged_at, settled_by_process = message_count + 1, NEVER, {}
+        if ack != _NONE:
+            settled_by_process.setdefault(acker, row)
+            if ack_end < acknowledged_at:
+                acknowledged_at, settled = ack_end, row
+    return sorted(found)
 
 
 def _report(calls: QueueCalls, found: list[_Redelivery], *, is_ambiguous: bool) -> Finding:
-    history, (settled, ack, delivery) = calls.history, found[0]
+    history, (delivery, settled, ack) = calls.history, found[0]
     element = calls.format_element(delivery)
     sentence = (
         f"{cite(history, ack)} confirmed {cite(history, settled)}, but {cite(history, delivery)} later "
@@ -145,7 +142,7 @@ def _report(calls: QueueCalls, found: list[_Redelivery], *, is_ambiguous: bool) 
             "The ack names no element, and its consumer had other open deliveries. But however they are "
             "matched with the acks, some message came back after its ack."
         )
-    count = int(calls.count_earlier(calls.puts, np.array([delivery]))[0])
+    count = int(calls.count_earlier(calls.puts, np.array([delivery]), calls.sent_at)[0])
     if count > 1:
         details.append(f"By then, {element} was added {format_times(count)}, and acked as often.")
     return calls.build_finding(

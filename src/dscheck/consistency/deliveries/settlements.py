@@ -20,8 +20,8 @@ import numpy as np
 
 from dscheck.consistency.definitions.auxiliary_functions import select_acks, select_settlements
 from dscheck.consistency.deliveries.queue_calls import QueueCalls
-from dscheck.consistency.groups import Rows, number_groups, running_max_by_group
-from dscheck.histories.history import FAIL, INFO, OK
+from dscheck.consistency.groups import Rows, has_repeats, number_groups, reduce_groups, running_max_by_group
+from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import COMPOUND, NIL, Codes
 
 
@@ -58,6 +58,16 @@ class Windows(NamedTuple):
         is_touched[self.window[mask]] = True
         return is_touched[self.window]
 
+    def mark_mixed(self, column: Codes) -> Rows:
+        """Return the calls of the windows whose deliveries differ in this column."""
+        first = column[np.searchsorted(self.window, self.window)]
+        return self.spread(self.is_delivery & (column != first))
+
+    def mark_followed(self, mask: Rows) -> Rows:
+        """Return the calls up to the last one of `mask` in each window."""
+        last = reduce_groups(np.maximum, np.flatnonzero(mask), self.window[mask], at=self.window)
+        return np.arange(len(mask)) <= last
+
 
 def count_open(changes: Codes, groups: Codes) -> Codes:
     """Return the running sum in each group, which skips a change that would make it negative.
@@ -72,9 +82,12 @@ def count_open(changes: Codes, groups: Codes) -> Codes:
     return totals + running_max_by_group(np.maximum(-totals, 0), groups)
 
 
-def find_windows(calls: QueueCalls) -> Windows:
-    """If processes settle the deliveries of others, as a thread for acks does, all are one consumer."""
-    matcher = _Matcher(calls)
+def find_windows(calls: QueueCalls, *, reads_tags: bool = False) -> Windows:
+    """If processes settle the deliveries of others, as a thread for acks does, all are one consumer.
+
+    With `reads_tags`, an integer argument is a delivery tag even if it could be an element.
+    """
+    matcher = _Matcher(calls, reads_tags=reads_tags)
     windows, strays = matcher.match(by_process=True)
     if strays:
         shared_windows, shared_strays = matcher.match(by_process=False)
@@ -83,59 +96,92 @@ def find_windows(calls: QueueCalls) -> Windows:
     return windows
 
 
+def may_be_tags(calls: QueueCalls) -> bool:
+    """Whether the settlements could count the deliveries of their process, as the tags of AMQP do."""
+    history = calls.history
+    rows = np.flatnonzero(history.calls(*select_settlements(history.functions)) & (history.outcome == OK))
+    rows = rows[history.argument[rows] != NIL]
+    processes, tags = history.process[rows], history.argument[rows]
+    receivers = np.sort(history.process[calls.deliveries])
+    counts = np.searchsorted(receivers, processes, side="right") - np.searchsorted(receivers, processes)
+    counts[counts == 0] = len(receivers)  # a process that settles the deliveries of others
+    is_counted = len(rows) > 0 and ((tags >= 1) & (tags <= counts)).all()
+    return bool(is_counted) and not has_repeats(number_groups(processes, tags))
+
+
+def _number_sessions(history: History) -> Codes:
+    """Return the process of each row; but after a call of `crash`, a process counts as a new one."""
+    if "crash" not in history.functions:
+        return history.process
+    order = np.argsort(history.process, kind="stable")
+    crashes = np.empty_like(order)
+    crashes[order] = np.cumsum((history.calls("crash") & (history.outcome != FAIL))[order])
+    return number_groups(history.process, crashes)
+
+
 class _Matcher:
     """Its columns have an entry for each delivery and settlement, in the order of their invocations."""
 
-    def __init__(self, calls: QueueCalls) -> None:
+    def __init__(self, calls: QueueCalls, *, reads_tags: bool) -> None:
         self._history = history = calls.history
         is_used = history.calls(*select_settlements(history.functions))
         is_used[calls.deliveries] = True
         self._rows = rows = np.flatnonzero(is_used)
         self._is_delivery = calls.element[rows] >= 0
-        self._process, self._value = history.process[rows], calls.value[rows]
+        self._process, self._value = _number_sessions(history)[rows], calls.value[rows]
         self._outcome = history.outcome[rows]
         self._is_settlement = ~self._is_delivery & (self._outcome != FAIL)
         self._is_ack = history.calls(*select_acks(history.functions))[rows] & self._is_settlement
         # A settlement without a key applies to every queue.
         has_keys = (history.key[rows[self._is_settlement]] != NIL).all()
         self._key = history.key[rows] if has_keys else np.zeros_like(rows)
-        self._is_named = self._mark_named(calls.value[calls.element >= 0])
+        self._is_named = self._mark_named(calls.value[calls.element >= 0], reads_tags=reads_tags)
         self._is_tagged = ~self._is_delivery & ~self._is_named & (self._value != NIL)
         if len(np.unique(self._value[self._is_tagged])) < 2:  # a constant, such as the queue's name
             self._is_tagged[:] = False
 
-    def _mark_named(self, elements: Codes) -> Rows:
+    def _mark_named(self, elements: Codes, *, reads_tags: bool) -> Rows:
         """Return the settlements whose argument is an element. Any other argument is a delivery tag."""
         is_element = ~self._is_delivery & (self._value != NIL) & np.isin(self._value, elements)
         is_integer = (self._value != NIL) & (self._value < COMPOUND)
-        numbered = is_integer & self._is_settlement
-        # Tags are often integers, and equal an element by chance. So integers are elements only if each was
-        # delivered before: to the same process, unless some process only settles the deliveries of others.
-        are_elements = self._follow_deliveries(numbered, self._process, self._value) or (
-            not self._follow_deliveries(numbered, self._process) and is_element[numbered].all()
-            and (not self._history.ordered_in_time or self._follow_deliveries(numbered, self._value))
-        )  # fmt: skip
-        named: Rows = is_element if are_elements else is_element & ~is_integer
+        if reads_tags or not self._are_elements(is_integer & self._is_settlement, is_element):
+            is_element &= ~is_integer
+        named: Rows = is_element
         return named
 
-    def _follow_deliveries(self, settlements: Rows, *columns: Codes) -> bool:
-        """Whether each of these settlements follows a delivery that agrees with it in these columns."""
-        if not settlements.any():
+    def _are_elements(self, numbered: Rows, is_element: Rows) -> bool:
+        """Whether the integer arguments of these settlements are elements. A tag may equal one by chance."""
+        if not is_element[numbered].all():
+            return False
+        if not numbered.any() or self._follow_deliveries(numbered, self._process, self._value):
             return True
+        if self._follow_deliveries(numbered, self._process):
+            return False
+        # Some process settles the deliveries of others.
+        return not self._history.ordered_in_time or self._follow_deliveries(numbered, self._value)
+
+    def _follow_deliveries(self, settlements: Rows, *columns: Codes) -> bool:
+        """Whether each of these settlements can have an earlier delivery that agrees in these columns."""
         groups = number_groups(*columns)
-        first = np.full(len(groups), len(groups))
-        np.minimum.at(first, groups[self._is_delivery], np.flatnonzero(self._is_delivery))
-        return bool((first[groups[settlements]] < np.flatnonzero(settlements)).all())
+        order = np.argsort(groups, kind="stable")
+        delivered = count_open(self._is_delivery[order].astype(np.int64), groups[order])
+        closed = count_open((settlements & (self._outcome == OK))[order].astype(np.int64), groups[order])
+        return bool((delivered >= np.maximum(closed, 1))[settlements[order]].all())
 
     def match(self, *, by_process: bool) -> tuple[Windows, int]:
         """Return the windows, and the number of settlements that find no delivery and repeat no other."""
         consumer = number_groups(self._process, self._key) if by_process else self._key
         order = np.arange(len(self._rows)) if by_process else np.argsort(self._list_moments(), kind="stable")
-        is_named = self._is_named | self._mark_claimed(consumer, order)
-        pools = number_groups(consumer, np.where(is_named, self._value, NIL))
-        order = order[np.argsort(pools[order], kind="stable")]
-        order, changes = self._list_changes(order, by_process=by_process)
-        rows, pools, is_ack = self._rows[order], pools[order], self._is_ack[order]
+        # A pool has the calls of a consumer that name one element, or else those that name none.
+        in_named, in_unnamed = self._divide(consumer, order)
+        is_named = np.repeat([True, False], [in_named.sum(), in_unnamed.sum()])
+        order = np.concatenate([order[in_named[order]], order[in_unnamed[order]]])
+        pools = number_groups(consumer[order], np.where(is_named, self._value[order], NIL))
+        by_pool = np.argsort(pools, kind="stable")
+        is_kept, changes = self._list_changes(order[by_pool], by_process=by_process)
+        kept, changes = by_pool[is_kept], changes[is_kept]
+        order, pools, is_named = order[kept], pools[kept], is_named[kept]
+        rows, is_ack = self._rows[order], self._is_ack[order]
         open_after = count_open(changes, pools)
         is_first = np.diff(pools, prepend=-1) != 0
         is_idle = (changes <= 0) & (is_first | (np.roll(open_after, 1) == 0))
@@ -146,7 +192,7 @@ class _Matcher:
         overrides = is_repeat & is_confirmed & ~is_confirmed[previous]
         rows[previous[overrides]], is_ack[previous[overrides]] = rows[overrides], True
         windows = Windows(rows, np.cumsum((changes > 0) & (open_after == 1)), changes, open_after, is_ack)
-        is_stray = is_idle & self._is_settlement[order] & ~(is_repeat & is_named[order])
+        is_stray = is_idle & self._is_settlement[order] & ~(is_repeat & is_named)
         return windows.select(~is_idle), int(is_stray.sum())
 
     def _list_moments(self) -> Codes:
@@ -158,28 +204,31 @@ class _Matcher:
             self._is_delivery | (self._outcome == INFO), history.invoked[rows], history.returned[rows]
         )
 
-    def _mark_claimed(self, consumer: Codes, order: Codes) -> Rows:
-        """Return the deliveries that are left to the settlements which name an element."""
-        is_named = self._is_named & self._is_settlement
-        if not is_named.any():
-            return np.zeros_like(is_named)
-        if is_named[self._is_settlement].all():
-            return self._is_delivery
-        is_claimed = np.zeros_like(is_named)
+    def _divide(self, consumer: Codes, order: Codes) -> tuple[Rows, Rows]:
+        """Return the calls of the pools with an element, and those of the pools without one.
+
+        If a consumer settles in both ways, a settlement with an element claims its latest delivery. After an
+        ack that timed out, the delivery is in both pools, since a retry need not name it.
+        """
+        has_named = np.isin(consumer, consumer[self._is_settlement & self._is_named])
+        has_unnamed = np.isin(consumer, consumer[self._is_settlement & ~self._is_named])
+        in_named = self._is_named | (self._is_delivery & has_named & ~has_unnamed)
+        in_unnamed = ~in_named
+        mixed = order[(has_named & has_unnamed & (self._is_delivery | self._is_named))[order]]
+        groups = number_groups(consumer[mixed], self._value[mixed])
         unclaimed = defaultdict[int, list[int]](list)
-        order = order[(self._is_delivery | is_named)[order]]
-        groups = number_groups(consumer, self._value)[order]
-        for index, group in zip(order.tolist(), groups.tolist(), strict=True):
+        for index, group in zip(mixed.tolist(), groups.tolist(), strict=True):
             if self._is_delivery[index]:
                 unclaimed[group].append(index)
             elif unclaimed[group] and self._outcome[index] == OK:
-                is_claimed[unclaimed[group].pop()] = True
+                delivery = unclaimed[group].pop()
+                in_named[delivery], in_unnamed[delivery] = True, False
             elif unclaimed[group] and self._is_ack[index]:
-                is_claimed[unclaimed[group][-1]] = True
-        return is_claimed
+                in_named[unclaimed[group][-1]] = True
+        return in_named, in_unnamed
 
-    def _list_changes(self, order: Codes, *, by_process: bool) -> tuple[Codes, Codes]:
-        """Return the entries of `order` that matter, and how each changes the number of open deliveries.
+    def _list_changes(self, order: Codes, *, by_process: bool) -> tuple[Rows, Codes]:
+        """Return which entries of `order` matter, and how each changes the number of open deliveries.
 
         A settlement that failed or timed out may be retried, so it closes nothing, unless it is the last one
         with its tag. Calls with one tag and no delivery between them count as one.
@@ -192,7 +241,7 @@ class _Matcher:
             tags = number_groups(
                 *(column[order[tagged]] for column in (self._process, self._key, self._value))
             )
-            attempts = number_groups(tags, np.cumsum(is_delivery)[tagged])
+            attempts = number_groups(tags, np.cumsum(is_delivery, dtype=np.int64)[tagged])
             # Sort the attempts so that the one that counts comes last: an ack, and then one that succeeded.
             ranked = np.lexsort((is_ok[tagged], is_ack[tagged], attempts))
             tagged, tags, attempts = tagged[ranked], tags[ranked], attempts[ranked]
@@ -201,4 +250,4 @@ class _Matcher:
             )
             changes[tagged[closes]] = -1
             is_kept[tagged] = (np.diff(attempts, append=-1) != 0) & (closes | is_ack[tagged])
-        return order[is_kept], changes[is_kept]
+        return is_kept, changes
