@@ -317,6 +317,7 @@ def poll(process, *records):
 
 SENDS = [send("a", "m0", 0), send("a", "m1", 1)]
 LOG_LOSES = [*SENDS, send("a", "m2", 2), poll("b", (0, "m0"), (2, "m2"))]
+COMMITTED = [*SENDS, call("b", "subscribe"), poll("b", (0, "m0")), call("b", "commit", 1, key="t")]
 LOG = Row(
     [*SENDS, final(poll("b", (0, "m0"))), final(poll("b", (1, "m1")))],
     [send("a", "m0", None)],
@@ -324,6 +325,7 @@ LOG = Row(
         **each("linearizable sequentially-consistent coherent", [*SENDS, poll("b", (0, "m1"))]),
         **each("exactly-once at-least-once lossless", LOG_LOSES),
         "at-most-once": [*SENDS, poll("b", (0, "m0"), (1, "m1"), (2, "m1"))],
+        "durable-acks": [*COMMITTED, poll("b", (0, "m0"))],
         "in-order": [*SENDS, poll("b", (1, "m1"), (0, "m0"))],
         "session-ordered": [send("a", "m0", 1), send("a", "m1", 0), poll("b", (0, "m1"), (1, "m0"))],
         "read-committed": [send("a", "m0", None) | {"type": "fail"}, poll("b", (0, "m0"))],
@@ -334,8 +336,9 @@ LOG = Row(
         ],
     },
     each("exactly-once at-least-once lossless", [*SENDS, poll("b")])
-    | {"in-order": [SENDS[0], poll("b", (0, "m0"))]},
+    | {"in-order": [SENDS[0], poll("b", (0, "m0"))], "durable-acks": [*COMMITTED, poll("b", (1, "m1"))]},
     [*LOG_LOSES[:3], CRASH, final(LOG_LOSES[3])],
+    tested={"durable-acks": [*COMMITTED, call("c", "subscribe"), poll("c", (1, "m1"))]},
 )
 
 

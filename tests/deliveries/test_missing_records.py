@@ -9,38 +9,12 @@ import numpy as np
 import pytest
 
 from deliveries.broker import Broker, Shape
+from deliveries.log_scripts import build
 from dscheck import Verdict, verify
-from dscheck.histories.building import Builder
-from dscheck.histories.history import FAIL, INFO, OK, History
 from sampling import scale_count
 
 HOLDS, VIOLATED, UNDECIDED = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED
 SENT = "p:a0 p:b1 p:c2"
-
-
-def build(script: str) -> History:
-    """Build a sequential history in which each word is `process:call`, or `process:call@partition`.
-
-    `a` is a send, and `a3` one that returns the offset 3. `[a_c]` is a poll that returns a from the offset 0
-    and c from the offset 2, and `(ac)` one that returns no offsets. A longer word is a function. A call that
-    ends in `?` times out, and one that ends in `!` fails.
-    """
-    builder = Builder()
-    for word in script.split():
-        process, call, key = [*word.replace("@", ":").split(":"), "t"][:3]
-        outcome, call = {"?": INFO, "!": FAIL}.get(call[-1], OK), call.rstrip("?!")
-        if call[0] in "[(":
-            records = [(at if call[0] == "[" else None, x) for at, x in enumerate(call[1:-1]) if x != "_"]
-            row, result = builder.invoke(process, "poll", None, key=key), records if outcome == OK else None
-        elif len(call) > 2:
-            row, result = builder.invoke(process, call, None), None
-        else:
-            row, result = (
-                builder.invoke(process, "send", call[0], key=key),
-                int(call[1]) if call[1:] else None,
-            )
-        builder.respond(row, result, outcome=outcome)
-    return builder.build()
 
 
 def check(script: str, level: str = "at-least-once") -> Verdict:
@@ -69,6 +43,19 @@ def check(script: str, level: str = "at-least-once") -> Verdict:
         (f"{SENT} d:subscribe d:[]? c:assign c:[a] c:[__c]", VIOLATED),  # c is in no group
         (f"{SENT} c:[a] c:reconnect c:[__c]", UNDECIDED),
         (f"{SENT} c:[]? c:[a] c:[__c]", UNDECIDED),
+        (f"{SENT} c:[a] c:[]! c:[__c]", UNDECIDED),  # the failed poll may have consumed b
+        (f"{SENT} c:[]! c:[a] c:[__c]", VIOLATED),
+        (f"{SENT} c:commit=0? c:[a] c:[__c]", VIOLATED),  # a commit moves no consumer, however late
+        (f"{SENT} c:[a] c:commit=0? c:[__c]", UNDECIDED),  # but its client may have reconnected
+        (f"{SENT} p:x0@u c:[x]@u c:[a] c:seek=0@u c:[__c]", VIOLATED),
+        (f"{SENT} p:x0@u c:[x]@u c:[a] c:seek=2@t c:[__c]", UNDECIDED),
+        (f"{SENT} c:[a] c:seek=2@orders c:[__c]", UNDECIDED),  # that key is no partition
+        (f"{SENT} c:subscribe=g d:subscribe=g c:[a] d:[__c]", VIOLATED),
+        (f"{SENT} c:subscribe=g c:[a] c:subscribe=g c:[__c]", VIOLATED),
+        (f"{SENT} c:subscribe=g d:subscribe=h c:[a] d:[__c]", UNDECIDED),
+        (f"{SENT} c:subscribe=g d:subscribe=g c:[a] d:[]? d:[__c]", UNDECIDED),
+        (f"{SENT} c:subscribe=g d:subscribe=h c:[a] d:[]? c:[__c]", VIOLATED),
+        (f"{SENT} c:subscribe=g d:subscribe c:[a] d:[]? c:[__c]", UNDECIDED),
         (f"{SENT} admin:compact c:[a_c]", UNDECIDED),
         (f"{SENT} c:[a_c] admin:compact", VIOLATED),
         ("p:a0 p:b? p:x! p:c4 c:subscribe c:[a] c:[____c]", HOLDS),
@@ -153,6 +140,22 @@ def test_a_member_may_poll_again_after_a_rebalance_but_another_consumer_may_not(
     assert check(f"{SENT} d:subscribe c:assign c:[abc] c:[a]", "in-order") is VIOLATED
 
 
+@pytest.mark.parametrize(
+    ("script", "verdict"),
+    [
+        ("c:x3? c:[abc] c:[a]", VIOLATED),
+        ("c:[abc] c:x3? c:[a]", HOLDS),
+        ("c:[]? c:[abc] c:[a]", HOLDS),
+        ("c:[]? c:[abc] c:[a] c:[__c]", UNDECIDED),  # the poll that timed out explains one of two moves
+        ("c:[]? c:[]? c:[abc] c:[a] c:[__c]", HOLDS),
+        ("p:x0@u c:[x]@u c:[abc] c:seek=0@u c:[a]", VIOLATED),
+        ("p:x0@u c:[x]@u c:[abc] c:seek=0@t c:[a]", HOLDS),
+    ],
+)
+def test_a_timeout_or_a_seek_excuses_only_the_moves_that_it_can_cause(script: str, verdict: Verdict) -> None:
+    assert check(f"{SENT} {script}", "in-order") is verdict
+
+
 @pytest.mark.slow
 def test_a_correct_broker_is_never_accused() -> None:
     for seed in range(scale_count(1000)):
@@ -167,9 +170,10 @@ def test_a_lost_record_is_named_and_mostly_proven() -> None:
     for seed in range(scale_count(500)):
         random = Random(seed)
         shape = replace(Shape.draw(random), drains=True, seeks=False, late_start=False, unknown_polls=False)
-        broker = Broker(shape, random, loses=True)
+        broker = Broker(replace(shape, retries=False, crashes=False), random, fault="lose")
         result = verify(broker.run(), model="log", consistency=["at-least-once"])
-        assert f"sent {broker.lost} " in str(result), seed
-        verdicts.append(result.verdict)
+        if broker.struck:
+            assert any(f"sent {value} " in str(result) for value in broker.undelivered), seed
+            verdicts.append(result.verdict)
     assert HOLDS not in verdicts
     assert verdicts.count(VIOLATED) > 2 * verdicts.count(UNDECIDED)

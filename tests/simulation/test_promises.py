@@ -208,6 +208,19 @@ def test_committed_offsets_may_be_stale() -> None:
     assert next(check_runs("kafka", flaw, 1)).verdict is Verdict.HOLDS
 
 
+@pytest.mark.parametrize(("is_stale", "signature"), [(False, set()), (True, {"forgotten-commit"})])
+def test_durable_acks_forbids_stale_committed_offsets(is_stale: bool, signature: set[str]) -> None:
+    settings = Settings(rate=5, records_offsets=True)
+    flaw = change_reply(
+        "list_committed_offsets", lambda _, reply: {"offsets": dict.fromkeys(reply["offsets"], 0)}
+    )
+    factory, server = find_workload("kafka").configure(settings), Server("kafka")
+    host = FakeHost(create_program(flaw(server) if is_stale else server))
+    check = check_run(execute(host, factory, settings, draw_plan(settings, 0)), factory, ["durable-acks"])
+    assert check.signature == signature
+    assert check.verdict is (Verdict.VIOLATED if is_stale else Verdict.HOLDS)
+
+
 def test_only_new_plans_poll_from_the_newest_record() -> None:
     flaw = change_polls(stall_at_newest)
     assert next(check_runs("kafka", flaw, 1)).signature == {"lost-write"}

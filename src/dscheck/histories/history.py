@@ -351,6 +351,8 @@ class Metadata(NamedTuple):
     """Whether the reads that are marked as final cover every key, so that they must show every write."""
     promised_level: str = ""
     """The consistency level that a recorded run requested from its system, as "LEVEL" or "SYSTEM:LEVEL"."""
+    has_one_group: bool = False
+    """For a message log: whether all its consumers belong to one consumer group."""
 
     @classmethod
     def from_hints(cls, hints: Mapping[str, Any]) -> Metadata:
@@ -367,6 +369,7 @@ class Metadata(NamedTuple):
             has_whole_final_polls=bool(hints.get("whole_final_polls")),
             has_whole_final_reads=bool(hints.get(WHOLE_FINAL_READS)),
             promised_level=str(hints.get("promised_level") or ""),
+            has_one_group=bool(hints.get("one_group")),
             node_failures=tuple(map(NodeFailure._make, hints.get(NODE_FAILURES, ()))),
             findings=tuple(map(Finding._make, hints.get(FINDINGS, ()))),
         )

@@ -20,6 +20,7 @@ _DESCRIPTIONS: Final = {
     "looks_like": "the caveat that the times may not be nanoseconds",
     "maelstrom": "the workload of Maelstrom",
     "whole_final_polls": "the declaration that the final polls are complete",
+    "one_group": "the declaration that the consumers are one group",
     "values_as_arguments": "the choice whether a value is an argument or a result",
     NODE_FAILURES: "the finding that a node failed",
     FINDINGS: "the findings of the run's clients",
@@ -40,7 +41,15 @@ _DESCRIPTIONS: Final = {
     ),
 }
 """The hints that a verdict depends on, and the words for each in "FORMAT would lose ..."."""
-_FLAGS: Final = ("partial", "incomplete", "whole_final_polls", "negative_balances", NODE_FAILURES, FINDINGS)
+_FLAGS: Final = (
+    "partial",
+    "incomplete",
+    "whole_final_polls",
+    "one_group",
+    "negative_balances",
+    NODE_FAILURES,
+    FINDINGS,
+)
 """Hints whose false or empty value means the same as their absence."""
 _SHOWN_BY_STEPS: Final = ("list-append", "rw-register", "multi-register", "set", "mixed-objects")
 """The data types that the checker recognises from the micro-operations of transactions."""

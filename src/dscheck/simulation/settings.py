@@ -96,6 +96,8 @@ class Settings:
     """A factor for the number of calls after which the workload replaces a key by a new one."""
     read_weight: float = 1.0
     """A factor for how often the workload reads."""
+    records_offsets: bool = False
+    """Whether the workload `kafka` records the committed offsets that nodes list, as `durable-acks` needs."""
     starts_slowly: bool = False
     """Whether the program is an interpreter, and so slow to start. Its runs then draw fewer restarts."""
     drawn: tuple[str, ...] = ()
@@ -165,8 +167,9 @@ class Settings:
 
     def to_json(self) -> dict[str, Any]:
         data = asdict(self) | {name: list(getattr(self, name)) for name in _LISTS}
-        if not self.own_steps:
-            del data["own_steps"]
+        for name in ("own_steps", "records_offsets"):
+            if not data[name]:
+                del data[name]
         return data
 
     @classmethod
@@ -199,7 +202,7 @@ _SETTINGS_SHAPE: Final[Shape] = {
     **dict.fromkeys(("key_lifetime?", "read_weight?"), float),
     "own_steps?": [str],
     "drawn?": [str],
-    **dict.fromkeys(("late_replies?", "starts_slowly?"), bool),
+    **dict.fromkeys(("late_replies?", "records_offsets?", "starts_slowly?"), bool),
 }
 """A name that ends with `?` may be missing, as in the files of revision 1."""
 

@@ -3,8 +3,8 @@
 A poll may always return nothing, so linearizability would overlook a lost record. The default level is
 therefore `exactly-once`. That and the other delivery guarantees are decided by `deliveries.logs`.
 
-A `send` appends a record and returns its offset, a `poll` returns records, and a `commit` stores a consumer's
-offset. A `txn` has a list of sends and polls.
+A `send` appends a record and returns its offset, a `poll` returns records, and a `commit` stores a group's
+offsets, which `committed` returns. A `txn` has a list of sends and polls.
 """
 
 from __future__ import annotations
@@ -33,12 +33,7 @@ class LogType(DataType):
     specification = Log
     limiting_updates = ("send", "commit")
     default_level = "exactly-once"
-    guarantees = (
-        *(level for level in deliveries.LEVELS if level != deliveries.DURABLE_ACKS),
-        *deliveries.ISOLATION,
-        "lossless",
-        "session-ordered",
-    )
+    guarantees = (*deliveries.LEVELS, *deliveries.ISOLATION, "lossless", "session-ordered")
     final_read_level = "at-least-once"
     places_final_reads = False
     minimal_test = MinimalTest.READ_AFTER_WRITE
@@ -52,7 +47,7 @@ class LogType(DataType):
             return deliveries.check(history, LogChecker, levels)
 
     def mark_used(self, history: History) -> Rows:
-        return mark_log_operations(history)
+        return mark_log_operations(history) | history.calls("commit", "committed")
 
     def list_further_levels(self, requested: str) -> tuple[str, ...]:
         # a poll may always return nothing, so these two levels overlook a lost record

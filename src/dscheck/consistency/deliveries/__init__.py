@@ -16,6 +16,8 @@
     log_surplus     reports duplicates, and records that were never sent or not yet committed
     log_order       reports disagreements about offsets, and polls out of order
     send_order      reports reordered sends; send_matching guesses which of equal sends wrote which record
+    group_offsets   extracts the commits of groups, and the calls that show where a group is
+    rewinds         reports groups that are behind a confirmed commit
     log_cycles      reports cycles of transactions; transactions has their algorithms
 
 In the code for logs, a `send` or a `poll` is one `LogRecord`, and its `key` is its partition. Other terms:

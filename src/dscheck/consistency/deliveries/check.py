@@ -53,7 +53,7 @@ def check(
         anomalies=tuple(anomaly for result in findings.values() for anomaly in result.anomalies),
         inconclusive=next((result.inconclusive for result in findings.values() if result.inconclusive), None),
     )
-    if DURABLE_ACKS in levels and isinstance(checker, QueueChecker):
+    if DURABLE_ACKS in levels:
         findings[DURABLE_ACKS] = checker.find_forgotten_acks()
     warnings: tuple[str, ...] = ()
     if checker.is_vacuous and list(levels) != ["in-order"]:

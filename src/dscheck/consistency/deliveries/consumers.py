@@ -8,57 +8,128 @@ offsets 2 and 3, so he should have received any committed record there.
 A process that subscribes is a member of a consumer group. A rebalance may reset its position before any poll,
 so each poll is a run of its own. But a member resumes at an offset that its group has committed. If it jumps
 between two polls of one subscription, its group has passed the offsets between, and some member should have
-received their records. `Consumers.find_excuse` looks for the exceptions.
+received their records. The same holds for two polls of any members, if the history shows that they are of one
+group. `Consumers.find_excuse` looks for the exceptions.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from itertools import pairwise
 from typing import Final, NamedTuple
 
 import numpy as np
 
-from dscheck.consistency.deliveries.records import LogRecord, date_assignments, mark_polls, name_partition
+from dscheck.consistency.deliveries.records import (
+    LogRecord,
+    date_assignments,
+    mark_polls,
+    name_partition,
+    parse_offsets,
+)
 from dscheck.consistency.groups import Rows
 from dscheck.histories.history import FAIL, INFO, NEVER, OK, History
 from dscheck.histories.values import Codes
 
-_RESTARTS: Final = ("seek", "subscribe", "unsubscribe", "crash", "connect", "disconnect", "reconnect")
-"""The functions, besides `assign`, after which a consumer may be at any position."""
+RESTARTS: Final = ("subscribe", "unsubscribe", "crash", "connect", "disconnect", "reconnect")
+"""The functions, besides `assign` and `seek`, after which a consumer may be at any position."""
+UNNAMED: Final = -1
+"""The number of a group that the history does not name."""
 
 
 class Run(NamedTuple):
-    """Successive records that one process polled from one partition."""
+    """Successive records that were polled from one partition."""
 
     records: list[LogRecord]
     is_shared: bool
-    """Whether it is a whole subscription, so that other members may have polled the records that it lacks."""
+    """Whether it is a whole subscription or group, so that other polls may have the records that it lacks."""
 
 
 class Consumers:
     def __init__(self, history: History, polled: Sequence[LogRecord]) -> None:
-        self._history, self._polled, self._is_poll = history, polled, mark_polls(history)
+        self._history, self._polled, self.is_poll = history, polled, mark_polls(history)
         # Maelstrom's client keeps its position in a partition that it already had. So there, an assign resets
         # only the partitions that it adds, and `_kept_since` maps (row of a poll, partition) to that assign.
         self._kept_since = date_assignments(history) if history.metadata.is_maelstrom_run else {}
-        restarts = history.calls(*_RESTARTS) if self._kept_since else history.calls("assign", *_RESTARTS)
+        is_timed_out = history.outcome == INFO
+        restarts = history.calls("seek", *RESTARTS, *(() if self._kept_since else ("assign",)))
         restarts &= history.outcome != FAIL
+        self.is_late = is_timed_out & (restarts | self.is_poll)
+        """A mask of the calls that may move their consumer at any later time."""
+        self._seeks = self._index_seeks()
+        restarts[[row for rows in self._seeks.values() for row in rows]] = False
+        # A client may reconnect after any timeout.
+        self._subscription_starts = self._find_starts(restarts | is_timed_out)
         # A subscribe may be recorded for another process, so only an assign shows that one is no member.
         subscribes = self._mark_processes(history.calls("subscribe"))
-        is_member = subscribes | (subscribes.any() & ~self._mark_processes(history.calls("assign")))
-        # The records of a failed poll may be polled again, and an indeterminate call may take effect later.
-        is_unsure = (self._is_poll & (history.outcome == FAIL)) | self._mark_after(history.outcome == INFO)
-        self._run_starts = self._find_starts(restarts | is_unsure | is_member)
-        self._subscription_starts = self._find_starts(restarts | (history.outcome == INFO))
+        self._is_member = subscribes | (subscribes.any() & ~self._mark_processes(history.calls("assign")))
+        # The records of a failed poll may be polled again.
+        is_failed_poll = self.is_poll & (history.outcome == FAIL)
+        self._resets = restarts | is_timed_out | is_failed_poll | self._is_member
+        self._run_starts = self._find_starts(self._resets | self.mark_after(self.is_late))
         self.runs = [Run(records, False) for records in self._split(polled, self._run_starts)]
-        of_members = [poll for poll in polled if is_member[poll.row]] if is_member.any() else []
-        self.subscriptions = [
-            Run(records, True) for records in self._split(of_members, self._subscription_starts)
+        self._excuses: dict[tuple[str, int], tuple[Codes, Codes]] = {}
+
+    @cached_property
+    def groups(self) -> Codes:
+        """By row, the number of the group that its process last named, as in `subscribe({"group": "a"})`."""
+        history, numbers = self._history, dict[object, int]()
+        if history.metadata.has_one_group:
+            return np.zeros(len(history), np.int64)
+        groups = np.full(len(history), UNNAMED)
+        for row in np.flatnonzero(history.calls("subscribe") & (history.outcome != FAIL)).tolist():
+            argument = history.values.value(int(history.argument[row]))
+            if isinstance(argument, dict) and argument.get("group") is not None:
+                groups[row] = numbers.setdefault(argument["group"], len(numbers))
+        return groups[self._find_starts(groups != UNNAMED)] if numbers else groups
+
+    @cached_property
+    def shared_runs(self) -> list[Run]:
+        """The records of each subscription, and then those of each named group."""
+        is_member, groups = self._is_member.tolist(), self.groups.tolist()
+        polled = [poll for poll in self._polled if is_member[poll.row]]
+        subscribes = self.mark_after(self._history.calls("subscribe")).tolist()
+        by_group = defaultdict[tuple[int, str], list[LogRecord]](list)
+        for poll in polled:
+            if groups[poll.row] != UNNAMED and subscribes[poll.row]:
+                by_group[groups[poll.row], poll.key].append(poll)
+        runs = (*self._split(polled, self._subscription_starts), *by_group.values())
+        return [Run(records, True) for records in runs]
+
+    def list_late_jumps(self) -> list[tuple[LogRecord, LogRecord]]:
+        """Return the jumps between polls that only the late effect of an earlier call separates."""
+        is_affected = (self.mark_after(self.is_late) & ~self._is_member).tolist()
+        polled = [poll for poll in self._polled if is_affected[poll.row]] if self.is_late.any() else []
+        runs = self._split(polled, self._find_starts(self._resets)) if polled else []
+        return [
+            (before, after) for run in runs for before, after in find_jumps(run) if before.row != after.row
         ]
-        self._excuses: dict[str, tuple[Codes, Codes]] = {}
+
+    def _index_seeks(self) -> dict[tuple[int, str], list[int]]:
+        """By process and partition, return the rows of the successful seeks that name their partitions."""
+        history, seeks = self._history, defaultdict[tuple[int, str], list[int]](list)
+        for row in np.flatnonzero(history.calls("seek") & (history.outcome == OK)).tolist():
+            key = int(history.key[row])
+            names = parse_offsets(history.values, key, int(history.argument[row]))
+            keys = set(names or [name_partition(history.values, key)])
+            if keys <= self._partitions - {""}:
+                for name in keys:
+                    seeks[int(history.process[row]), name].append(row)
+        return dict(seeks)
+
+    def _count_seeks(self, row: int, key: str) -> int:
+        """Return how often the process of a row had sought in this very partition."""
+        return bisect_left(self._seeks.get((int(self._history.process[row]), key), ()), row)
+
+    def mark_seeks(self, key: str) -> Rows:
+        """Return a mask of the seeks that may have set a position in this partition."""
+        is_seek = self._history.calls("seek") & (self._history.outcome != FAIL)
+        is_seek[[row for rows in self._seeks.values() for row in rows]] = False
+        is_seek[[row for (_, name), rows in self._seeks.items() if name == key for row in rows]] = True
+        return is_seek
 
     def _mark_processes(self, rows: Rows) -> Rows:
         """Return a mask of all operations of the processes that have one of these."""
@@ -77,22 +148,31 @@ class Consumers:
         starts[rows] = rows[np.maximum.accumulate(np.where(is_start, np.arange(len(rows)), 0))]
         return starts
 
-    def _mark_after(self, rows: Rows) -> Rows:
-        """Return a mask of these operations, and of all later ones of their processes."""
-        return rows[self._find_starts(rows)]
+    def find_latest(self, rows: Rows) -> Codes:
+        """For each row, return the latest of these up to it in its process; -1 if there is none."""
+        if not rows.any():
+            return np.full(len(rows), -1)
+        starts = self._find_starts(rows)
+        return np.where(rows[starts], starts, -1)
 
-    def _split(self, polled: Sequence[LogRecord], starts: Codes) -> list[list[LogRecord]]:
+    def mark_after(self, rows: Rows) -> Rows:
+        """Return a mask of these operations, and of all later ones of their processes."""
+        return self.find_latest(rows) >= 0
+
+    def _split(self, polled: Iterable[LogRecord], starts: Codes) -> list[list[LogRecord]]:
         runs = defaultdict[tuple[int, str, int | None], list[LogRecord]](list)
-        by_row, kept_since = starts.tolist(), self._kept_since
+        by_row, kept_since, has_seeks = starts.tolist(), self._kept_since, bool(self._seeks)
         for poll in polled:
-            assign = kept_since.get((poll.row, poll.key)) if kept_since else None
-            runs[by_row[poll.row], poll.key, assign].append(poll)
+            since = kept_since.get((poll.row, poll.key)) if kept_since else None
+            if has_seeks:  # Maelstrom's client never seeks
+                since = self._count_seeks(poll.row, poll.key)
+            runs[by_row[poll.row], poll.key, since].append(poll)
         return list(runs.values())
 
     @cached_property
     def _empty_polls(self) -> dict[str, Codes]:
         """By partition, the rows of the polls that returned nothing; "" has those without a key."""
-        is_empty = self._is_poll & (self._history.outcome == OK)
+        is_empty = self.is_poll & (self._history.outcome == OK)
         is_empty[[poll.row for poll in self._polled]] = False
         keys, values = self._history.key, self._history.values
         codes = np.unique(keys[is_empty]).tolist()
@@ -118,27 +198,30 @@ class Consumers:
         last = run.records[-1]
         start = int((self._subscription_starts if run.is_shared else self._run_starts)[last.row])
         end = max(self._ends.get((run.is_shared, start, key), -1) for key in (last.key, ""))
-        return end if end > last.row else None
+        if end <= last.row or self._count_seeks(end, last.key) != self._count_seeks(last.row, last.key):
+            return None
+        return end
 
     def find_excuse(self, send: LogRecord, poll: LogRecord) -> int | None:
         """Return the row of a call that may have moved a group past the record of `send`, before `poll`.
 
         That is a poll whose records are unknown, or a call that sets a position, which may then be committed.
         """
-        history = self._history
-        if send.key not in self._excuses:
-            self._excuses[send.key] = self._list_excuses(send.key)
-        rows, deadlines = self._excuses[send.key]
+        history, subject = self._history, (send.key, int(self.groups[poll.row]))
+        if subject not in self._excuses:
+            self._excuses[subject] = self._list_excuses(*subject)
+        rows, deadlines = self._excuses[subject]
         if not history.ordered_in_time:
             return int(rows[0]) if len(rows) else None
         first = np.searchsorted(deadlines, history.invoked[send.row])
         is_excuse = first < len(rows) and history.invoked[rows[first]] < history.returned[poll.row]
         return int(rows[first]) if is_excuse else None
 
-    def _list_excuses(self, key: str) -> tuple[Codes, Codes]:
+    def _list_excuses(self, key: str, group: int) -> tuple[Codes, Codes]:
         """Return the rows of such calls, and the latest time at which each or an earlier one can act."""
         history, (is_hidden_poll, moves) = self._history, self._unseen_moves
-        rows = np.flatnonzero(is_hidden_poll | moves)
+        may_be_member = (self.groups == group) | (self.groups == UNNAMED) | (group == UNNAMED)
+        rows = np.flatnonzero((is_hidden_poll | moves) & may_be_member)
         others = self._partitions - {key, ""}
         codes = [
             code
@@ -151,7 +234,7 @@ class Consumers:
 
     @cached_property
     def _partitions(self) -> set[str]:
-        return {run.records[0].key for run in self.runs}
+        return {poll.key for poll in self._polled}
 
     @cached_property
     def _unseen_moves(self) -> tuple[Rows, Rows]:
@@ -160,10 +243,10 @@ class Consumers:
         moves = (
             history.calls("seek")
             | (history.calls("assign") & self._mark_processes(history.calls("subscribe", "commit")))
-            | (history.calls("commit") & ~self._mark_processes(self._is_poll))  # as by an administrator
+            | (history.calls("commit") & ~self._mark_processes(self.is_poll))  # as by an administrator
             | (history.calls("subscribe") & (history.outcome == INFO))
         )
-        return self._is_poll & (history.outcome != OK), moves & (history.outcome != FAIL)
+        return self.is_poll & (history.outcome != OK), moves & (history.outcome != FAIL)
 
 
 def find_jumps(records: Sequence[LogRecord]) -> Iterator[tuple[LogRecord, LogRecord]]:

@@ -54,6 +54,8 @@ def report_skip(log: IndexedLog, skip: Skip) -> Occurrence:
         missing += f" from offset {send.offset}"
     if skip.before is not None:
         polled += f" after offset {skip.before.offset}"
+        if log.history.process[skip.before.row] != log.history.process[poll.row]:
+            polled += f" had gone to {log.format_client(skip.before)} of the same group"
         records.append(skip.before)
     if skip.end is not None:
         later = log.senders[poll]

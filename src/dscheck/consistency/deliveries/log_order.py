@@ -5,8 +5,12 @@ For example, `send(a) -> offset 1` and `poll() -> [[1, b]]` disagree.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 
+import numpy as np
+
+from dscheck.common.formatting import plural
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, OffsetIndex, format_offset
 from dscheck.consistency.deliveries.records import LogRecord, get_offset
 
@@ -45,6 +49,28 @@ def find_nonconsecutive_polls(log: IndexedLog) -> Iterator[Occurrence]:
         elif skipped := index.find_between(before, after):
             sentence = f"{_format_move(log, before, after)}, but {log.format_poll(skipped[0])}"
             yield Occurrence("poll-skip", sentence, (skipped[0], before, after))
+
+
+def explain_late_moves(log: IndexedLog) -> str | None:
+    """Describe a consumer that went back or skipped more often than its calls that timed out can explain.
+
+    Each of those may move it once, at any later time. So one of its moves is wrong, but it is open which.
+    """
+    history, jumps = log.history, log.consumers.list_late_jumps()
+    index, moves = OffsetIndex(log.polled if jumps else ()), Counter[tuple[int, str]]()
+    late_rows = np.flatnonzero(log.consumers.is_late)
+    for before, after in jumps:
+        if get_offset(after) <= get_offset(before) or index.find_between(before, after):
+            process = int(history.process[after.row])
+            moves[process, after.key] += 1
+            count = int(((history.process[late_rows] == process) & (late_rows < after.row)).sum())
+            if moves[process, after.key] > count:
+                return (
+                    f"{_format_move(log, before, after)}, and has moved more often than its "
+                    f"{plural(count, 'call')} that timed out can explain: after a timeout, record an assign, "
+                    "or continue as a new process"
+                )
+    return None
 
 
 def _format_move(log: IndexedLog, before: LogRecord, after: LogRecord) -> str:

@@ -19,10 +19,15 @@ from dscheck.common.formatting import plural
 from dscheck.consistency.deliveries import log_losses, transactions
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence
 from dscheck.consistency.deliveries.log_cycles import find_circular_flow, report_cycle
-from dscheck.consistency.deliveries.log_order import find_inconsistent_offsets, find_nonconsecutive_polls
+from dscheck.consistency.deliveries.log_order import (
+    explain_late_moves,
+    find_inconsistent_offsets,
+    find_nonconsecutive_polls,
+)
 from dscheck.consistency.deliveries.log_surplus import find_precommitted_reads, find_surplus_records
 from dscheck.consistency.deliveries.messages import identify
 from dscheck.consistency.deliveries.records import LogRecord
+from dscheck.consistency.deliveries.rewinds import Rewinds
 from dscheck.consistency.deliveries.send_matching import explain_equal_values, guess_senders
 from dscheck.consistency.deliveries.send_order import SendOrder
 from dscheck.consistency.deliveries.skipped import Skip, find_skips
@@ -45,6 +50,7 @@ _INFORMAL_NAMES: Final = {
     "nonmonotonic-send": "sends reordered",
     "nonmonotonic-poll": "consumer went back",
     "poll-skip": "consumer skipped a message",
+    "forgotten-commit": "group behind its confirmed commit",
 }
 
 
@@ -63,8 +69,10 @@ class LogChecker:
         return f"{plural(self._sent_count, 'record')} sent, {len(self._log.polled):,} polled"
 
     def explain_untested(self, level: str) -> str:
-        """Return why `lossless`, `in-order` or `session-ordered` cannot be violated; empty if it can."""
+        """Return why the history cannot violate a level that is not about counts; empty if it can."""
         log = self._log
+        if level == "durable-acks":
+            return self._rewinds.untested
         if level == "lossless":
             is_acknowledged = any(log.history.outcome[send.row] == OK for send in log.sent)
             return "" if is_acknowledged else "no record was acknowledged"
@@ -107,6 +115,15 @@ class LogChecker:
             problem = f"an acknowledged record is lost: {poll}, but no final read did"
             return Finding(inconclusive=explain_equal_values(problem))
         return finding
+
+    @cached_property
+    def _rewinds(self) -> Rewinds:
+        return Rewinds(self._log)
+
+    def find_forgotten_acks(self) -> Finding:
+        """Find groups that are behind an offset whose commit was confirmed."""
+        finding = self._summarise(self._rewinds.violations)
+        return finding if finding.anomalies else Finding(inconclusive=self._rewinds.doubt)
 
     def find_overtaken(self) -> Finding:
         """Find acknowledged records that no poll returned, although some poll reached their offsets.
@@ -193,7 +210,7 @@ class LogChecker:
             return finding
         has_order = len(log.sent) > 1 or len(log.polled) > 1
         reason = self._request_offsets(log.polled_without_offset) if has_order else None
-        return Finding(inconclusive=reason or sends.explain_doubt())
+        return Finding(inconclusive=reason or sends.explain_doubt() or explain_late_moves(log))
 
     def _request_offsets(self, polls: Iterable[LogRecord]) -> str | None:
         """Return the reason why these polls, which lack offsets, leave a check undecided; None if empty."""

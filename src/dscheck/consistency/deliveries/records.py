@@ -238,6 +238,17 @@ def name_partition(values: Values, key: int) -> str:
     return "" if key == NIL else str(values.value(key))
 
 
+def parse_offsets(values: Values, key: int, code: int) -> dict[str, int] | None:
+    """Return the offsets in a value, by partition; None if it has another shape.
+
+    The value is an offset in the partition `key`, or a map of offsets. A nil stands for NO_OFFSET.
+    """
+    value = values.value(code)
+    entries = value.items() if isinstance(value, dict) else [(name_partition(values, key), value)]
+    offsets = {str(name): NO_OFFSET if offset is None else offset for name, offset in entries}
+    return offsets if all(type(offset) is int for offset in offsets.values()) else None
+
+
 def get_place(record: LogRecord) -> tuple[int, int]:
     """Return a key that sorts records in order of invocation."""
     return record.row, record.position

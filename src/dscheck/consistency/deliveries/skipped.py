@@ -30,7 +30,7 @@ class Skip(NamedTuple):
     send: LogRecord
     poll: LogRecord
     before: LogRecord | None = None
-    """If a rebalance may have preceded `poll`: an earlier poll of the same member."""
+    """If a rebalance may have preceded `poll`: an earlier poll of the same member or group."""
     end: int | None = None
     """If only the order of the sends shows the skip: the row of the empty poll that followed."""
     excuse: int | None = None
@@ -54,7 +54,7 @@ def _find_by_offset(log: IndexedLog) -> Iterator[Skip]:
         if (send.key, send.offset) in by_offset:
             yield Skip(send, by_offset[send.key, send.offset])
     index = OffsetIndex(log.unreceived)
-    for run in (*log.consumers.runs, *log.consumers.subscriptions):
+    for run in (*log.consumers.runs, *log.consumers.shared_runs):
         for before, after in find_jumps(log.locate(run.records)):
             for send in index.find_between(before, after):
                 if run.is_shared:
@@ -73,7 +73,7 @@ def _find_by_order(log: IndexedLog) -> list[Skip]:
         return []
     for sends in missing.values():
         sends.sort(key=get_place)
-    runs = (*log.consumers.runs, *log.consumers.subscriptions)
+    runs = (*log.consumers.runs, *log.consumers.shared_runs)
     skips = [skip for run in runs for skip in _find_in_run(log, run, missing)]
     return [] if skips and any(SendOrder(log, per_process=True).find_violations()) else skips
 

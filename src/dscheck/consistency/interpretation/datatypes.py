@@ -49,8 +49,8 @@ _MICRO_OPERATIONS: Final = {
     "mixed-objects": set(MICRO_KINDS),
 }
 """The micro-operations of each transactional type. The first type that covers a history is chosen."""
-_KAFKA_FUNCTIONS: Final = {"subscribe", "seek", "txn", "crash", "debug-topic-partitions"}
-"""Jepsen's histories of a log have these too."""
+_KAFKA_FUNCTIONS: Final = {"subscribe", "seek", "committed", "txn", "crash", "debug-topic-partitions"}
+"""Histories of a log, such as Jepsen's, may have these too."""
 _NUMBERS: Final = (int, float, Decimal, Fraction)
 
 
@@ -132,6 +132,8 @@ def _detect_name(history: History) -> str:
         return "versioned-kv"
     if queue := find_queue_type(without_auxiliary(used)):
         return queue
+    if list_fitting_types(without_auxiliary(used)) == ["log"]:
+        return "log"
     warnings = "".join(f". Note: {shorten_input(text)}" for text in list_other_warnings(history))
     functions = (", ".join(sorted(used)) or "none") + (
         f"; the format declares {declared!r}" if declared else ""

@@ -157,12 +157,15 @@ def _build_setup(
     check_process_arguments(words, variables)
     factory, settings = find_workload(workload), request.build_settings()
     program = Program.resolve(words, variables)
+    levels = resolve_levels(factory, request.consistency)
     return Setup(
-        settings=replace(settings, starts_slowly=program.is_interpreted),
+        settings=replace(
+            settings, starts_slowly=program.is_interpreted, records_offsets="durable-acks" in levels
+        ),
         program=program,
         variables=variables,
         workload=factory,
-        consistency=resolve_levels(factory, request.consistency),
+        consistency=levels,
         real_time=request.real_time,
     )
 

@@ -8,7 +8,8 @@ Each key is a log. A client's step is one of three, and the history records thes
     assign    list_committed_offsets        assign(keys): the consumer restarts at the committed offsets
 
 The history's checker finds lost, duplicated and reordered messages. The committed offsets that a node lists
-are not in the history, so they are checked here.
+may be stale, so they are checked here, and are not in the history. Only for the level `durable-acks` does
+each list become a call of `committed`, before the assign.
 """
 
 from __future__ import annotations
@@ -30,9 +31,9 @@ _MAX_STALE_REPLIES: Final = 20
 class Kafka(NodeWorkload):
     """A client's memory maps each key to the next offset that it polls."""
 
-    # The hint declares that each final read polls every log from start to end, so that the checker can report
-    # a record that they all lack as lost.
-    header: ClassVar = {"datatype": "log", "hints": {"whole_final_polls": True}}
+    # The first hint declares that each final read polls every log from start to end, so that the checker can
+    # report a record that they all lack as lost. The second, that all clients share the committed offsets.
+    header: ClassVar = {"datatype": "log", "hints": {"whole_final_polls": True, "one_group": True}}
     verify_level = "at-least-once,at-most-once,session-ordered"
     needs_settling = True
 
@@ -74,6 +75,8 @@ class Kafka(NodeWorkload):
             expects_more = any(positions[key] <= end for key, end in ends.items())
             if not _poll(client, list(ends), positions, _MAX_STALE_REPLIES if expects_more else 1, halved_at):
                 break
+        if self.run_settings.records_offsets and self._committed:
+            _record_committed(client, sorted(self._committed))
         self._check_commits(client)
 
     def _check_commits(self, client: Client) -> None:
@@ -120,8 +123,9 @@ class Kafka(NodeWorkload):
         record at 4.
         """
         session = get_session(client)
+        recorded = _record_committed(client, keys) if self.run_settings.records_offsets else None
         with client.call("assign", keys):
-            listed = _list_committed(client, keys)
+            listed = _list_committed(client, keys) if recorded is None else recorded
             for key in keys:
                 start, committed = max(0, listed.get(key, 0)), self._committed.get(key, -1)
                 skipped = min(
@@ -138,6 +142,12 @@ def _list_committed(client: Client, keys: list[str]) -> dict[str, int]:
     listed = session.request({"type": "list_committed_offsets", "keys": keys}, "offsets")["offsets"]
     session.require(_is_map_of(is_integer, listed), '"offsets" must map keys to integers')
     return listed or {}
+
+
+def _record_committed(client: Client, keys: list[str]) -> dict[str, int]:
+    with client.call("committed", keys) as call:
+        listed = call.result = _list_committed(client, keys)
+    return listed
 
 
 def _poll(

@@ -83,6 +83,7 @@ _HINTS: Final = (
     "values_as_arguments",
     "permits",
     "whole_final_polls",
+    "one_group",
     WHOLE_FINAL_READS,
     "promised_level",
     NODE_FAILURES,
