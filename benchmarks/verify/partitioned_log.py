@@ -9,7 +9,8 @@ import argparse
 import json
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from random import Random
 from statistics import median
@@ -50,9 +51,24 @@ def generate(operations: int, groups: int) -> Iterator[dict[str, Any]]:
             yield poll(group, partition)
 
 
-def write(path: Path, operations: int, groups: int) -> None:
+def add_commits(operations: Iterable[dict[str, Any]]) -> Iterator[dict[str, Any]]:
+    """Let each consumer commit the records of each poll, and subscribe before every hundredth."""
+    polls = Counter[str]()
+    for operation in operations:
+        process = operation["process"]
+        if operation["f"] == "poll":
+            if polls[process] % 100 == 0:
+                yield {"process": process, "f": "subscribe", "argument": {"group": process.split("-")[0]}}
+            polls[process] += 1
+        yield operation
+        if operation["f"] == "poll" and operation["result"]:
+            offset = operation["result"][-1][0] + 1
+            yield {"process": process, "f": "commit", "key": operation["key"], "argument": offset}
+
+
+def write(path: Path, operations: Iterable[dict[str, Any]]) -> None:
     with path.open("w", encoding="ascii") as file:
-        for number, operation in enumerate(generate(operations, groups)):
+        for number, operation in enumerate(operations):
             print(json.dumps({**operation, "call": 10 * number, "return": 10 * number + 5}), file=file)
 
 
@@ -70,7 +86,7 @@ def compare(history: Path, pythons: dict[str, str], runs: int) -> None:
 
 
 def main() -> None:
-    """Measure a log whose records are each polled once, and one with three consumer groups."""
+    """Measure a log whose records are each polled once, one with three groups, and one with commits."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.verify.partitioned_log")
     parser.add_argument("--operations", type=int, default=400_000, metavar="N", help="[default: 400000]")
     parser.add_argument("--runs", type=int, default=5, metavar="N", help="runs of each command [default: 5]")
@@ -78,9 +94,13 @@ def main() -> None:
     args = parser.parse_args()
     pythons = {"dscheck": sys.executable} | ({"baseline": args.baseline} if args.baseline else {})
     with tempfile.TemporaryDirectory() as folder:
-        for groups in (1, 3):
-            history = Path(folder) / f"groups-{groups}.jsonl"
-            write(history, args.operations, groups)
+        for name, operations in (
+            ("groups-1", generate(args.operations, 1)),
+            ("groups-3", generate(args.operations, 3)),
+            ("commits", add_commits(generate(args.operations, 1))),
+        ):
+            history = Path(folder) / f"{name}.jsonl"
+            write(history, operations)
             try:
                 compare(history, pythons, args.runs)
             except BenchmarkError as error:

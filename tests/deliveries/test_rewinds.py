@@ -116,7 +116,7 @@ def test_the_hint_one_group_replaces_the_names() -> None:
     [
         ("c:[a]", "violated"),
         ("d:subscribe=g d:[a]", "untested"),
-        ("c:[a] d:commit=0 c:committed=3", "undecided"),
+        ("c:[a] d:commit=0 c:committed=3", "holds"),
     ],
 )
 def test_without_real_time_only_a_process_s_own_commits_bind_it(script: str, verdict: str) -> None:
@@ -136,6 +136,14 @@ def test_concurrent_commits_take_effect_in_either_order(overlaps: bool, verdict:
     for offset in (1, 3):
         builder.respond(builder.invoke("e", "committed"), offset)
     assert check(builder.build()) == verdict
+
+
+def test_the_calls_of_a_process_are_in_order_even_if_their_times_touch() -> None:
+    builder = Builder(hints={"datatype": "log"})
+    calls = [("send", "a", 0), ("commit", 0, None), ("commit", 1, None), ("committed", None, 0)]
+    for function, argument, result in [*calls, ("commit", 0, None)]:
+        builder.respond(builder.invoke("c", function, argument, at=5), result, at=5)
+    assert check(builder.build()) == "violated"
 
 
 def write(folder: Path, commit: Any, listed: Any) -> Path:

@@ -47,7 +47,8 @@ class LogType(DataType):
             return deliveries.check(history, LogChecker, levels)
 
     def mark_used(self, history: History) -> Rows:
-        return mark_log_operations(history) | history.calls("commit", "committed")
+        of_groups = ("commit", "committed", "subscribe") if "commit" in history.functions else ("committed",)
+        return mark_log_operations(history) | history.calls(*of_groups)
 
     def list_further_levels(self, requested: str) -> tuple[str, ...]:
         # a poll may always return nothing, so these two levels overlook a lost record

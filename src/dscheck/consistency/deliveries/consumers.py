@@ -112,9 +112,8 @@ class Consumers:
         """By process and partition, return the rows of the successful seeks that name their partitions."""
         history, seeks = self._history, defaultdict[tuple[int, str], list[int]](list)
         for row in np.flatnonzero(history.calls("seek") & (history.outcome == OK)).tolist():
-            key = int(history.key[row])
-            names = parse_offsets(history.values, key, int(history.argument[row]))
-            keys = set(names or [name_partition(history.values, key)])
+            key = name_partition(history.values, int(history.key[row]))
+            keys = set(parse_offsets(history.values, key, int(history.argument[row])) or [key])
             if keys <= self._partitions - {""}:
                 for name in keys:
                     seeks[int(history.process[row]), name].append(row)

@@ -13,7 +13,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator
-from functools import cached_property
+from functools import cache, cached_property, partial
 from typing import NamedTuple
 
 import numpy as np
@@ -57,6 +57,8 @@ class GroupOffsets:
     def __init__(self, log: IndexedLog) -> None:
         history = self._history = log.history
         self._log, self._consumers = log, log.consumers
+        self._keys: list[int] = history.key.tolist()
+        self._name_partition = cache(partial(name_partition, history.values))
         self.processes: list[int] = history.process.tolist()
         self.groups: list[int] = log.consumers.groups.tolist()
         self.has_several_names = bool(log.consumers.groups.max() > 0)
@@ -90,7 +92,7 @@ class GroupOffsets:
         return {key for key, _ in self._log.messages}
 
     def _parse(self, row: int, code: int) -> dict[str, int] | None:
-        offsets = parse_offsets(self._history.values, int(self._history.key[row]), code)
+        offsets = parse_offsets(self._history.values, self._name_partition(self._keys[row]), code)
         if offsets and "" in offsets and "" not in self._partitions:  # the call names no partition
             offsets = dict.fromkeys(self._partitions, offsets[""]) if len(self._partitions) == 1 else None
         if offsets is None:
@@ -121,7 +123,7 @@ class GroupOffsets:
     def _find_stored_positions(self, commit: int) -> dict[str, int]:
         """Return the positions that the poll before a commit reached. A rebalance may have changed others."""
         positions = self._reached.get(int(self._last_moves[commit]), {})
-        key = name_partition(self._history.values, int(self._history.key[commit]))
+        key = self._name_partition(self._keys[commit])
         if key not in self._partitions:  # the commit is of all partitions
             return positions
         return {key: positions[key]} if key in positions else {}
@@ -145,7 +147,7 @@ class GroupOffsets:
         history = self._history
         is_unknown = history.calls("commit") & (history.argument == NIL)
         for code in np.unique(history.key[is_unknown]).tolist():
-            if name_partition(history.values, code) in self._partitions - {key, ""}:
+            if self._name_partition(code) in self._partitions - {key, ""}:
                 is_unknown &= history.key != code
         is_bare = is_unknown.copy()
         # Kafka's transactions commit the offsets that they have polled.

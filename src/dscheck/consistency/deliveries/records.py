@@ -78,10 +78,10 @@ def mark_log_operations(history: History) -> npt.NDArray[np.bool_]:
     These are the calls of `send`, `poll` and `txn`, and any other whose argument or result is a list of
     steps.
     """
-    used = history.calls(*STEPS, "txn")
-    for row in np.flatnonzero(~used).tolist():
-        operation = history.operation(row)
-        used[row] = any(value and are_steps(value) for value in (operation.argument, operation.result))
+    used, parser = history.calls(*STEPS, "txn"), _Parser(history.values)
+    for codes in (history.argument, history.result):
+        rows = np.flatnonzero(~used & (codes >= COMPOUND) & (codes < ATOM))
+        used[rows] = [bool(parser.list_steps(code)) for code in codes[rows].tolist()]
     return used
 
 
@@ -238,13 +238,15 @@ def name_partition(values: Values, key: int) -> str:
     return "" if key == NIL else str(values.value(key))
 
 
-def parse_offsets(values: Values, key: int, code: int) -> dict[str, int] | None:
+def parse_offsets(values: Values, key: str, code: int) -> dict[str, int] | None:
     """Return the offsets in a value, by partition; None if it has another shape.
 
     The value is an offset in the partition `key`, or a map of offsets. A nil stands for NO_OFFSET.
     """
+    if NIL < code < COMPOUND:  # the code of a small integer is that integer
+        return {key: code}
     value = values.value(code)
-    entries = value.items() if isinstance(value, dict) else [(name_partition(values, key), value)]
+    entries = value.items() if isinstance(value, dict) else [(key, value)]
     offsets = {str(name): NO_OFFSET if offset is None else offset for name, offset in entries}
     return offsets if all(type(offset) is int for offset in offsets.values()) else None
 

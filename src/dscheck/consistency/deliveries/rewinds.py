@@ -74,8 +74,8 @@ class _Timeline:
     def __init__(self, commits: Sequence[Commit], returned: Sequence[int]) -> None:
         self.commits = commits
         self._timed_out = [commit for commit in commits if returned[commit.row] == NEVER]
-        confirmed = (commit for commit in commits if returned[commit.row] != NEVER)
-        self._confirmed = sorted(confirmed, key=lambda commit: returned[commit.row])
+        self._by_row = [commit for commit in commits if returned[commit.row] != NEVER]
+        self._confirmed = sorted(self._by_row, key=lambda commit: returned[commit.row])
         self._times = [returned[commit.row] for commit in self._confirmed]
         self._latest = list(accumulate(self._confirmed, max))
         """By index in `_confirmed`, the last to begin of those up to there."""
@@ -89,6 +89,11 @@ class _Timeline:
         """Return the last to begin of the commits that were confirmed before this time."""
         count = bisect_left(self._times, time)
         return self._latest[count - 1] if count else None
+
+    def find_last_before_row(self, row: int) -> Commit | None:
+        """Return the last confirmed commit that began before a row."""
+        count = bisect_left(self._by_row, row, key=lambda commit: commit.row)
+        return self._by_row[count - 1] if count else None
 
     def list_between(self, time: int, end_row: int) -> Iterator[Commit]:
         """Yield the commits that may have taken effect after a time, and that began before a row."""
@@ -121,15 +126,13 @@ class _Partition:
     def _check(self, seen: Observation) -> None:
         if seen.is_read:
             self._reads[self._processes[seen.row]].append(seen)
-        group = self._get_timeline(self._guess_scope(seen.row))
-        last = group.find_last(self._invoked[seen.row])
+        last = self._find_last(self._guess_scope(seen), seen, seen.row)
         if last and last.offset > 0 and not _is_behind(seen, last):
             self.is_tested = True
         if seen.may_be_own:
             return
-        start = self._invoked[seen.since]
-        certain = self._get_timeline(self._identify_scope(seen.row)).find_last(start)
-        guessed = group.find_last(start)
+        certain = self._find_last(self._identify_scope(seen), seen, seen.since)
+        guessed = self._find_last(self._guess_scope(seen), seen, seen.since)
         if certain and _is_behind(seen, certain) and not any(self._list_explanations(seen, certain)):
             self._report(seen, certain)
         elif guessed and _is_behind(seen, guessed):
@@ -154,7 +157,7 @@ class _Partition:
 
     def _choose_explanation(self, seen: Observation, commit: Commit) -> None:
         """Choose the commit of the same group that has lowered the offset, or record why there is none."""
-        scope, effects = self._guess_scope(seen.row), self._effects
+        scope, effects = self._guess_scope(seen), self._effects
         candidates = [
             other
             for other in self._list_explanations(seen, commit)
@@ -181,30 +184,46 @@ class _Partition:
 
     def _list_later(self, timeline: _Timeline, seen: Observation, commit: Commit) -> Iterator[Commit]:
         """Yield the commits that may be of the observer's group, and may lie between `commit` and `seen`."""
-        start, group = self._invoked[commit.row], self._groups[seen.row]
-        others: Iterable[Commit]
+        processes, group = self._processes, self._groups[seen.row]
+        others: Iterable[Commit] = timeline.commits
         if self._history.ordered_in_time:
-            others = timeline.list_between(start, bisect_left(self._invoked, self._returned[seen.row]))
-        else:
-            others = (
-                other
-                for other in timeline.commits
-                if self._processes[other.row] != self._processes[seen.row]
-                or (other.row < seen.row and self._returned[other.row] > start)
+            end_row = bisect_left(self._invoked, self._returned[seen.row])
+            others = timeline.list_between(self._invoked[commit.row], end_row)
+        for other in others:
+            is_confirmed = self._returned[other.row] != NEVER
+            is_early = (
+                is_confirmed and processes[other.row] == processes[commit.row] and other.row < commit.row
             )
-        return (other for other in others if group == UNNAMED or self._groups[other.row] in (group, UNNAMED))
+            is_late = processes[other.row] == processes[seen.row] and other.row > seen.row
+            if (
+                not is_early
+                and not is_late
+                and (group == UNNAMED or self._groups[other.row] in (group, UNNAMED))
+            ):
+                yield other
 
-    def _identify_scope(self, row: int) -> _Scope:
-        """Return what is certain: the group that the process has named, or else the process itself."""
-        if self._groups[row] == UNNAMED or not self._history.ordered_in_time:
-            return _Scope(self._groups[row], self._processes[row])
-        return _Scope(self._groups[row])
+    def _find_last(self, scope: _Scope, seen: Observation, row: int) -> Commit | None:
+        """Return the last commit that was confirmed before a row of the observer.
 
-    def _guess_scope(self, row: int) -> _Scope:
-        """Take all unnamed groups for one, and for the named one if there is only one."""
+        Its own calls are in order even if their times touch, or if there is no real time.
+        """
+        own = self._get_timeline(self._get_own_scope(seen)).find_last_before_row(row)
         if not self._history.ordered_in_time:
-            return self._identify_scope(row)
-        return _Scope(self._groups[row]) if self._offsets.has_several_names else _Scope()
+            return own
+        last = self._get_timeline(scope).find_last(self._invoked[row])
+        return max(own, last) if own and last else own or last
+
+    def _get_own_scope(self, seen: Observation) -> _Scope:
+        return _Scope(self._groups[seen.row], self._processes[seen.row])
+
+    def _identify_scope(self, seen: Observation) -> _Scope:
+        """Return what is certain: the group that the process has named, or else the process itself."""
+        group = self._groups[seen.row]
+        return self._get_own_scope(seen) if group == UNNAMED else _Scope(group)
+
+    def _guess_scope(self, seen: Observation) -> _Scope:
+        """Take all unnamed groups for one, and for the named one if there is only one."""
+        return _Scope(self._groups[seen.row]) if self._offsets.has_several_names else _Scope()
 
     def _get_timeline(self, scope: _Scope) -> _Timeline:
         if scope not in self._timelines:
