@@ -60,6 +60,7 @@ PARTS: Final = {
     "slips": Part(_detect("explore")),
     "logs": Part(_detect("verify")),
     "stores": Part(_detect("stores")),
+    "log-verdicts": Part("verify.log_verdicts --seed 100000"),
     "forbidden-logs": Part(_detect("follow --seed 1")),
     "implementations": Part(_detect("conforms --every 8")),
     "views": Part("views --every 10"),
