@@ -89,16 +89,13 @@ class SumCheck:
         if not self.cell.element and (promise.permits_lost_updates or self._may_advise):
             if self._is_left_by_lost_updates(value - self.cell.initial):
                 cause = Cause.PERMITTED if promise.permits_lost_updates else Cause.MISSING
-                return (
-                    cause,
-                    f"{reason}; {promise.qualify('concurrent updates may have overwritten each other')}",
-                )
+                race = promise.qualify("concurrent updates may have overwritten each other")
+                return cause, f"{reason}; {race}"
             if promise.permits_lost_updates:
                 reason += f"; the lost updates that {promise.name} permits cannot explain that"
         amounts = [write.value for write in self.cell.writes]
-        if all(
-            amount * (value - self.expected) <= 0 for amount in amounts
-        ):  # no update leads towards `value`
+        # A value that lies against the direction of all updates is too short, whatever made it so.
+        if all(amount * (value - self.expected) <= 0 for amount in amounts):
             return Cause.MISSING, reason
         if add_up(amounts).has(value - self.cell.initial):
             return Cause.MISSING, f"{reason}; {_LOST_OR_EXTRA}"
