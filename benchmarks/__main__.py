@@ -61,6 +61,7 @@ PARTS: Final = {
     "logs": Part(_detect("verify")),
     "stores": Part(_detect("stores")),
     "log-verdicts": Part("verify.log_verdicts --seed 100000"),
+    "lost-writes": Part("detection.durability --seed 10000 --runs 400"),
     "forbidden-logs": Part(_detect("follow --seed 1")),
     "implementations": Part(_detect("conforms --every 8")),
     "views": Part("views --every 10"),
