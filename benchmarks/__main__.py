@@ -59,6 +59,8 @@ PARTS: Final = {
     # Counts come before timings. A sample is chosen by position, size or age, never by its result.
     "slips": Part(_detect("explore")),
     "logs": Part(_detect("verify")),
+    "queues": Part("detection.queues --seed 40000 --runs 1200"),
+    "long-queues": Part("detection.queues --speed"),
     "stores": Part(_detect("stores")),
     "log-verdicts": Part("verify.log_verdicts --seed 100000"),
     "lost-writes": Part("detection.durability --seed 10000 --runs 400"),

@@ -69,6 +69,7 @@ def build(text: str, *, ordered_in_time: bool = True, **hints: Any) -> History:
         ("enqueue:1 enqueue:2 dequeue:1 dequeue:2 ack:77 ack:78", HOLDS),
         ("enqueue:a enqueue:b dequeue:a dequeue:b ack:jobs ack:jobs", HOLDS),
         ("enqueue:a enqueue:b enqueue:c dequeue:a ack:1 dequeue:b dequeue:c ack:2? ack:2", UNDECIDED),
+        ("enqueue:a enqueue:b dequeue:a dequeue:b ack:1? ack:1", UNDECIDED),
         ("enqueue:1 enqueue:2 dequeue:1 ack:71 dequeue:1 ack:72 dequeue:2 nack:73", UNDECIDED),
         ("enqueue:1 enqueue:2 dequeue:1 ack: dequeue:1 ack: dequeue:2 nack: dequeue:", VIOLATED),
         ("enqueue:a enqueue:b dequeue:a dequeue:b nack: ack: dequeue:b ack: dequeue:", HOLDS),
@@ -141,6 +142,15 @@ def test_without_real_time_only_processes_and_marks_order_calls(
     calls: str, level: str, verdict: Verdict
 ) -> None:
     assert verify(build(calls, ordered_in_time=False), consistency=[level]).verdict is verdict
+
+
+@pytest.mark.parametrize(("reply", "verdict"), [(False, UNDECIDED), (0, UNDECIDED), (1, VIOLATED)])
+def test_an_ack_that_returns_false_is_not_confirmed(reply: object, verdict: Verdict) -> None:
+    builder = Builder()
+    for function, argument, result in [("enqueue", "a", None), ("dequeue", None, "a"), ("ack", "a", reply)]:
+        builder.respond(builder.invoke(0, function, argument), result)
+    builder.respond(builder.invoke(0, "dequeue"), "a")
+    assert verify(builder.build(), consistency=["durable-acks"]).verdict is verdict
 
 
 def test_a_pass_that_spare_acks_may_explain_has_a_warning() -> None:

@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Generator, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import count
 from random import Random
 from typing import Any, Final
@@ -111,12 +112,14 @@ class Run:
     violated: set[str] = field(default_factory=set)
     """The levels that the broker may have violated. It has certainly kept the others."""
     has_loss: bool = False
+    """Whether a message is gone whose enqueue succeeded, and which no ack has removed."""
 
 
 @dataclass(eq=False)
 class _Message:
     key: str
     value: Any
+    put: Call
 
 
 @dataclass(eq=False)
@@ -139,21 +142,29 @@ class _Broker:
         self._ready = {key: deque[_Message]() for key in keys}
         self.held: dict[_Message, _Delivery] = {}
         self._acknowledged, self._delivered = set[_Message](), set[_Message]()
+        self._dropped: list[_Message] = []
 
     def misbehaves(self, fault: str) -> bool:
         happens = self._settings.fault == fault and self._random.random() < self._settings.fault_rate
         if happens:
             self._run.violated |= FAULTS[fault]
-            self._run.has_loss |= fault.startswith("loses")
         return happens
 
-    def enqueue(self, key: str, value: Any) -> None:
-        if not self.misbehaves("loses a ready message"):
-            self._ready[key].append(_Message(key, value))
+    @property
+    def has_loss(self) -> bool:
+        return any(one.put.outcome == "ok" and one not in self._acknowledged for one in self._dropped)
+
+    def enqueue(self, put: Call) -> None:
+        message = _Message(put.key, put.argument, put)
+        ready = self._ready[message.key]
+        if self.misbehaves("loses a ready message"):
+            self._dropped.append(message)
+        else:
+            ready.append(message)
         if self.misbehaves("duplicates a message"):
-            self._ready[key].append(_Message(key, value))
+            ready.append(replace(message))
         if self.misbehaves("invents a message"):
-            self._ready[key].append(_Message(key, f"invented {self._random.random():.6f}"))
+            ready.append(replace(message, value=f"invented {self._random.random():.6f}"))
 
     def dequeue(self, key: str) -> _Delivery | None:
         ready = self._ready[key]
@@ -186,7 +197,9 @@ class _Broker:
 
     def requeue(self, message: _Message, fault: str | None = None) -> None:
         del self.held[message]
-        if not (fault and self.misbehaves(fault)):
+        if fault and self.misbehaves(fault):
+            self._dropped.append(message)
+        else:
             ready = self._ready[message.key]
             ready.insert(self._random.choice([0, len(ready)]), message)
 
@@ -212,6 +225,7 @@ class _Simulation:
             self._interleave([self._drain(f"drain{number}") for number in range(settings.drainers)])
         if {"at-least-once", "at-most-once"} & self._run.violated:
             self._run.violated.add("exactly-once")
+        self._run.has_loss = broker.has_loss
         return self._run
 
     def _interleave(self, clients: list[_Client]) -> None:
@@ -255,7 +269,7 @@ class _Simulation:
                 values = {"words": f"m{number}", "numbers": number, "repeated": random.choice("ab")}
                 key, value = random.choice(self._keys), values[settings.values]
             call = Call(process, "enqueue", key, value, next(self._clock))
-            yield from self._call(call, lambda key=key, value=value: self._broker.enqueue(key, value))
+            yield from self._call(call, partial(self._broker.enqueue, call))
 
     def _consume(self, name: str) -> _Client:
         settings, random = self._settings, self._random

@@ -5,5 +5,5 @@ bounds                levels with bounds on staleness
 databases             the databases' own names of levels
 implications          derives the verdicts of some levels from those of others
 register_functions    the names of reads and writes
-auxiliary_functions   the names of functions that leave the data alone, such as `ack`
+auxiliary_functions   the names of functions that no data type declares, such as `ack` and `ping`
 """

@@ -1,4 +1,4 @@
-"""Functions that no data type declares, but that neither add, deliver nor remove data."""
+"""Functions that no data type declares, such as `ack` and `ping`. None of them adds or delivers data."""
 
 from __future__ import annotations
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 from functools import cached_property
 
 import numpy as np
@@ -12,8 +13,17 @@ from dscheck.consistency.groups import Rows, number_groups
 from dscheck.consistency.interpretation.initial_puts import add_initial_puts
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.operation_formatting import format_value
-from dscheck.histories.history import FAIL, OK, History
+from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import NIL, Codes
+
+
+def _doubt_refusals(history: History) -> History:
+    """Make the acks and nacks indeterminate that returned false or 0, as Redis's XACK does if it is late."""
+    is_settled = history.calls(*select_settlements(history.functions)) & (history.outcome == OK)
+    if not is_settled.any():
+        return history
+    is_refused = is_settled & np.isin(history.result, (0, history.values.code(False)))
+    return replace(history, outcome=np.where(is_refused, INFO, history.outcome).astype(np.uint8))
 
 
 class QueueCalls:
@@ -21,7 +31,8 @@ class QueueCalls:
         """`put` and `take` are names of functions."""
         self._recorded_rows = len(history)
         """A put of each initial element follows these rows, with a time before all calls."""
-        self.history = history = add_initial_puts(history, put) if history.metadata.initial else history
+        history = add_initial_puts(history, put) if history.metadata.initial else history
+        self.history = history = _doubt_refusals(history)
         self.has_acks = bool(select_settlements(history.functions))
         self._attempts = np.flatnonzero(history.calls(put))
         self.puts = self._attempts[history.outcome[self._attempts] != FAIL]

@@ -137,7 +137,9 @@ class _Matcher:
         self._key = history.key[rows] if has_keys else np.zeros_like(rows)
         self._is_named = self._mark_named(calls.value[calls.element >= 0], reads_tags=reads_tags)
         self._is_tagged = ~self._is_delivery & ~self._is_named & (self._value != NIL)
-        if len(np.unique(self._value[self._is_tagged])) < 2:  # a constant, such as the queue's name
+        tags = self._value[self._is_tagged & (self._outcome == OK)]
+        is_constant = len(tags) > 1 and (self._value[self._is_tagged] == tags[0]).all()
+        if is_constant:  # such as the queue's name
             self._is_tagged[:] = False
 
     def _mark_named(self, elements: Codes, *, reads_tags: bool) -> Rows:
