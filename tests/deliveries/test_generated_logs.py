@@ -15,7 +15,9 @@ def test_small_runs_get_the_verdict_of_the_brute_force_check(level: str) -> None
     assert [result for result in results if result.is_wrong] == []
     verdicts = [result.verdict for result in results if result.is_decidable]
     assert {"holds", "violated"} <= set(verdicts)
-    assert verdicts.count("undecided") + verdicts.count("untested") <= 0.05 * len(results)
+    assert verdicts.count("undecided") + verdicts.count("untested") <= 2 + 0.05 * len(
+        verdicts
+    )  # a small sample
 
 
 @pytest.mark.slow

@@ -76,14 +76,14 @@ class Consumers:
     @cached_property
     def groups(self) -> Codes:
         """By row, the number of the group that its process last named, as in `subscribe({"group": "a"})`."""
-        history, numbers = self._history, dict[object, int]()
+        history, numbers = self._history, dict[str, int]()
         if history.metadata.has_one_group:
             return np.zeros(len(history), np.int64)
         groups = np.full(len(history), UNNAMED)
         for row in np.flatnonzero(history.calls("subscribe") & (history.outcome != FAIL)).tolist():
             argument = history.values.value(int(history.argument[row]))
             if isinstance(argument, dict) and argument.get("group") is not None:
-                groups[row] = numbers.setdefault(argument["group"], len(numbers))
+                groups[row] = numbers.setdefault(str(argument["group"]), len(numbers))
         return groups[self._find_starts(groups != UNNAMED)] if numbers else groups
 
     @cached_property

@@ -104,7 +104,8 @@ class GroupOffsets:
         for row in np.flatnonzero(history.calls("committed") & (history.outcome == OK)).tolist():
             asked, result = history.values.value(int(history.argument[row])), int(history.result[row])
             # A partition that was requested, but that the result lacks, has no committed offset.
-            absent = dict.fromkeys(map(str, asked), NO_OFFSET) if isinstance(asked, tuple) else {}
+            is_list = isinstance(asked, tuple) and self._keys[row] == NIL
+            absent = dict.fromkeys(map(str, asked), NO_OFFSET) if is_list else {}
             found = {} if absent and result == NIL else self._parse(row, result)
             if found is not None:
                 for key, offset in (absent | found).items():
