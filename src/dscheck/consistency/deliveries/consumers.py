@@ -125,7 +125,7 @@ class Consumers:
 
     def mark_seeks(self, key: str) -> Rows:
         """Return a mask of the seeks that may have set a position in this partition."""
-        is_seek = self._history.calls("seek") & (self._history.outcome != FAIL)
+        is_seek: Rows = self._history.calls("seek") & (self._history.outcome != FAIL)
         is_seek[[row for rows in self._seeks.values() for row in rows]] = False
         is_seek[[row for (_, name), rows in self._seeks.items() if name == key for row in rows]] = True
         return is_seek
