@@ -263,7 +263,7 @@ def test_a_read_of_another_key_tests_nothing(datatype, padding, tmp_path):
 
 
 def test_omitted_operations_are_not_counted_and_test_nothing(tmp_path):
-    operations = [op("enqueue", 1), op("dequeue", outcome="info"), op("ack", 1)]
+    operations = [op("enqueue", 1), op("dequeue", outcome="info"), op("ping")]
     result = verify(save_history(tmp_path, operations), model="total-queue")
     assert result.sentence().endswith("no read succeeded")
     assert (result.account.exercised[0].count, result.account.left_out[0].count) == (2, 1)

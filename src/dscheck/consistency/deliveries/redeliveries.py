@@ -42,29 +42,23 @@ class _Redelivery(NamedTuple):
 def find_forgotten_acks(calls: QueueCalls, windows: Windows) -> Finding:
     history = calls.history
     is_redelivered = windows.is_delivery & (calls.count(calls.surplus) > 0)[calls.element[windows.row]]
+    guessed = _replay(calls, _choose_acks(calls, windows, is_redelivered))
+    if not guessed and history.ordered_in_time:
+        return Finding()
     is_ambiguous = windows.mark_mixed(calls.element[windows.row])
     is_repeated = calls.count(calls.puts)[calls.element[windows.row]] > 1
-    if history.ordered_in_time:
-        is_exact = is_redelivered & ~(is_ambiguous & is_repeated)
-    else:
-        is_exact = is_redelivered & ~is_ambiguous & ~is_repeated
-    if found := _replay(calls, _choose_acks(calls, windows, is_exact)):
+    is_guess = is_ambiguous & is_repeated if history.ordered_in_time else is_ambiguous | is_repeated
+    if found := _replay(calls, _choose_acks(calls, windows, is_redelivered & ~is_guess)):
         return _report(calls, found, is_ambiguous=found[0].ack in windows.row[is_ambiguous])
-    if not history.ordered_in_time:
-        if not (windows.spread(is_redelivered) & windows.is_ack & (history.outcome[windows.row] == OK)).any():
-            return Finding()
-        element = calls.format_element(windows.row[is_redelivered][0])
+    if history.ordered_in_time:
         return Finding(
-            inconclusive=f"{element} was delivered again, and no real time shows when it was acked"
-        )
-    if np.array_equal(is_exact, is_redelivered):
-        return Finding()
-    if found := _replay(calls, _choose_acks(calls, windows, is_redelivered)):
-        return Finding(
-            inconclusive=f"{cite(history, found[0].delivery)} may repeat a message that was acked, but its "
+            inconclusive=f"{cite(history, guessed[0].delivery)} may repeat a message that was acked, but its "
             "value was sent several times, and the acks name no element: record it as their argument"
         )
-    return Finding()
+    if not (windows.spread(is_redelivered) & windows.is_ack & (history.outcome[windows.row] == OK)).any():
+        return Finding()
+    element = calls.format_element(windows.row[is_redelivered][0])
+    return Finding(inconclusive=f"{element} was delivered again, and no real time shows when it was acked")
 
 
 def _choose_acks(calls: QueueCalls, windows: Windows, is_followed: Rows) -> Codes:
