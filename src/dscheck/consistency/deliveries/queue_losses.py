@@ -299,9 +299,10 @@ class _LossFinder:
         message = int(lost[calls_of_element.argmin()])
         deliveries = calls.select(calls.deliveries, message)
         is_early = history.returned[deliveries] < self._accounting.sent_at[message]
+        rows: list[int] = []
         details: list[str] = []
         if not len(deliveries):
-            sentence, rows = f"{self._cite_put(message)}, but {self._format_absence(message)}", []
+            sentence = f"{self._cite_put(message)}, but {self._format_absence(message)}"
         elif message not in deliveries and (is_early.any() or len(calls.select(calls.puts, message)) > 1):
             sentence, rows = self._describe_shortfall(
                 message, calls.select(due, message), deliveries[~is_early]
