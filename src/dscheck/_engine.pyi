@@ -14,7 +14,7 @@ Limits are in `seconds` and in bytes of `memory`. `progress` is called at most o
 
 import pathlib
 from array import array
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from os import PathLike
 from typing import Any, Protocol, Self, TypeAlias, TypeVar, final, type_check_only
 
@@ -1279,10 +1279,8 @@ class LinearizationReport:
     """The stop reason: done, time, memory, interrupted, width or known."""
     violated: list[tuple[int, int]]
     """(object, row whose completion left no linearization) for each non-linearizable object."""
-    undecided: list[tuple[int, int, int, int]]
-    """(object, events processed, total events, position of the last processed) for each undecided object."""
-    events: int
-    """The number of invocations and completions processed."""
+    undecided: list[tuple[int, int, int]]
+    """(object, events known to be linearizable, total events) for each undecided object."""
     step_count: int
     """The number of specification steps taken."""
     peak: int
@@ -1320,22 +1318,33 @@ class SequentialReport:
     step_count: int
     """The number of specification steps taken."""
 
+def have_same_key(first: object, second: object, typed_key: Callable[[Any], Hashable]) -> bool:
+    """Return `typed_key(first) == typed_key(second)`, without building the keys of built-in containers."""
+
+@final
+class StateNumbers:
+    """Numbers states from 0. Two states have the same number if they have the same `typed_key`."""
+
+    def __new__(cls, typed_key: Callable[[Any], Hashable]) -> Self: ...
+    def intern(self, state: object) -> int:
+        """Return the number of a state, which is the next free one if the state is new."""
+
 @final
 class StepCache:
     """Memoises the steps of a sequential specification, and runs searches with them.
 
-    The `learner` callback returns the successor states of each (state, class) pair. An empty list means that
+    The `learner` callback returns the successor states of a state and a class. An empty tuple means that
     the specification does not allow the step.
     """
 
-    def __new__(cls, learner: Callable[[list[tuple[int, int]]], list[list[int]]]) -> Self: ...
+    def __new__(cls, learner: Callable[[int, int], tuple[int, ...]]) -> Self: ...
     def __len__(self) -> int: ...
     def linearize(
         self,
         operations: Operations,
         classes: list[int],
         effects: bytes,
-        initial: list[int],
+        initial: int,
         *,
         objects: list[int] | None = None,
         weak: bytes | None = None,
@@ -1348,7 +1357,7 @@ class StepCache:
         Args:
             classes: For each class of `operations`, its id in this cache.
             effects: For each class: 1 read-only, 2 blind write (always allowed, fixed next state), 0 other.
-            initial: The states in which each object may start.
+            initial: The state in which each object starts.
             objects: The objects to check; by default all.
             weak: For each row: 0 as recorded, 1 optional (as recorded, or not at all), 2 omitted. It serves
                 to minimise a witness.
@@ -1359,7 +1368,7 @@ class StepCache:
         operations: Operations,
         classes: list[int],
         effects: bytes,
-        initial: list[int],
+        initial: int,
         *,
         object: int,
         weak: bytes | None = None,

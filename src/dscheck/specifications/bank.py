@@ -93,15 +93,10 @@ class Bank(Specification):
         return BalanceConstraints() if start is None else _to_state(_normalise_names(start))
 
     def step(self, state: Any, call: Call) -> Any:
-        if call.function == "read" and list_nil_balances(call.result):
-            return REFUSED
-        if call.function == "read" and call.result is not UNKNOWN:
-            result = parse_balances(call.result)
-            call = replace(call, result=UNKNOWN if result is None else _normalise_names(result))
+        if call.function == "read":
+            return self.__read(state, call.result)
         if isinstance(state, BalanceConstraints):
             return self.__step_before_first_read(state, call)
-        if call.function == "read":
-            return state if _matches_balances(call.result, typed_map(state)) else REFUSED
         if call.function == "total":
             total = sum(balance for _, balance in state)
             return state if call.result is UNKNOWN or matches_number(call.result, total) else REFUSED
@@ -109,18 +104,30 @@ class Bank(Specification):
 
     def _transfer(self, state: Any, call: Call) -> Any:
         """Apply a transfer. If rounding decides whether the funds suffice, both outcomes are allowed."""
-        balances = typed_map(state)
         source, target, amount = parse_transfer(call.argument)
-        has_funds: bool | None = typed_key(source) in balances and typed_key(target) in balances
-        if has_funds and not self._overdraft:
-            has_funds = is_at_least(_amount_of(balances, source), amount)
+        payer, payee = _find_account(state, source), _find_account(state, target)
+        if payer is None or payee is None:
+            return state if call.returned(False) else REFUSED
+        has_funds = self._overdraft or is_at_least(state[payer][1], amount)
+        after = list(state)
+        after[payer] = source, after[payer][1] - amount
+        after[payee] = target, after[payee][1] + amount
         if has_funds is None and call.result is UNKNOWN:
-            return OneOf((_apply_transfer(state, source, target, amount), state))
+            return OneOf((tuple(after), state))
         # The result False is valid only if the funds may be insufficient, and insufficient funds only if the
         # result may be False.
         if call.result is False or has_funds is False:
             return state if not has_funds and call.returned(False) else REFUSED
-        return _apply_transfer(state, source, target, amount)
+        return tuple(after)
+
+    def __read(self, state: Any, result: Any) -> Any:
+        balances = parse_balances(result)
+        if balances is None:
+            return REFUSED if list_nil_balances(result) else state
+        balances = _normalise_names(balances)
+        if isinstance(state, BalanceConstraints):
+            return _to_state(balances) if state.allows(balances, self._overdraft) else REFUSED
+        return state if _matches_balances(balances, state) else REFUSED
 
     def __step_before_first_read(self, state: BalanceConstraints, call: Call) -> Any:
         if call.function == "transfer":
@@ -129,10 +136,7 @@ class Bank(Specification):
             return state.after_transfer(call, self._overdraft) or fallback
         if call.result is UNKNOWN:
             return state
-        if call.function == "total":
-            return state.after_total(call.result, self._overdraft) or REFUSED
-        matches = isinstance(call.result, Mapping) and state.allows(call.result, self._overdraft)
-        return _to_state(call.result) if matches else REFUSED
+        return state.after_total(call.result, self._overdraft) or REFUSED
 
     def validate_call(self, call: Call) -> str | None:
         if call.function == "read":
@@ -311,13 +315,19 @@ def _to_state(balances: Mapping[Any, Any]) -> tuple[tuple[Any, Number], ...]:
     return sort_canonically((account, to_number(balance)) for account, balance in balances.items())
 
 
-def _matches_balances(result: Any, balances: TypedMap) -> bool:
-    if result is UNKNOWN:
-        return True
-    reported = typed_map(result) if isinstance(result, Mapping) else {}
-    return reported.keys() == balances.keys() and all(
-        matches_number(balance, balances[key][1]) for key, (_, balance) in reported.items()
-    )
+def _matches_balances(reported: Mapping[Any, Any], state: tuple[tuple[Any, Number], ...]) -> bool:
+    for account, balance in reported.items():
+        index = _find_account(state, account)
+        if index is None or not matches_number(balance, state[index][1]):
+            return False
+    return len(reported) == len(state)
+
+
+def _find_account(state: tuple[tuple[Any, Number], ...], account: Any) -> int | None:
+    for index, (name, _) in enumerate(state):
+        if same(name, account):
+            return index
+    return None
 
 
 def _amount_of(amounts: TypedMap, account: Any) -> Number:

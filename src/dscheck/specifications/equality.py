@@ -10,15 +10,19 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import fields, is_dataclass
-from typing import Any
+from typing import Any, Final
+
+from dscheck._engine import have_same_key
+
+_CONTAINERS: Final = (tuple, frozenset, dict)
 
 
 def same(a: Any, b: Any) -> bool:
     """Return whether two values have the same type and are equal. All NaNs are equal."""
     if type(a) is not type(b):
         return False
-    if isinstance(a, tuple | frozenset | dict):
-        return bool(typed_key(a) == typed_key(b))
+    if isinstance(a, _CONTAINERS):
+        return have_same_key(a, b, typed_key)
     return bool(a == b or (a != a and b != b))
 
 

@@ -10,6 +10,7 @@ use std::time::Duration;
 use pyo3::buffer::{Element, PyBuffer};
 use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError, PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
+use pyo3::types::PyTuple;
 
 use crate::history::linearizability::search as orders;
 use crate::history::linearizability::search::{Projection, SearchStop, SpecCallback, StepOracle};
@@ -97,8 +98,7 @@ impl Operations {
 pub struct LinearizationReport {
     stop: &'static str,
     violated: Vec<(u32, u32)>,
-    undecided: Vec<(u32, u64, u64, i64)>,
-    events: u64,
+    undecided: Vec<(u32, u64, u64)>,
     step_count: u64,
     peak: u64,
 }
@@ -122,7 +122,8 @@ pub struct SequentialReport {
     step_count: u64,
 }
 
-struct PythonSpec<'a>(&'a Py<PyAny>);
+/// The callback that evaluates the specification. A search calls it so often that it keeps the GIL.
+struct PythonSpec<'a, 'py>(&'a Bound<'py, PyAny>);
 
 /// Converts an exception of the callback. When a time or memory limit is reached in Python code, dscheck
 /// raises a `KeyboardInterrupt` whose attribute `limit` names it. Without that attribute, it is Ctrl-C.
@@ -141,21 +142,20 @@ fn to_search_stop(py: Python<'_>, error: PyErr) -> SearchStop {
     }
 }
 
-impl SpecCallback for PythonSpec<'_> {
-    fn compute_successors(&self, pairs: &[(u32, u32)]) -> Result<Vec<Vec<u32>>, SearchStop> {
-        Python::attach(|py| {
-            let replies = self.0.call1(py, (pairs.to_vec(),)).and_then(|results| results.extract(py));
-            let replies: Vec<Vec<u32>> = replies.map_err(|error| to_search_stop(py, error))?;
-            if replies.len() == pairs.len() {
-                return Ok(replies);
-            }
-            let error = PyValueError::new_err("the callback must return one reply per query");
-            Err(SearchStop::Failed(Box::new(error)))
-        })
+impl SpecCallback for PythonSpec<'_, '_> {
+    fn compute_successors(&self, state: u32, class: u32) -> Result<Vec<u32>, SearchStop> {
+        let read =
+            |reply: Bound<PyAny>| reply.cast::<PyTuple>()?.iter_borrowed().map(|it| it.extract()).collect();
+        self.0.call1((state, class)).and_then(read).map_err(|error| to_search_stop(self.0.py(), error))
     }
 
     fn poll(&self) -> Result<(), SearchStop> {
-        Python::attach(|py| py.check_signals().map_err(|error| to_search_stop(py, error)))
+        let py = self.0.py();
+        py.detach(|| ()); // lets other threads run
+        py.check_signals().map_err(|error| match to_search_stop(py, error) {
+            SearchStop::Failed(error) => SearchStop::Signalled(error),
+            stop => stop,
+        })
     }
 }
 
@@ -169,18 +169,20 @@ pub struct StepCache {
 ///
 /// "done" is a complete search. "width" means that more operations overlap than the search can represent.
 /// "known" means that one object has a violation, so that the others were left undecided. A limit on the
-/// number of steps is reported like that on the time.
+/// work is reported like that on the time.
 fn stop_name(stop: Option<SearchStop>) -> PyResult<&'static str> {
     match stop {
         None => Ok("done"),
         Some(SearchStop::Budget(reason)) => Ok(reason.name()),
-        Some(SearchStop::StepLimit) => Ok("time"),
+        Some(SearchStop::WorkLimit) => Ok("time"),
         Some(SearchStop::TooManyOpen) => Ok("width"),
         Some(SearchStop::ViolationFound) => Ok("known"),
-        Some(SearchStop::Failed(error)) => Err(match error.downcast::<PyErr>() {
-            Ok(error) => *error,
-            Err(other) => PyRuntimeError::new_err(other.to_string()),
-        }),
+        Some(SearchStop::Failed(error) | SearchStop::Signalled(error)) => {
+            Err(match error.downcast::<PyErr>() {
+                Ok(error) => *error,
+                Err(other) => PyRuntimeError::new_err(other.to_string()),
+            })
+        }
     }
 }
 
@@ -228,7 +230,7 @@ impl StepCache {
         operations: &Operations,
         classes: Vec<u32>,
         effects: &[u8],
-        initial: Vec<u32>,
+        initial: u32,
         objects: Option<Vec<u32>>,
         weak: Option<&[u8]>,
         until: i64,
@@ -241,32 +243,22 @@ impl StepCache {
         let inner = &operations.inner;
         let objects = operations.select_objects(objects)?;
         let limits = limits(seconds, memory)?;
-        let (results, stop, step_count) = py.detach(|| -> PyResult<_> {
-            let mut cache = self.lock()?;
-            let timelines: Vec<_> =
-                objects.iter().map(|&object| inner.timeline(object as usize, &projection)).collect();
-            let specification = PythonSpec(&self.learner);
-            let mut oracle = StepOracle::new(&mut cache, &specification, limits);
-            let (results, stop) = orders::check_objects(&timelines, &initial, &mut oracle);
-            Ok((results, stop, oracle.step_count))
-        })?;
+        let timelines: Vec<_> =
+            objects.iter().map(|&object| inner.timeline(object as usize, &projection)).collect();
+        let (mut cache, specification) = (self.lock()?, PythonSpec(self.learner.bind(py)));
+        let mut oracle = StepOracle::new(&mut cache, &specification, limits);
+        let (results, stop) = orders::check_objects(&timelines, initial, &mut oracle);
         let stop = stop_name(stop)?;
         let (mut violated, mut undecided) = (Vec::new(), Vec::new());
         for (&object, result) in objects.iter().zip(&results) {
             if let Some(row) = result.stuck_row {
                 violated.push((object, row));
             } else if !result.is_decided {
-                undecided.push((
-                    object,
-                    result.processed_events as u64,
-                    result.total_events as u64,
-                    result.position,
-                ));
+                undecided.push((object, result.processed_events as u64, result.total_events as u64));
             }
         }
-        let events = results.iter().map(|result| result.processed_events as u64).sum();
         let peak = results.iter().map(|result| result.peak as u64).max().unwrap_or(0);
-        Ok(LinearizationReport { stop, violated, undecided, events, step_count, peak })
+        Ok(LinearizationReport { stop, violated, undecided, step_count: oracle.step_count, peak })
     }
 
     #[pyo3(signature = (operations, classes, effects, initial, *, object, weak = None, until = i64::MAX,
@@ -278,7 +270,7 @@ impl StepCache {
         operations: &Operations,
         classes: Vec<u32>,
         effects: &[u8],
-        initial: Vec<u32>,
+        initial: u32,
         object: u32,
         weak: Option<&[u8]>,
         until: i64,
@@ -291,14 +283,10 @@ impl StepCache {
         operations.select_objects(Some(vec![object]))?;
         let projection = Projection { classes: &classes, effects, weakening: weak, until };
         let limits = limits(seconds, memory)?;
-        let results = py.detach(|| -> PyResult<_> {
-            let mut cache = self.lock()?;
-            let timeline = operations.inner.timeline(object as usize, &projection);
-            let specification = PythonSpec(&self.learner);
-            let mut oracle = StepOracle::new(&mut cache, &specification, limits);
-            Ok(orders::explain(&timeline, &initial, last, &mut oracle))
-        })?;
-        match results {
+        let timeline = operations.inner.timeline(object as usize, &projection);
+        let (mut cache, specification) = (self.lock()?, PythonSpec(self.learner.bind(py)));
+        let mut oracle = StepOracle::new(&mut cache, &specification, limits);
+        match orders::explain(&timeline, initial, last, &mut oracle) {
             Err(stop) => stop_name(Some(stop)).map(|_| None),
             Ok(results) => Ok(Some(Prefix {
                 order: results.order,
@@ -330,25 +318,21 @@ impl StepCache {
         let objects = operations.select_objects(objects)?;
         let projection = Projection { classes: &classes, effects, weakening: weak, until: i64::MAX };
         let limits = limits(seconds, memory)?;
-        py.detach(|| -> PyResult<_> {
-            let mut cache = self.lock()?;
-            let rows = objects
-                .iter()
-                .map(|&object| operations.inner.object_operations(object as usize, &projection));
-            let processes = orders::ProgramOrders::new(rows.collect());
-            let specification = PythonSpec(&self.learner);
-            let mut oracle = StepOracle::new(&mut cache, &specification, limits);
-            let mut search = orders::SequentialSearch::new(&processes, initial);
-            let stop = stop_name(search.run(&mut oracle).err())?;
-            let states = search.best.states.into_iter();
-            Ok(SequentialReport {
-                stop,
-                possible: search.best.is_consistent,
-                order: search.best.order,
-                stuck: search.best.stuck_rows,
-                states: states.map(|(index, state)| (objects[index as usize], state)).collect(),
-                step_count: oracle.step_count,
-            })
+        let rows =
+            objects.iter().map(|&object| operations.inner.object_operations(object as usize, &projection));
+        let processes = orders::ProgramOrders::new(rows.collect());
+        let (mut cache, specification) = (self.lock()?, PythonSpec(self.learner.bind(py)));
+        let mut oracle = StepOracle::new(&mut cache, &specification, limits);
+        let mut search = orders::SequentialSearch::new(&processes, initial);
+        let stop = stop_name(search.run(&mut oracle).err())?;
+        let states = search.best.states.into_iter();
+        Ok(SequentialReport {
+            stop,
+            possible: search.best.is_consistent,
+            order: search.best.order,
+            stuck: search.best.stuck_rows,
+            states: states.map(|(index, state)| (objects[index as usize], state)).collect(),
+            step_count: oracle.step_count,
         })
     }
 }

@@ -65,7 +65,6 @@ class _Progress(NamedTuple):
     key_number: int
     events_done: int
     event_count: int
-    last_position: int
 
 
 def check(history: History, table: TransitionTable, limits: Limits) -> LevelResult:

@@ -58,8 +58,8 @@ class HistorySearch:
     history: History
     operations: Operations
     calls: EncodedCalls
-    initial: list[int]
-    """The numbers of the initial states in `table`."""
+    initial: int
+    """The number of the initial state in `table`."""
     full_table: TransitionTable
     """The table that distinguishes all states."""
 
@@ -108,7 +108,7 @@ class HistorySearch:
             keyed=table.specification.keyed,
         )
         calls = table.encode_calls(history, operations.classes, limits.seconds)
-        return cls(table, history, operations, calls, table.compute_initial_states(), full_table)
+        return cls(table, history, operations, calls, table.compute_initial_state(), full_table)
 
     def linearize(
         self,
@@ -160,7 +160,7 @@ class HistorySearch:
             self.operations,
             self.calls.classes,
             self.calls.effects,
-            self.initial[0],
+            self.initial,
             objects=objects,
             weak=weak,
             seconds=limits.seconds,

@@ -5,9 +5,9 @@ transition that it has not seen, Python runs `Specification.step` once, and repl
 states. For a register:
 
     state    call            next states
-    0 (nil)  0 (write(3))    [1]           state 1 is the value 3
-    1 (3)    1 (read -> 3)   [1]
-    0 (nil)  1 (read -> 3)   []            the specification refuses this
+    0 (nil)  0 (write(3))    1             state 1 is the value 3
+    1 (3)    1 (read -> 3)   1
+    0 (nil)  1 (read -> 3)   none          the specification refuses this
 
 The search is faster if it knows a call's effect: that it only reads, or that it overwrites the state. Users'
 specifications declare these too. A wrong declaration could give a wrong verdict, so theirs are checked on
@@ -20,12 +20,12 @@ import time
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 from math import inf
-from typing import Any, Final
+from typing import Any, Final, NoReturn
 
 import numpy as np
 
 from dscheck._compat import aliases
-from dscheck._engine import StepCache
+from dscheck._engine import StateNumbers, StepCache
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.limits import raise_if_out_of_memory
@@ -34,7 +34,6 @@ from dscheck.histories.history import INFO, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, Values
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.equality import typed_key
-from dscheck.specifications.register import CasRegister, Register
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, OneOf, Specification
 
 
@@ -67,19 +66,18 @@ class TransitionTable:
         self.specification = specification
         names = ("initial", "step", "validate_call", "is_pure", "is_blind", "describe")
         self._methods = {name: aliases.direct(getattr(specification, name)) for name in names}
+        self._step = self._methods["step"]
         self.steps = StepCache(self._compute_successors)
         """The engine's cache of transitions, which also runs the searches."""
         self._is_built_in = type(specification) in SPECIFICATIONS.values()
         """The declared effects of built-in specifications are trusted; those of others are checked."""
         self._may_be_none = specification.none_is_a_state
         self._states: list[Hashable] = []
-        self._state_numbers: dict[Hashable, int] = {}
+        self._state_numbers = StateNumbers(typed_key)
         self._calls: list[Call] = []
         self._effects: list[int] = []
-        self._successors: dict[int, list[int]] = {}
-        """By the number of a blind call: a list with its one successor state, once that is known."""
-        self._only_state: dict[int, int] = {}
-        """For each read of a register, the only state in which it is legal."""
+        self._successors: dict[int, tuple[int, ...]] = {}
+        """By the number of a blind call: its one successor state, once that is known."""
         self._class_numbers: dict[Hashable, int] = {}
         """The call number of each (function, argument, result), with values as `_make_key` gives them."""
 
@@ -94,10 +92,10 @@ class TransitionTable:
         is_new = restricted is not self.specification and isinstance(restricted, Specification)
         return TransitionTable(restricted) if is_new else self
 
-    def compute_initial_states(self) -> list[int]:
+    def compute_initial_state(self) -> int:
         state = self._run("initial")
         self._may_be_none |= state is None
-        return [self.intern_state(state)]
+        return self.intern_state(state)
 
     def get_state(self, number: int) -> Any:
         return self._states[number]
@@ -107,13 +105,12 @@ class TransitionTable:
 
     def intern_state(self, state: Hashable) -> int:
         """Return the number of a state, assigning one if it is new. 1 and True are different states."""
-        if isinstance(state, Iterator):
+        if hasattr(type(state), "__next__"):
             raise SpecificationError(
                 f"{self._name}: {state!r} is not a state; to return several states, use OneOf.of(...)"
             )
         try:
-            key = typed_key(state)
-            number = self._state_numbers.get(key)
+            number = self._state_numbers.intern(state)
         except RecursionError as error:
             raise SpecificationError(
                 f"{self._name}: a state is nested too deeply; use flat tuples"
@@ -123,8 +120,7 @@ class TransitionTable:
                 f"{self._name}: the state {shorten(repr(state), 200)} is not hashable; use tuples and "
                 "frozensets"
             ) from error
-        if number is None:
-            number = self._state_numbers[key] = len(self._states)
+        if number == len(self._states):
             self._states.append(state)
         return number
 
@@ -173,86 +169,80 @@ class TransitionTable:
     def _add_call(self, call: Call) -> int:
         self._calls.append(call)
         self._effects.append(self._get_effect(call))
-        number = len(self._calls) - 1
-        # The transitions of registers are known without running `step`, which halves the time.
-        if type(self.specification) in (Register, CasRegister):
-            if call.function == "write":
-                self._successors[number] = [self.intern_state(call.argument)]
-            elif call.function == "read" and call.result is not UNKNOWN:
-                self._only_state[number] = self.intern_state(call.result)
-        return number
+        return len(self._calls) - 1
 
-    def _compute_successors(self, queries: list[tuple[int, int]]) -> list[list[int]]:
-        """The engine's callback: return the next states for each pair of a state number and a call number."""
-        return [self._step(state, number) for state, number in queries]
-
-    def _step(self, state: int, number: int) -> list[int]:
-        # Two shortcuts avoid running `step`: a read of a register is legal in only one state, and a trusted
-        # blind call has the same successor in every state.
-        only_state = self._only_state.get(number)
-        if only_state is not None:
-            return [state] if only_state == state else []
-        effect = self._effects[number]
-        if self._is_built_in and effect == BLIND and number in self._successors:
+    def _compute_successors(self, state: int, number: int) -> tuple[int, ...]:
+        """The engine's callback: return the next states for a state number and a call number."""
+        before, call, effect = self._states[state], self._calls[number], self._effects[number]
+        if effect == BLIND and self._is_built_in and number in self._successors:
             return self._successors[number]
-        call = self._calls[number]
-        successor = self._run("step", self._states[state], call)
-        if successor is REFUSED:
-            return []
-        if successor is None and not self._may_be_none:
+        try:
+            after = self._step(before, call)
+        except BaseException as error:
+            self._raise(error, "step", before, call)
+        if after is REFUSED:
+            successors: tuple[int, ...] = ()
+        elif after is None and not self._may_be_none:
             raise SpecificationError(
-                f"{self._name}.step returned None for {_format_call(call)} in the state "
-                f"{self._states[state]!r}: is a `return` missing? If None is a valid state, "
-                "set none_is_a_state = True in the class"
+                f"{self._name}.step returned None for {_format_call(call)} in the state {before!r}: "
+                "is a `return` missing? If None is a valid state, set none_is_a_state = True in the class"
             )
-        states = successor.states if isinstance(successor, OneOf) else (successor,)
-        if not isinstance(states, tuple):
-            raise SpecificationError(
-                f"{self._name}: OneOf({states!r}) needs a tuple of states; OneOf.of takes any iterable"
-            )
-        # A trusted pure call leaves the state as it is, so its successor needs no lookup.
-        if self._is_built_in and effect == PURE:
-            return [state] if states else []
-        successors = list(dict.fromkeys(self.intern_state(after) for after in states))
-        # For the first transition of a blind call, this also stores the successor.
-        if effect:
+        elif isinstance(after, OneOf):
+            successors = self._intern_all(after)
+        else:
+            successors = (self.intern_state(after),)
+        if effect == PURE and self._is_built_in:
+            return (state,) if successors else ()
+        if effect == BLIND or (effect == PURE and successors):
             self._check_effect(state, number, successors)
         return successors
+
+    def _intern_all(self, choice: OneOf) -> tuple[int, ...]:
+        if not isinstance(choice.states, tuple):
+            raise SpecificationError(
+                f"{self._name}: OneOf({choice.states!r}) needs a tuple of states; OneOf.of takes any iterable"
+            )
+        return tuple(dict.fromkeys(map(self.intern_state, choice.states)))
 
     def _get_effect(self, call: Call) -> int:
         if self._run("is_pure", call):
             return PURE
         return BLIND if self._run("is_blind", call) else 0
 
-    def _check_effect(self, state: int, number: int, successors: list[int]) -> None:
-        call_text, state_text = _format_call(self._calls[number]), f"in the state {self._states[state]!r}"
-        claim = f"{self._name} declares that {call_text}"
-        if self._effects[number] == PURE and successors not in ([], [state]):
-            raise SpecificationError(f"{claim} changes nothing, but {state_text} it does")
-        if self._effects[number] == BLIND:
-            usual = self._successors.setdefault(number, successors)
-            if not successors:
-                raise SpecificationError(f"{claim} is always possible, but {state_text} it is not")
-            if len(successors) > 1 or successors != usual:
-                raise SpecificationError(
-                    f"{claim} always leads to the same state, but {state_text} it does not"
-                )
+    def _check_effect(self, state: int, number: int, successors: tuple[int, ...]) -> None:
+        if self._effects[number] == PURE:
+            if successors == (state,):
+                return
+            claim, fact = "changes nothing", "it does"
+        elif not successors:
+            claim, fact = "is always possible", "it is not"
+        elif len(successors) > 1 or successors != self._successors.setdefault(number, successors):
+            claim, fact = "always leads to the same state", "it does not"
+        else:
+            return
+        raise SpecificationError(
+            f"{self._name} declares that {_format_call(self._calls[number])} {claim}, but in the state "
+            f"{self._states[state]!r} {fact}"
+        )
 
     def _run(self, method: str, *args: Any) -> Any:
-        """Any exception, even SystemExit, is reported with its location."""
         try:
             return self._methods[method](*args)
-        except (DscheckError, KeyboardInterrupt):
-            raise
         except BaseException as error:
-            raise_if_out_of_memory(error)
-            call_text = "".join(f" for {_format_call(call)}" for call in args if isinstance(call, Call))
-            state_text = f" in the state {args[0]!r}" if method == "step" else ""
-            last = last_user_frame(error) or frames_of(error)[0]
-            raise SpecificationError(
-                f"{self._name}.{method} raised {type(error).__name__}: {error}{call_text}{state_text} "
-                f"(line {last.lineno} of {last.filename})"
-            ) from error
+            self._raise(error, method, *args)
+
+    def _raise(self, error: BaseException, method: str, *args: Any) -> NoReturn:
+        """Report an exception of a method with its location, even if it is SystemExit."""
+        if isinstance(error, DscheckError | KeyboardInterrupt):
+            raise error
+        raise_if_out_of_memory(error)
+        call_text = "".join(f" for {_format_call(call)}" for call in args if isinstance(call, Call))
+        state_text = f" in the state {args[0]!r}" if method == "step" else ""
+        last = last_user_frame(error) or frames_of(error)[0]
+        raise SpecificationError(
+            f"{self._name}.{method} raised {type(error).__name__}: {error}{call_text}{state_text} "
+            f"(line {last.lineno} of {last.filename})"
+        ) from error
 
     @property
     def _name(self) -> str:

@@ -53,6 +53,9 @@ def build_witness(search: HistorySearch, object_: int, stuck: int, budget: Budge
     summary = _find_prefix(
         search, object_, budget, max(halfway - budget.elapsed(), _PROBE_TIME_SHARE * seconds)
     )
+    if summary.prefix is not None and summary.prefix.stuck is not None and summary.prefix.stuck != stuck:
+        # The relaxed sweep can pass the first violation, and stop at a later one.
+        return build_witness(search, object_, summary.prefix.stuck, budget, seconds)
     witness = mark_impossible(history, table, rows, _add_prefix(search, stuck, witness, summary), budget)
     if not witness.sentence:
         witness = explanations.explain_stuck(history, witness, summary.states)

@@ -1,4 +1,4 @@
-//! The set of configurations of the linearizability search, without those that another one makes redundant.
+//! The set of configurations of the sweep, without those that another one makes redundant.
 //!
 //! Suppose that a register has the value 1, and that a `write(1)` has timed out, so that it is optional. One
 //! configuration has linearized that write, and another has not. The second can do all that the first can,
@@ -7,10 +7,6 @@
 //! In general, two configurations are *comparable* if they have the same state and have linearized the same
 //! required updates, apart from blind writes. One then dominates the other if it is at least as well placed
 //! for each other open operation, as in the table below.
-//!
-//! A blind write can be linearized just before another blind write, where nothing observes it. Once one blind
-//! write takes effect, the other open ones are therefore *hidden*: they are not required to take effect any
-//! more, but still may.
 //!
 //! ```text
 //! operation      better            worse            because the better configuration
@@ -22,6 +18,9 @@
 //!
 //! A blind write is *remaining* if it is neither linearized nor hidden. Of linearized and remaining, neither
 //! is better than the other.
+//!
+//! The relaxed sweep *joins* comparable configurations: it replaces them by one that dominates both. That
+//! keeps every linearization, but adds some that do not exist.
 
 use crate::util::bit_set::FixedBitSet;
 use crate::util::hashing::hash;
@@ -60,6 +59,17 @@ impl<const W: usize> OpenSlots<W> {
         Cost {
             used_updates_and_remaining_reads: used_updates.union(&remaining_reads),
             remaining_blind_writes: self.blind.difference(hidden).difference(linearized),
+        }
+    }
+
+    /// Returns the least configuration that dominates two comparable ones.
+    fn join(&self, first: &Configuration<W>, second: &Configuration<W>) -> Configuration<W> {
+        let in_both = first.linearized.intersection(&second.linearized);
+        let in_either = first.linearized.union(&second.linearized);
+        Configuration {
+            linearized: in_both.union(&in_either.intersection(&self.read_only)),
+            hidden: first.hidden.union(&second.hidden).union(&in_either).intersection(&self.blind),
+            ..*first
         }
     }
 }
@@ -104,21 +114,22 @@ pub struct Configurations<const W: usize> {
     index: Vec<u32>,
     /// The number of items that are not dominated.
     live_count: usize,
+    /// Whether comparable items are joined.
+    is_joining: bool,
 }
 
-impl<const W: usize> Default for Configurations<W> {
-    fn default() -> Self {
+impl<const W: usize> Configurations<W> {
+    pub fn new(is_joining: bool) -> Self {
         Configurations {
             items: Vec::new(),
             dominated: Vec::new(),
             next: Vec::new(),
             index: Vec::new(),
             live_count: 0,
+            is_joining,
         }
     }
-}
 
-impl<const W: usize> Configurations<W> {
     pub fn clear(&mut self) {
         self.items.clear();
         self.dominated.clear();
@@ -165,13 +176,16 @@ impl<const W: usize> Configurations<W> {
         None
     }
 
-    /// Inserts a configuration unless it is dominated, and removes those that it dominates.
-    pub fn insert(&mut self, candidate: Configuration<W>, open_slots: &OpenSlots<W>) {
+    /// Inserts a configuration unless it is dominated, and removes those that it dominates. Returns the
+    /// number of items that it was compared with.
+    pub fn insert(&mut self, mut candidate: Configuration<W>, open_slots: &OpenSlots<W>) -> usize {
         let required_done = candidate.linearized.intersection(&open_slots.required);
         let cost = open_slots.cost(&candidate);
         let (bucket, mut current) = self.find_chain(&candidate, &required_done, open_slots);
         let head = current;
+        let mut comparisons = 0;
         while current != NONE {
+            comparisons += 1;
             let item_id = current as usize;
             // With an index, all items of the chain are comparable to the candidate.
             if !self.dominated[item_id]
@@ -180,11 +194,15 @@ impl<const W: usize> Configurations<W> {
             {
                 let existing = open_slots.cost(&self.items[item_id]);
                 if existing.is_subset(&cost) {
-                    return;
+                    return comparisons;
                 }
-                if cost.is_subset(&existing) {
+                if self.is_joining || cost.is_subset(&existing) {
                     self.dominated[item_id] = true;
                     self.live_count -= 1;
+                }
+                if self.is_joining {
+                    candidate = open_slots.join(&candidate, &self.items[item_id]);
+                    break; // it was the only comparable item
                 }
             }
             current = self.next[item_id];
@@ -208,6 +226,7 @@ impl<const W: usize> Configurations<W> {
                 }
             }
         }
+        comparisons
     }
 
     #[inline]

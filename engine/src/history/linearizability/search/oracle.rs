@@ -1,15 +1,10 @@
-//! Gives the search the transitions of the sequential specification, and enforces the search's limits.
+//! Gives a search the transitions of the sequential specification, counts its work, and enforces its limits.
 //!
-//! Calling Python is slow. So transitions are cached, and missing ones are fetched in batches:
-//!
-//! ```text
-//! oracle.request(state, class);   // for each transition that will be needed
-//! oracle.flush()?;                // calls Python for those that are not cached
-//! oracle.entry(state, class)      // the successor states
-//! ```
+//! Work is counted in units of about one lookup in the cache. The count decides which search runs next, so it
+//! must be the same in every run: it depends neither on the clock, nor on what earlier histories have cached.
 
 use std::error::Error;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::step_cache::{SpecStepCache, StepEntry};
 use crate::util::budget::{Limits, Poller, StopReason};
@@ -18,123 +13,100 @@ use crate::util::budget::{Limits, Poller, StopReason};
 pub enum SearchStop {
     /// The time or memory limit was reached, or the user interrupted.
     Budget(StopReason),
-    /// More operations are in progress at once than the search's bit sets can hold.
+    /// More operations are in progress at once than the sweep's bit sets can hold.
     TooManyOpen,
     /// Another object already violates linearizability.
     ViolationFound,
-    /// `StepOracle::step_limit` was reached.
-    StepLimit,
+    /// `StepOracle::work_limit` was reached.
+    WorkLimit,
     /// The specification raised an exception.
     Failed(Box<dyn Error + Send + Sync>),
+    /// A signal handler raised an exception that is no interrupt.
+    Signalled(Box<dyn Error + Send + Sync>),
 }
 
 pub trait SpecCallback {
-    /// Returns the successor states of each (state, class). There are none if the class's result is
-    /// impossible in that state, and there may be several if the specification is nondeterministic.
-    fn compute_successors(&self, pairs: &[(u32, u32)]) -> Result<Vec<Vec<u32>>, SearchStop>;
+    /// Returns the successor states. There are none if the class's result is impossible in that state, and
+    /// there may be several if the specification is nondeterministic.
+    fn compute_successors(&self, state: u32, class: u32) -> Result<Vec<u32>, SearchStop>;
     /// Called periodically; an error stops the search.
     fn poll(&self) -> Result<(), SearchStop>;
 }
 
-const POLL_INTERVAL: Duration = Duration::from_millis(30);
-/// The batch size grows while a batch takes less than this. After a slower batch, it falls back to 1.
-const TARGET_BATCH_DURATION: Duration = Duration::from_millis(2);
-/// The factor by which it grows, and its limit.
-const BATCH_GROWTH: usize = 16;
-const MAX_BATCH_SIZE: usize = 1 << 12;
-/// Units of work between two checks of the limits; a power of two.
-const STEPS_PER_CHECK: u64 = 512;
+/// Other Python threads wait for a poll, so this is CPython's own interval for switching threads.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+const WORK_PER_CHECK: u64 = 4096;
+/// The work of a call of the specification. It is counted when a check first uses a transition.
+const WORK_PER_CALL: u64 = 192;
 
 pub struct StepOracle<'a> {
     pub cache: &'a mut SpecStepCache,
     callback: &'a dyn SpecCallback,
     limits: Limits,
-    /// The units of work so far: the calls of `tick`, not transitions. The search is stopped soon after this
-    /// reaches `step_limit`.
+    /// The number of transitions that were looked up.
     pub step_count: u64,
-    pub step_limit: u64,
-    /// Checks `limits`, and returns true once per `POLL_INTERVAL`, when the callback is to be polled.
+    pub work: u64,
+    /// The search is stopped soon after `work` reaches this.
+    pub work_limit: u64,
+    next_check: u64,
     poller: Poller,
-    missing: Vec<(u32, u32)>,
-    /// The number of transitions to query per callback.
-    batch_size: usize,
 }
 
 impl<'a> StepOracle<'a> {
     pub fn new(cache: &'a mut SpecStepCache, callback: &'a dyn SpecCallback, limits: Limits) -> Self {
+        cache.begin_check();
         StepOracle {
             cache,
             callback,
             limits,
             step_count: 0,
-            step_limit: u64::MAX,
+            work: 0,
+            work_limit: u64::MAX,
+            next_check: WORK_PER_CHECK,
             poller: Poller::new(POLL_INTERVAL),
-            missing: Vec::new(),
-            batch_size: 1,
         }
     }
 
-    /// Counts one unit of work.
+    /// Counts work other than lookups. Every loop of a search must call this, since it checks the limits.
     #[inline]
-    pub fn tick(&mut self) -> Result<(), SearchStop> {
-        self.step_count += 1;
-        if self.step_count & (STEPS_PER_CHECK - 1) == 0 { self.check_limits() } else { Ok(()) }
+    pub fn tick(&mut self, work: usize) -> Result<(), SearchStop> {
+        self.work += work as u64;
+        if self.work < self.next_check {
+            return Ok(());
+        }
+        self.next_check = self.work + WORK_PER_CHECK;
+        if self.work >= self.work_limit { Err(SearchStop::WorkLimit) } else { self.check_limits() }
     }
 
     #[cold]
     fn check_limits(&mut self) -> Result<(), SearchStop> {
-        if self.step_count >= self.step_limit {
-            return Err(SearchStop::StepLimit);
-        }
-        if self.poller.poll(&self.limits).map_err(SearchStop::Budget)? {
-            self.callback.poll()
-        } else {
-            Ok(())
-        }
+        let is_due = self.poller.poll(&self.limits).map_err(SearchStop::Budget)?;
+        if is_due { self.callback.poll() } else { Ok(()) }
     }
 
-    /// Queues a transition for the next `flush`, unless it is cached.
+    /// Returns the successors of a state, for `SpecStepCache::states`.
     #[inline]
-    pub fn request(&mut self, state: u32, class: u32) {
-        if !self.cache.entry(state, class).is_cached() {
-            self.missing.push((state, class));
+    pub fn look_up(&mut self, state: u32, class: u32) -> Result<StepEntry, SearchStop> {
+        self.step_count += 1;
+        self.work += 1;
+        let cached = self.cache.get(state, class);
+        if !matches!(cached, Some((_, true))) {
+            self.work += WORK_PER_CALL;
         }
+        cached.map_or_else(|| self.compute(state, class), |(entry, _)| Ok(entry))
     }
 
     #[inline]
-    pub fn flush(&mut self) -> Result<(), SearchStop> {
-        if self.missing.is_empty() { Ok(()) } else { self.query_missing() }
+    pub fn is_enabled(&mut self, state: u32, class: u32) -> Result<bool, SearchStop> {
+        Ok(!self.look_up(state, class)?.is_disabled())
     }
 
-    /// The batches are short enough for the limits to be checked often.
-    #[cold]
-    fn query_missing(&mut self) -> Result<(), SearchStop> {
-        let mut missing = std::mem::take(&mut self.missing);
-        missing.sort_unstable();
-        missing.dedup();
-        let mut remaining = missing.as_slice();
-        while !remaining.is_empty() {
-            let (batch, tail) = remaining.split_at(self.batch_size.min(remaining.len()));
-            let start = Instant::now();
-            let replies = self.callback.compute_successors(batch)?;
-            for (&(state, class), states) in batch.iter().zip(&replies) {
-                self.cache.insert(state, class, states);
-            }
-            // The specification may be slow, so check the limits after every call into Python.
-            self.check_limits()?;
-            self.batch_size = if start.elapsed() < TARGET_BATCH_DURATION {
-                (BATCH_GROWTH * self.batch_size).min(MAX_BATCH_SIZE)
-            } else {
-                1
-            };
-            remaining = tail;
-        }
-        Ok(())
-    }
-
-    /// The transition must have been requested and flushed.
-    #[inline]
-    pub fn entry(&self, state: u32, class: u32) -> StepEntry {
-        self.cache.entry(state, class)
+    #[inline(never)]
+    fn compute(&mut self, state: u32, class: u32) -> Result<StepEntry, SearchStop> {
+        let states = self.callback.compute_successors(state, class)?;
+        let entry = self.cache.insert(state, class, &states);
+        // The specification may be slow, so the limits are checked after every call of it.
+        self.check_limits()?;
+        Ok(entry)
     }
 }

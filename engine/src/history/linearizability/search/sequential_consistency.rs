@@ -119,7 +119,7 @@ impl<'a> SequentialSearch<'a> {
                 }
                 continue;
             };
-            oracle.tick()?;
+            oracle.tick(self.positions.len() + self.processes.pending.len() + 1)?;
             let undo = self.apply(step);
             self.apply_reads(oracle)?;
             if self.visited.insert(self.state_key()) {
@@ -179,9 +179,7 @@ impl<'a> SequentialSearch<'a> {
                     break;
                 }
                 let state = self.states[item.object as usize];
-                oracle.request(state, item.operation.class);
-                oracle.flush()?;
-                if oracle.entry(state, item.operation.class).is_disabled() {
+                if !oracle.is_enabled(state, item.operation.class)? {
                     break;
                 }
                 self.order.push(item.operation.row);
@@ -227,10 +225,6 @@ impl<'a> SequentialSearch<'a> {
     fn enabled_moves(&self, oracle: &mut StepOracle) -> Result<Vec<Move>, SearchStop> {
         let mut candidates = self.list_chain_candidates();
         self.add_pending_candidates(&mut candidates);
-        for MoveCandidate { item, .. } in &candidates {
-            oracle.request(self.states[item.object as usize], item.operation.class);
-        }
-        oracle.flush()?;
         let mut moves: Vec<Move> = Vec::new();
         // Suppose that a required `write(1)` is next in its chain, and a pending `write(1)` is available. If
         // a valid order takes the pending one here and the required one later, then swapping the two gives a
@@ -238,7 +232,7 @@ impl<'a> SequentialSearch<'a> {
         // candidates from chains come first, so this list is complete by then.
         let mut required_effects: Vec<(u32, u32, u32)> = Vec::new();
         for &MoveCandidate { place, item, .. } in &candidates {
-            let entry = oracle.entry(self.states[item.object as usize], item.operation.class);
+            let entry = oracle.look_up(self.states[item.object as usize], item.operation.class)?;
             for &state in oracle.cache.states(&entry) {
                 let effect = (item.object, item.operation.request, state);
                 match place {

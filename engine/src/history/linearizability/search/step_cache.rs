@@ -13,7 +13,6 @@
 use crate::util::hashing::hash;
 
 pub const DISABLED: u32 = u32::MAX;
-const UNKNOWN: u32 = u32::MAX - 1;
 /// Flags an entry with several successor states. The other bits index `successor_lists`.
 const MULTIPLE: u32 = 1 << 31;
 /// The key of an unused hash table slot.
@@ -25,7 +24,6 @@ const EMPTY: u64 = u64::MAX;
 /// below MULTIPLE    the only successor state
 /// MULTIPLE + i      the states in successor_lists[i]
 /// DISABLED          no successor
-/// UNKNOWN           not cached
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct StepEntry(u32);
@@ -34,30 +32,30 @@ impl StepEntry {
     pub fn is_disabled(self) -> bool {
         self.0 == DISABLED
     }
-
-    pub fn is_cached(self) -> bool {
-        self.0 != UNKNOWN
-    }
 }
 
-/// An open-addressing hash table keyed by (state, class). `keys` and `entries` have one item per slot, and
-/// their length is a power of two. An unused slot has the entry `UNKNOWN`, so a lookup needs no test for a
-/// miss.
+#[derive(Clone, Copy)]
+struct Slot {
+    key: u64,
+    entry: StepEntry,
+    /// The last check that used the entry.
+    check: u32,
+}
+
+const UNUSED: Slot = Slot { key: EMPTY, entry: StepEntry(DISABLED), check: 0 };
+
+/// An open-addressing hash table keyed by (state, class). The number of slots is a power of two.
 pub struct SpecStepCache {
-    keys: Vec<u64>,
-    entries: Vec<u32>,
+    slots: Vec<Slot>,
     count: usize,
     successor_lists: Vec<Box<[u32]>>,
+    /// The number of the current check. A cache serves many histories.
+    check: u32,
 }
 
 impl Default for SpecStepCache {
     fn default() -> Self {
-        SpecStepCache {
-            keys: vec![EMPTY; 64],
-            entries: vec![UNKNOWN; 64],
-            count: 0,
-            successor_lists: Vec::new(),
-        }
+        SpecStepCache { slots: vec![UNUSED; 64], count: 0, successor_lists: Vec::new(), check: 0 }
     }
 }
 
@@ -74,29 +72,37 @@ impl SpecStepCache {
     /// Returns the slot that has a key, or else the empty one where it belongs.
     #[inline]
     fn find_slot(&self, key: u64) -> usize {
-        let mask = self.keys.len() - 1;
+        let mask = self.slots.len() - 1;
         let mut slot = hash(key) as usize & mask;
-        while self.keys[slot] != key && self.keys[slot] != EMPTY {
+        while self.slots[slot].key != key && self.slots[slot].key != EMPTY {
             slot = (slot + 1) & mask;
         }
         slot
     }
 
+    pub fn begin_check(&mut self) {
+        self.check = self.check.wrapping_add(1);
+    }
+
+    /// Returns a cached entry, and whether the current check has used it before.
     #[inline]
-    pub fn entry(&self, state: u32, class: u32) -> StepEntry {
-        StepEntry(self.entries[self.find_slot(key_of(state, class))])
+    pub fn get(&mut self, state: u32, class: u32) -> Option<(StepEntry, bool)> {
+        let index = self.find_slot(key_of(state, class));
+        let slot = &mut self.slots[index];
+        (slot.key != EMPTY)
+            .then(|| (slot.entry, std::mem::replace(&mut slot.check, self.check) == self.check))
     }
 
     #[inline]
     pub fn states<'a>(&'a self, entry: &'a StepEntry) -> &'a [u32] {
         match entry.0 {
-            DISABLED | UNKNOWN => &[],
+            DISABLED => &[],
             state if state < MULTIPLE => std::slice::from_ref(&entry.0),
             flagged => &self.successor_lists[(flagged - MULTIPLE) as usize],
         }
     }
 
-    pub fn insert(&mut self, state: u32, class: u32, states: &[u32]) {
+    pub fn insert(&mut self, state: u32, class: u32, states: &[u32]) -> StepEntry {
         let entry = match states {
             [] => DISABLED,
             [only] => *only,
@@ -106,24 +112,21 @@ impl SpecStepCache {
             }
         };
         // Keep the table at most two thirds full.
-        if 3 * self.count >= 2 * self.keys.len() {
+        if 3 * self.count >= 2 * self.slots.len() {
             self.grow();
         }
         let key = key_of(state, class);
-        let slot = self.find_slot(key);
-        self.count += usize::from(self.keys[slot] == EMPTY);
-        self.keys[slot] = key;
-        self.entries[slot] = entry;
+        let index = self.find_slot(key);
+        self.count += usize::from(self.slots[index].key == EMPTY);
+        self.slots[index] = Slot { key, entry: StepEntry(entry), check: self.check };
+        StepEntry(entry)
     }
 
     fn grow(&mut self) {
-        let size = self.keys.len() * 2;
-        let keys = std::mem::replace(&mut self.keys, vec![EMPTY; size]);
-        let entries = std::mem::replace(&mut self.entries, vec![UNKNOWN; size]);
-        for (key, entry) in keys.into_iter().zip(entries).filter(|(key, _)| *key != EMPTY) {
-            let slot = self.find_slot(key);
-            self.keys[slot] = key;
-            self.entries[slot] = entry;
+        let larger = vec![UNUSED; self.slots.len() * 2];
+        for slot in std::mem::replace(&mut self.slots, larger).into_iter().filter(|slot| slot.key != EMPTY) {
+            let index = self.find_slot(slot.key);
+            self.slots[index] = slot;
         }
     }
 }

@@ -12,6 +12,10 @@
 //! The bit sets then need only `width` bits, here 2, however long the history is.
 
 use crate::history::reading::NEVER;
+use crate::util::hashing::FastMap;
+
+/// The number of pending operations of one class that `Timeline::relax` keeps apart.
+const COUNTED_PER_CLASS: u32 = 2;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StateEffect {
@@ -43,11 +47,18 @@ pub struct SearchOperation {
     pub is_optional: bool,
     /// Whether its result is unknown, so that any result is accepted.
     pub is_indeterminate: bool,
+    /// Whether it may take effect any number of times, as only in `Timeline::relax`.
+    pub is_repeatable: bool,
+    /// How much its result says about the state, in bits.
+    pub information: f32,
     pub process: u32,
-    /// Event positions. `returned` is `NEVER` if it did not complete.
+    /// Event positions. `returned` is `NEVER` if it is pending.
     pub invoked: i64,
     pub returned: i64,
+    /// This and `deadline` are assigned by `Timeline::new`.
     pub slot: u32,
+    /// The index of its completion among the events; `u32::MAX` if it is pending.
+    pub deadline: u32,
 }
 
 impl SearchOperation {
@@ -65,7 +76,11 @@ impl SearchOperation {
     /// could take effect next, the search tries only the second. No linearization is lost: the write that
     /// timed out can still take effect at whichever later point the second would have had.
     pub fn is_deferrable(&self) -> bool {
-        self.is_indeterminate && self.is_optional && self.returned == NEVER
+        self.is_indeterminate && self.is_optional && self.is_pending()
+    }
+
+    pub fn is_pending(&self) -> bool {
+        self.returned == NEVER
     }
 }
 
@@ -95,7 +110,7 @@ impl Timeline {
                 operation: operation_index,
                 is_completion: false,
             });
-            if operation.returned != NEVER {
+            if !operation.is_pending() {
                 events.push(Event {
                     position: operation.returned,
                     operation: operation_index,
@@ -104,18 +119,41 @@ impl Timeline {
             }
         }
         // At equal positions, invocations come first, so that those operations count as concurrent.
-        events.sort_unstable_by_key(|event| (event.position, event.is_completion));
+        let row = |event: &Event| operations[event.operation as usize].row;
+        events.sort_unstable_by_key(|event| (event.position, event.is_completion, row(event)));
         let mut free_slots: Vec<u32> = Vec::new();
         let mut width = 0;
-        for event in &events {
+        for (index, event) in events.iter().enumerate() {
             let operation = &mut operations[event.operation as usize];
             if event.is_completion {
+                operation.deadline = index as u32;
                 free_slots.push(operation.slot);
             } else {
+                operation.deadline = u32::MAX;
                 operation.slot = free_slots.pop().unwrap_or(width);
                 width = width.max(operation.slot + 1);
             }
         }
         Timeline { operations, events, width }
+    }
+
+    /// Returns a timeline that has all linearizations of this one, and few pending operations of each class.
+    /// After the first of them, a single repeatable operation stands for all others.
+    pub fn relax(&self) -> Timeline {
+        let mut pending_counts = FastMap::<u32, u32>::default();
+        let mut operations = Vec::new();
+        for event in self.events.iter().filter(|event| !event.is_completion) {
+            let mut operation = self.operations[event.operation as usize];
+            if operation.is_pending() {
+                let count = pending_counts.entry(operation.class).or_default();
+                *count += 1;
+                if *count > COUNTED_PER_CLASS + 1 {
+                    continue;
+                }
+                operation.is_repeatable = *count > COUNTED_PER_CLASS;
+            }
+            operations.push(operation);
+        }
+        Timeline::new(operations)
     }
 }

@@ -1,7 +1,6 @@
-//! The search for a linearization of one object, breadth-first over its invocations and completions.
+//! The sweep: a search for all linearizations of one object, breadth-first over its events.
 //!
-//! The search keeps a set of configurations: each is a state of the specification, with the open operations
-//! that have already taken effect. For a queue:
+//! It keeps the set of possible configurations. For a queue:
 //!
 //! ```text
 //! event                      configurations afterwards
@@ -28,9 +27,13 @@
 //!   more, but stays available until it completes.
 //! * An optional operation never goes before a required one with the same effect.
 //! * A configuration is dropped if another can do all that it can (see `configurations`).
+//!
+//! The relaxed sweep also joins configurations, so that their number no longer grows with the subsets of
+//! optional operations and of blind writes. If it is left without a configuration, the exact sweep would be too.
 
 use super::configurations::{Configuration, Configurations, OpenSlots};
 use super::oracle::{SearchStop, StepOracle};
+use super::portfolio::{Search, Status};
 use super::timeline::{SearchOperation, Timeline};
 use crate::util::bit_set::FixedBitSet;
 
@@ -67,10 +70,13 @@ impl Trail {
 /// Flags a trail operation that took effect just before the first blind write after its invocation.
 pub const UNOBSERVED: u32 = 1 << 31;
 
-/// The search on one object. The caller passes each event of the timeline to `step`, in order. Operations are
-/// indices into the timeline.
+/// Operations are indices into the timeline.
 pub struct Sweep<'t, const W: usize> {
     timeline: &'t Timeline,
+    /// The index of the next event.
+    event: usize,
+    /// While that event is a completion in progress: how far `waiting` has been expanded.
+    cursor: Option<usize>,
     open_slots: OpenSlots<W>,
     /// In order of completion.
     open_updates: Vec<u32>,
@@ -87,52 +93,82 @@ pub struct Sweep<'t, const W: usize> {
     successors: Vec<(u32, u32)>,
     pub trail: Trail,
     /// The maximum number of configurations held at once.
-    pub peak: usize,
+    peak: usize,
+}
+
+impl<const W: usize> Search for Sweep<'_, W> {
+    fn advance(&mut self, oracle: &mut StepOracle) -> Result<Status, SearchStop> {
+        let Some(&event) = self.timeline.events.get(self.event) else { return Ok(Status::Complete) };
+        let operation = self.timeline.operations[event.operation as usize];
+        let slot = operation.slot;
+        self.trail.current_event = self.event as u32;
+        oracle.tick((self.current.len() * usize::from(self.cursor.is_none()) + 1) * W)?;
+        if !event.is_completion {
+            self.on_invocation(event.operation, operation, oracle)?;
+        } else if self.cursor.is_none() && self.current.iter().all(|item| item.linearized.contains(slot)) {
+            for configuration in self.current.iter_mut() {
+                *configuration = configuration.without_slot(slot, event.operation, &mut self.trail);
+            }
+            self.release_slot(event.operation, operation);
+        } else {
+            let mut cursor = match self.cursor {
+                Some(cursor) => cursor,
+                None => self.distribute(event.operation, operation, oracle).map(|()| 0)?,
+            };
+            if let Some(configuration) = self.waiting.next_from(&mut cursor) {
+                self.cursor = Some(cursor);
+                return self.expand(configuration, event.operation, slot, oracle).map(|()| Status::Running);
+            }
+            if self.next.is_empty() {
+                return Ok(Status::Stuck(operation.row));
+            }
+            self.cursor = None;
+            std::mem::swap(&mut self.current, &mut self.next);
+            self.peak = self.peak.max(self.current.len() + self.waiting.len());
+            self.release_slot(event.operation, operation);
+        }
+        self.event += 1;
+        Ok(Status::Running)
+    }
+
+    fn processed_events(&self) -> usize {
+        self.event
+    }
+
+    fn peak(&self) -> usize {
+        self.peak
+    }
 }
 
 impl<'t, const W: usize> Sweep<'t, W> {
-    pub fn new(timeline: &'t Timeline, initial: &[u32]) -> Self {
+    pub fn new(timeline: &'t Timeline, initial: u32, is_relaxed: bool) -> Self {
         let open_slots = OpenSlots {
             required: FixedBitSet::EMPTY,
             read_only: FixedBitSet::EMPTY,
             optional: FixedBitSet::EMPTY,
             blind: FixedBitSet::EMPTY,
         };
-        let mut current = Configurations::default();
-        for &state in initial {
-            current.insert(
-                Configuration { linearized: FixedBitSet::EMPTY, hidden: FixedBitSet::EMPTY, state, trail: 0 },
-                &open_slots,
-            );
-        }
+        let mut current = Configurations::new(is_relaxed);
+        let empty = FixedBitSet::EMPTY;
+        current.insert(
+            Configuration { linearized: empty, hidden: empty, state: initial, trail: 0 },
+            &open_slots,
+        );
         Sweep {
             timeline,
+            event: 0,
+            cursor: None,
             open_slots,
             open_updates: Vec::new(),
             open_reads: Vec::new(),
-            predecessors: vec![FixedBitSet::EMPTY; timeline.width as usize],
+            predecessors: Vec::new(),
             current,
-            next: Configurations::default(),
-            waiting: Configurations::default(),
+            next: Configurations::new(is_relaxed),
+            waiting: Configurations::new(is_relaxed),
             successors: Vec::new(),
             trail: Trail::default(),
             peak: 1,
         }
-    }
-
-    /// Processes one event. Returns false, leaving `current` unchanged, if no configuration survives.
-    pub fn step(&mut self, event: usize, oracle: &mut StepOracle) -> Result<bool, SearchStop> {
-        self.trail.current_event = event as u32;
-        let event = self.timeline.events[event];
-        let operation = self.timeline.operations[event.operation as usize];
-        if !event.is_completion {
-            return self.on_invocation(event.operation, operation, oracle).map(|()| true);
-        }
-        let is_linearizable = self.on_completion(event.operation, operation, oracle)?;
-        if is_linearizable {
-            self.release_slot(event.operation, operation);
-        }
-        Ok(is_linearizable)
     }
 
     pub fn start_recording(&mut self) {
@@ -154,13 +190,9 @@ impl<'t, const W: usize> Sweep<'t, W> {
         if operation.is_read_only() {
             self.open_slots.read_only.insert(slot);
             self.open_reads.push(index);
-            self.current
-                .iter()
-                .for_each(|configuration| oracle.request(configuration.state, operation.class));
-            oracle.flush()?;
             let trail = &mut self.trail;
             for configuration in self.current.iter_mut() {
-                if !oracle.entry(configuration.state, operation.class).is_disabled() {
+                if oracle.is_enabled(configuration.state, operation.class)? {
                     configuration.linearized.insert(slot);
                     configuration.trail = trail.record(configuration.trail, index);
                 }
@@ -185,12 +217,12 @@ impl<'t, const W: usize> Sweep<'t, W> {
                 }
             }
         }
+        self.predecessors.resize(self.predecessors.len().max(slot as usize + 1), FixedBitSet::EMPTY);
         self.predecessors[slot as usize] = predecessors;
-        let completes_no_later =
-            |&other: &u32| self.timeline.operations[other as usize].returned <= operation.returned;
+        let completes_no_later = |&other: &u32| self.operation(other).deadline <= operation.deadline;
         let position = self.open_updates.partition_point(completes_no_later);
         self.open_updates.insert(position, index);
-        Ok(())
+        oracle.tick(self.open_updates.len() / 2)
     }
 
     fn release_slot(&mut self, index: u32, operation: SearchOperation) {
@@ -209,8 +241,8 @@ impl<'t, const W: usize> Sweep<'t, W> {
         }
     }
 
-    /// Replaces `current` by the configurations in which an operation has taken effect, or need not. Returns
-    /// false if there are none.
+    /// Begins a completion. `next` collects the configurations in which the operation has taken effect, or
+    /// need not.
     ///
     /// Each configuration goes to `next`, to `waiting`, or to both:
     ///
@@ -223,40 +255,32 @@ impl<'t, const W: usize> Sweep<'t, W> {
     ///
     /// `waiting` is a work list. `expand` linearizes one more update in each of its configurations, and
     /// distributes the results in the same way, until none is left to expand.
-    fn on_completion(
+    fn distribute(
         &mut self,
         index: u32,
         operation: SearchOperation,
         oracle: &mut StepOracle,
-    ) -> Result<bool, SearchStop> {
+    ) -> Result<(), SearchStop> {
         let slot = operation.slot;
-        if self.current.iter().all(|configuration| configuration.linearized.contains(slot)) {
-            let trail = &mut self.trail;
-            for configuration in self.current.iter_mut() {
-                *configuration = configuration.without_slot(slot, index, trail);
-            }
-            return Ok(true);
-        }
         self.next.clear();
         self.waiting.clear();
         for configuration in self.current.iter() {
+            let mut comparisons = 0;
             if operation.is_optional || configuration.has_taken_effect(slot) {
-                self.next.insert(configuration.without_slot(slot, index, &mut self.trail), &self.open_slots);
+                let without = configuration.without_slot(slot, index, &mut self.trail);
+                comparisons += self.next.insert(without, &self.open_slots);
             }
             if !configuration.linearized.contains(slot) {
-                self.waiting.insert(*configuration, &self.open_slots);
+                comparisons += self.waiting.insert(*configuration, &self.open_slots);
             }
+            oracle.tick(Self::measure_insertion(comparisons))?;
         }
-        let mut cursor = 0;
-        while let Some(configuration) = self.waiting.next_from(&mut cursor) {
-            self.expand(configuration, index, slot, oracle)?;
-        }
-        if self.next.is_empty() {
-            return Ok(false);
-        }
-        std::mem::swap(&mut self.current, &mut self.next);
-        self.peak = self.peak.max(self.current.len() + self.waiting.len());
-        Ok(true)
+        Ok(())
+    }
+
+    /// Returns the work of building and inserting a configuration.
+    fn measure_insertion(comparisons: usize) -> usize {
+        (comparisons + 4) * (W + 3) / 8
     }
 
     /// Generates the successors of a configuration by linearizing each enabled open update. `target` is the
@@ -269,24 +293,29 @@ impl<'t, const W: usize> Sweep<'t, W> {
         oracle: &mut StepOracle,
     ) -> Result<(), SearchStop> {
         self.find_successors(&from, oracle)?;
-        self.prune_unobserved(&from, target, oracle)?;
         for successor in 0..self.successors.len() {
-            oracle.tick()?;
             let (index, state) = self.successors[successor];
             let operation = self.operation(index);
-            let linearized = from.linearized.with(operation.slot);
-            let trail = self.trail.record(from.trail, index);
-            let mut to = Configuration { linearized, hidden: from.hidden, state, trail };
+            if operation.is_blind() && index != target && !self.is_observed(&from, state, oracle)? {
+                continue;
+            }
+            let mut to = Configuration { state, trail: self.trail.record(from.trail, index), ..from };
+            if !operation.is_repeatable {
+                to.linearized.insert(operation.slot);
+            }
             if operation.is_blind() {
                 to.hidden = self.open_slots.blind;
             }
-            self.linearize_reads(&mut to, oracle);
+            self.linearize_reads(&mut to, oracle)?;
+            let mut comparisons = 0;
             if to.has_taken_effect(slot) {
-                self.next.insert(to.without_slot(slot, target, &mut self.trail), &self.open_slots);
+                let without = to.without_slot(slot, target, &mut self.trail);
+                comparisons += self.next.insert(without, &self.open_slots);
             }
             if !to.linearized.contains(slot) {
-                self.waiting.insert(to, &self.open_slots);
+                comparisons += self.waiting.insert(to, &self.open_slots);
             }
+            oracle.tick(Self::measure_insertion(comparisons))?;
         }
         Ok(())
     }
@@ -297,23 +326,14 @@ impl<'t, const W: usize> Sweep<'t, W> {
         oracle: &mut StepOracle,
     ) -> Result<(), SearchStop> {
         self.successors.clear();
-        let timeline = self.timeline;
-        let is_ready = |index: u32, predecessors: &[FixedBitSet<W>]| {
-            let slot = timeline.operations[index as usize].slot;
-            !from.linearized.contains(slot) && predecessors[slot as usize].is_subset(&from.linearized)
-        };
         for &index in &self.open_updates {
-            if is_ready(index, &self.predecessors) {
-                oracle.request(from.state, self.operation(index).class);
-            }
-        }
-        oracle.flush()?;
-        for &index in &self.open_updates {
-            if !is_ready(index, &self.predecessors) {
+            let operation = self.operation(index);
+            let slot = operation.slot;
+            if from.linearized.contains(slot) || !self.predecessors[slot as usize].is_subset(&from.linearized)
+            {
                 continue;
             }
-            let operation = self.operation(index);
-            let entry = oracle.entry(from.state, operation.class);
+            let entry = oracle.look_up(from.state, operation.class)?;
             for &state in oracle.cache.states(&entry) {
                 // A required operation that makes the same transition goes before a deferrable one.
                 // Deferrable operations are at the end of `open_updates`, so the required ones have been
@@ -323,55 +343,30 @@ impl<'t, const W: usize> Sweep<'t, W> {
                 }
             }
         }
-        Ok(())
+        oracle.tick(self.open_updates.len() / 2)
     }
 
-    /// Drops the successors by blind writes whose state no open operation *observes*. An operation observes a
-    /// state if it is enabled there, is not linearized yet, and is not a blind write itself.
+    /// Returns whether an open operation *observes* a state: it is enabled there, is not linearized yet, and is
+    /// not a blind write. A blind write is linearized before its completion only if its state is observed.
     ///
-    /// Suppose that write(1) and write(2) are open, and that write(2), the `target`, completes. If an open
-    /// read returns 1, the successor by write(1) is kept. Otherwise only another blind write could follow
-    /// write(1). Linearizing that other write directly gives the same state, and makes write(1) hidden, so
-    /// nothing is lost. The target is always kept, since it cannot wait.
-    ///
-    /// Also caches the transitions of the open reads from each successor state, for `linearize_reads`.
-    fn prune_unobserved(
-        &mut self,
+    /// Suppose that write(1) and write(2) are open, and that write(2) completes. If an open read returns 1,
+    /// the successor by write(1) is kept. Otherwise only another blind write could follow write(1).
+    /// Linearizing that other write directly gives the same state, and makes write(1) hidden, so nothing is
+    /// lost.
+    fn is_observed(
+        &self,
         from: &Configuration<W>,
-        target: u32,
+        state: u32,
         oracle: &mut StepOracle,
-    ) -> Result<(), SearchStop> {
-        let timeline = self.timeline;
-        let operation_at = |index: u32| &timeline.operations[index as usize];
-        let is_open = |index: &&u32| !from.linearized.contains(operation_at(**index).slot);
-        let may_be_unobserved = |index: u32| index != target && operation_at(index).is_blind();
-        let observers =
-            || self.open_updates.iter().filter(is_open).filter(|&&index| !operation_at(index).is_blind());
-        for &(index, state) in &self.successors {
-            self.open_reads
-                .iter()
-                .filter(is_open)
-                .for_each(|&other| oracle.request(state, operation_at(other).class));
-            if may_be_unobserved(index) {
-                observers().for_each(|&other| oracle.request(state, operation_at(other).class));
+    ) -> Result<bool, SearchStop> {
+        for &index in self.open_reads.iter().chain(&self.open_updates) {
+            let operation = self.operation(index);
+            let may_observe = !operation.is_blind() && !from.linearized.contains(operation.slot);
+            if may_observe && oracle.is_enabled(state, operation.class)? {
+                return Ok(true);
             }
         }
-        oracle.flush()?;
-        let is_enabled =
-            |state: u32, other: u32| !oracle.entry(state, operation_at(other).class).is_disabled();
-        let open_reads = &self.open_reads;
-        let is_observed = |state: u32| {
-            open_reads.iter().filter(is_open).any(|&other| is_enabled(state, other))
-                || observers().any(|&other| is_enabled(state, other))
-        };
-        let keep_flags: Vec<bool> = self
-            .successors
-            .iter()
-            .map(|&(index, state)| !may_be_unobserved(index) || is_observed(state))
-            .collect();
-        let mut keep = keep_flags.into_iter();
-        self.successors.retain(|_| keep.next().unwrap_or(true));
-        Ok(())
+        Ok(false)
     }
 
     /// Returns whether `successors` has a required operation with this request that leads to `state`.
@@ -382,16 +377,21 @@ impl<'t, const W: usize> Sweep<'t, W> {
         })
     }
 
-    fn linearize_reads(&mut self, configuration: &mut Configuration<W>, oracle: &StepOracle) {
+    fn linearize_reads(
+        &mut self,
+        configuration: &mut Configuration<W>,
+        oracle: &mut StepOracle,
+    ) -> Result<(), SearchStop> {
         for &index in &self.open_reads {
             let operation = &self.timeline.operations[index as usize];
             if !configuration.linearized.contains(operation.slot)
-                && !oracle.entry(configuration.state, operation.class).is_disabled()
+                && oracle.is_enabled(configuration.state, operation.class)?
             {
                 configuration.linearized.insert(operation.slot);
                 configuration.trail = self.trail.record(configuration.trail, index);
             }
         }
+        Ok(())
     }
 }
 
@@ -401,7 +401,7 @@ impl<'t, const W: usize> Sweep<'t, W> {
 /// But an optional operation must not be a predecessor of a required one, which would force it to take
 /// effect.
 fn goes_before(first: &SearchOperation, second: &SearchOperation) -> bool {
-    first.returned <= second.returned && (!first.is_optional || second.is_optional)
+    first.deadline <= second.deadline && (!first.is_optional || second.is_optional)
 }
 
 impl<const W: usize> Configuration<W> {
