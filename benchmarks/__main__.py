@@ -63,7 +63,7 @@ PARTS: Final = {
     "long-queues": Part("detection.queues --speed"),
     "stores": Part(_detect("stores")),
     "log-verdicts": Part("verify.log_verdicts --seed 100000"),
-    "lost-writes": Part("detection.durability --seed 10000 --runs 400"),
+    "lost-writes": Part("detection.durability --seed 20000 --runs 200"),
     "forbidden-logs": Part(_detect("follow --seed 1")),
     "implementations": Part(_detect("conforms --every 8")),
     "views": Part("views --every 10"),

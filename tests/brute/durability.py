@@ -1,14 +1,14 @@
 """Durability by its definition: try every choice of the indeterminate writes, in every order.
 
 A call is a line of a history in dscheck's format. Each key, each element of a set, and a whole bank is
-decided on its own. The order within a list or a string does not matter.
+decided on its own. The order of the elements of a list, or of the texts in a string, does not matter.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import cache
-from itertools import combinations
+from itertools import combinations, permutations
 from math import inf
 from typing import Any, NamedTuple
 
@@ -60,13 +60,18 @@ def _iter_subsets(writes: Any) -> Iterator[tuple[Write, ...]]:
 def _apply(state: Any, write: Write) -> Any:
     if write.action == "add":
         return tuple(old + amount for old, amount in zip(state, write.value, strict=True))
+    if write.action == "cas":
+        return write.value[1] if state == write.value[0] else state
     if write.action == "append":
         return tuple(sorted((*state, *write.value)))
     return write.value
 
 
 def _leaves(writes: tuple[Write, ...], start: Any, last: Any) -> bool:
-    """Whether some order that respects real time leads to `last`."""
+    """Whether some order that respects real time leads to `last`; for a string, any order."""
+    if isinstance(start, str):
+        texts = [write.value for write in writes]
+        return len("".join(texts)) == len(last) and last in map("".join, permutations(texts))
 
     @cache
     def search(state: Any, left: frozenset[Write]) -> bool:
@@ -144,11 +149,7 @@ def _iter_parts(datatype: str, initial: Any, calls: list[dict]) -> Iterator[tupl
             elif datatype == "append-list":
                 yield writes, (), tuple(sorted(found))
             elif read.get("key") == part:
-                yield (
-                    (writes, (), tuple(sorted(found or "")))
-                    if writes[0].action == "append"
-                    else (writes, None, found)
-                )
+                yield (writes, "", found or "") if writes[0].action == "append" else (writes, None, found)
 
 
 def _list_changes(datatype: str, initial: Any, call: dict) -> dict[Any, tuple]:
@@ -176,4 +177,6 @@ def _list_changes(datatype: str, initial: Any, call: dict) -> dict[Any, tuple]:
         return {argument: ("set", function == "add")}
     if function == "append":
         return {call.get("key"): ("append", argument if datatype == "kv" else (argument,))}
+    if function == "cas" and call["type"] != "ok":
+        return {call.get("key"): ("cas", tuple(argument))}
     return {call.get("key"): ("set", argument[1] if function == "cas" else argument)}

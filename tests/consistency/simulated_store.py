@@ -215,7 +215,7 @@ class _Simulation:
 
     def read_all(self) -> list[dict[str, Any]]:
         reads = []
-        for reader in range(2 if self.has_skewed_clocks else self.random.randint(1, 2)):
+        for reader in range(self.random.randint(1, 2)):
             for key in _KEYS if "kv" in self.workload else _KEYS[:1]:
                 begin = _FINAL_TIME + 2 * len(reads) * _MILLISECOND
                 call = {

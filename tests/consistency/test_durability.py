@@ -131,7 +131,7 @@ def listing(*keys: str, more: bool = False) -> dict[str, Any]:
 def test_a_write_that_a_fault_loses_violates_every_level(
     datatype: str, level: str, writes: list, lacking: list, complete: list, tmp_path: Path
 ) -> None:
-    path = write_story(tmp_path, datatype, [*writes, KILL, *lacking], whole_final_polls=True)
+    path = write_story(tmp_path, datatype, [*writes, KILL, *lacking], whole_final_polls=True, one_node=True)
     result = verify(path, consistency=[level])
     assert (result.exit_code, "lost write" in str(result)) == (1, True)
     assert len(result.level_result("durable").anomalies[0].witness.operations) <= 4
@@ -147,6 +147,8 @@ REVERTING = [on("y", W1), on("y", W2), call("read", None, 1, key="y"), on("y", c
 RACE = [W1, W2 | {"overlaps": True}, call("read", None, 2)]
 UNKNOWN = {"type": "info"}
 RACING_INCS = [INC, INC | {"overlaps": True}]
+CHAIN = [call("cas", [3, 4], **UNKNOWN), call("cas", [2, 3], **UNKNOWN)]
+EXISTS = final({"exists": True}, "get", key="d/b")
 PAY = call("pay", [0, 5], 7)
 
 
@@ -229,7 +231,16 @@ PAY = call("pay", [0, 5], 7)
             "durable",
             [call("append", "1"), call("append", "12", **UNKNOWN), KILL, final("12", "get")],
         ),
-        # nor does a later part of the same data
+        # nor does one that cannot have come last
+        ("lost", "cas-register", "durable", [W1, call("cas", [1, 3], **UNKNOWN), W2, KILL, final(3)]),
+        ("kept", "cas-register", "durable", [W1, *CHAIN, W2, KILL, final(4)]),
+        ("lost", "register", "durable", [W1, W2, KILL, final(1), W1 | UNKNOWN]),
+        # a call without a value still shows whether its key exists
+        ("lost", "versioned-kv", "durable", [PUT | {"argument": {}}, KILL, listing()]),
+        ("lost", "versioned-kv", "durable", [PUT, call("delete", None, True, key="d/b"), KILL, EXISTS]),
+        ("kept", "versioned-kv", "durable", [PUT, KILL, EXISTS]),
+        ("warning", "versioned-kv", "durable", [PUT, PUT | {"argument": {"value": "w"}}, KILL, EXISTS]),
+        # a write is not hidden by a later part of the same data
         ("lost", "kv", "durable", [call("append", "1"), call("append", "12"), KILL, final("12", "get")]),
         (
             "lost",
@@ -269,7 +280,73 @@ PAY = call("pay", [0, 5], 7)
 def test_a_missing_write_is_lost_only_without_another_explanation(
     expected: str, datatype: str, level: str, story: list, tmp_path: Path
 ) -> None:
-    assert summarize(check(write_story(tmp_path, datatype, story), level)) == expected
+    """Final reads by several processes show that there are replicas, in spite of the hint."""
+    assert summarize(check(write_story(tmp_path, datatype, story, one_node=True), level)) == expected
+
+
+@pytest.mark.parametrize("level", ["eventual", "causal-consistency", "read-committed", SEQUENTIAL])
+@pytest.mark.parametrize(
+    ("datatype", "story"),
+    [
+        ("register", [W1, W2, KILL, final(1)]),
+        ("register", [*RACE, KILL, final(1)]),
+        ("set", [call("add", 1), call("remove", 1), KILL, final([1])]),
+    ],
+)
+def test_one_final_reader_does_not_show_that_there_is_one_node(level, datatype, story, tmp_path):
+    [doubt] = check(write_story(tmp_path, datatype, story), level).doubts
+    assert "one_node" in doubt.remedy
+    assert check(write_story(tmp_path, datatype, story, one_node=True), level).violation
+
+
+@pytest.mark.parametrize(
+    ("expected", "level", "processes"),
+    [
+        ("lost", "causal-convergence", "aa"),
+        ("lost", SEQUENTIAL, "aa"),
+        ("doubt", SEQUENTIAL, "ab"),
+        ("doubt", SEQUENTIAL, "baa"),
+        ("warning", "eventual", "aa"),
+    ],
+)
+def test_replicas_may_reorder_writes_unless_the_level_orders_them(expected, level, processes, tmp_path):
+    writes = [*[W1] * (len(processes) - 1), W2]
+    story = [write | {"process": process} for write, process in zip(writes, processes, strict=True)]
+    path = write_story(tmp_path, "register", [*story, KILL, final(1), final(1)])
+    assert summarize(check(path, level)) == expected
+
+
+@pytest.mark.parametrize(
+    ("expected", "acknowledged", "indeterminate", "text"),
+    [
+        ("lost", ["1"], ["5", "18"], "18"),
+        ("kept", ["1"], ["5", "18"], "181"),
+        ("lost", ["ab", "bc"], ["abc", "b"], "abcb"),
+        ("kept", ["a", "ab", "b"], ["ba"], "abbaab"),
+        ("doubt", ["a"], [], "aa"),
+        ("warning", ["a" * size for size in range(2, 40, 2)], ["aaa"], "a" * 381),
+    ],
+)
+def test_one_choice_of_appends_must_explain_a_string(expected, acknowledged, indeterminate, text, tmp_path):
+    story = [call("append", one) for one in acknowledged]
+    story += [call("append", one, **UNKNOWN) for one in indeterminate]
+    path = write_story(tmp_path, "kv", [*story, KILL, final(text, "get")])
+    assert summarize(check(path, "durable")) == expected
+
+
+@pytest.mark.parametrize(
+    ("expected", "count", "total"), [("lost", 2, 100_001), ("kept", 2, 100_006), ("warning", 30, 1_500_000)]
+)
+def test_large_indeterminate_amounts_hide_no_loss(expected, count, total, tmp_path):
+    story = [call("add", 5), *(call("add", 100_000 + more, **UNKNOWN) for more in range(count))]
+    path = write_story(tmp_path, "counter", [*story, KILL, final(total)])
+    assert summarize(check(path, "durable")) == expected
+
+
+def test_a_recent_update_of_a_total_may_be_late_among_replicas(tmp_path: Path) -> None:
+    story = [KILL, INC, final(0)]
+    assert summarize(check(write_story(tmp_path, "counter", story), "eventual")) == "doubt"
+    assert summarize(check(write_story(tmp_path, "counter", story, one_node=True), "eventual")) == "lost"
 
 
 def test_a_written_key_without_a_final_read_leaves_the_run_undecided(tmp_path: Path) -> None:
@@ -397,7 +474,7 @@ def test_a_lost_write_is_found_although_its_value_was_written_before(datatype: s
     random = Random(datatype)
     for _ in range(scale_count(200)):
         story, is_lost = draw_story(random, datatype)
-        found = check(write_story(tmp_path, datatype.split()[0], story), "sequentially-consistent")
+        found = check(write_story(tmp_path, datatype.split()[0], story, one_node=True), SEQUENTIAL)
         assert (found.violation is not None, found.doubts, found.left_out) == (is_lost, (), ()), story
 
 
@@ -426,7 +503,7 @@ def test_a_removal_is_lost_only_if_it_removed_something(
         one if one == KILL else one | {"key": "x"}
         for one in (write, removal | {"result": has_removed}, KILL, last)
     ]
-    found = check(write_story(tmp_path, datatype, story), "sequentially-consistent")
+    found = check(write_story(tmp_path, datatype, story, one_node=True), SEQUENTIAL)
     assert (found.violation is not None) is has_removed
 
 

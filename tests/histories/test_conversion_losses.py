@@ -131,7 +131,9 @@ METADATA_FEATURES = {
     "suspected_time_unit": hint("looks_like", "ms"),
     "has_whole_final_polls": hint("whole_final_polls", True),
     "has_whole_final_reads": hint("whole_final_reads", True),
+    "has_one_node": hint("one_node", True),
     "promised_level": hint("promised_level", "serializable"),
+    "has_one_group": hint("one_group", True),
     "node_failures": hint("node_failures", (("node 1 exited", "panic"),)),
     "findings": hint("findings", (("durable", "a table is gone"),)),
 }

@@ -10,6 +10,8 @@ from typing import NamedTuple
 import pytest
 
 from dscheck.common.verdict import Verdict
+from dscheck.recording.run import build_header
+from dscheck.recording.systems import load_system_class
 from dscheck.recording.systems.findings import FindingError
 from dscheck.recording.workloads import WORKLOADS, load_workload_class
 from recording.fakes import buckets, etcd, sql
@@ -130,6 +132,12 @@ def list_anomalies(system: type[FakeSystem], workload: str, seed: int, **options
         return {error.level}
     violated = result.filter_by_verdict(Verdict.VIOLATED) if result.verdict is Verdict.VIOLATED else ()
     return {anomaly.name for level in violated for anomaly in level.anomalies}
+
+
+@pytest.mark.parametrize(("url", "has_one_node"), [("", True), ("sqlite:///test.db", False)])
+def test_only_a_server_that_dscheck_starts_is_known_to_be_one_node(url, has_one_node, tmp_path) -> None:
+    system, workload = load_system_class("sqlite")(tmp_path, url=url), load_workload_class("cas")(keys=1)
+    assert build_header(system, workload, has_faults=True)["hints"]["one_node"] is has_one_node
 
 
 def test_every_workload_has_a_broken_system() -> None:

@@ -353,6 +353,8 @@ class Metadata(NamedTuple):
     """The consistency level that a recorded run requested from its system, as "LEVEL" or "SYSTEM:LEVEL"."""
     has_one_group: bool = False
     """For a message log: whether all its consumers belong to one consumer group."""
+    has_one_node: bool = False
+    """Whether the system is known to have no replicas."""
 
     @classmethod
     def from_hints(cls, hints: Mapping[str, Any]) -> Metadata:
@@ -370,6 +372,7 @@ class Metadata(NamedTuple):
             has_whole_final_reads=bool(hints.get(WHOLE_FINAL_READS)),
             promised_level=str(hints.get("promised_level") or ""),
             has_one_group=bool(hints.get("one_group")),
+            has_one_node=bool(hints.get("one_node")),
             node_failures=tuple(map(NodeFailure._make, hints.get(NODE_FAILURES, ()))),
             findings=tuple(map(Finding._make, hints.get(FINDINGS, ()))),
         )

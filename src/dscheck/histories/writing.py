@@ -117,8 +117,9 @@ def _open_output(path: Path, *, binary: bool) -> IO[Any]:
     return path.open("wb") if binary else path.open("w", encoding="utf-8", newline="")
 
 
-def _get_promise(history: History) -> tuple[bool, str]:
-    return history.metadata.has_whole_final_reads, history.metadata.promised_level
+def _get_promise(history: History) -> tuple[bool, str, bool]:
+    metadata = history.metadata
+    return metadata.has_whole_final_reads, metadata.promised_level, metadata.has_one_node
 
 
 def choose_reading(history: History, format: str) -> History:

@@ -43,7 +43,7 @@ from dscheck.recording.accounting import (
 from dscheck.recording.clients import ClientProcesses, ClientThreads
 from dscheck.recording.command_faults import CommandFault
 from dscheck.recording.faults import FAILOVER, FAULTS, POWER, SLOW_DISK, create_network, require_servers
-from dscheck.recording.health import count_nodes, name_nodes
+from dscheck.recording.health import count_nodes, is_users_server, name_nodes
 from dscheck.recording.load import RealLoad
 from dscheck.recording.lookup import format_source
 from dscheck.recording.nodes import RealNodes
@@ -412,6 +412,7 @@ def build_header(system: System, workload: Workload, *, has_faults: bool) -> dic
     hints = {
         WHOLE_FINAL_READS: has_final_read(workload) and is_built_in(workload.finish),
         "promised_level": _get_promised_level(system, workload) or f"{system.name}:{system.level}",
+        "one_node": count_nodes(system) == 1 and not is_users_server(system),  # a URL may lead to a cluster
     }
     return {**header, "hints": {**hints, **header.get("hints", {})}}
 

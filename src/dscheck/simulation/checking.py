@@ -71,6 +71,7 @@ def check_run(
     verification = None
     if run.outcomes:
         history, levels = read_history(run.history), choose_levels(workload_factory, consistency)
+        history = replace(history, hints={**history.hints, "one_node": run.settings.nodes == 1})
         if DURABLE in levels:
             history = declare_final_reads(history, run, workload_factory)
         verification = verify_at_levels(history, workload_factory, levels, seconds)

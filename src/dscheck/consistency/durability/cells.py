@@ -11,8 +11,8 @@ writes and some of those that timed out. For example:
     inc(2), dec(1), read() -> 1               sum                     +2, -1         1
 
 The balance of an account, the total of its payments, and the number of copies of an element that is appended
-twice are sums too. The writes of an indeterminate call are kept. An acknowledged call with the result False,
-such as a refused transfer, wrote nothing.
+twice are sums too, and a string is the sum of its texts. The writes of an indeterminate call are kept. An
+acknowledged call with the result False, such as a refused transfer, wrote nothing.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ class Access(NamedTuple):
     """Whether it should have changed nothing: a removal that found nothing, or a repeated payment."""
     shows: tuple[Any, ...] = ()
     """The values that an acknowledged write shows the cell to have had: for a sum, by its result; for a
-    register, the one that a `cas` replaced."""
+    register, the one that a `cas` replaced, or had to find if it is indeterminate."""
     attempts: tuple[int, ...] = ()
     """The rows of earlier calls that timed out, and may have made this write."""
 
@@ -181,8 +181,7 @@ def _split_register(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
             cell.reads.append(Access(step.row, step.result))
         elif step.function == CAS:
             if step.result is not False:
-                shows = (step.argument[0],) if step.is_ok else ()
-                cell.writes.append(Access(step.row, step.argument[1], shows=shows))
+                cell.writes.append(Access(step.row, step.argument[1], shows=(step.argument[0],)))
         elif step.function in OVERWRITES:
             value = None if step.function == "delete" else step.argument
             cell.writes.append(Access(step.row, value, _removes_nothing(step)))
@@ -210,36 +209,12 @@ def _split_entry(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
     for step in steps:
         if step.function == "append" and step.argument:
             appends[step.argument].append(step)
-    has_all = True
     for text, group in appends.items():
         counts = [Access(read.row, read.value.count(text)) for read in reads]
-        has_all = has_all and all(count.value >= sum(step.is_ok for step in group) for count in counts)
         yield _build_element(group, text, (initial or "").count(text), counts)
-    if has_all:
-        yield from _split_characters(appends, initial or "", reads)
-
-
-def _split_characters(
-    appends: Mapping[str, Sequence[_Step]], initial: str, reads: Sequence[Access]
-) -> Iterator[Cell]:
-    """A lost "1" still occurs in "12". So make sums of the length, and of characters that a read lacks."""
-    if not (steps := [step for group in appends.values() for step in group]):
-        return
-    expected = Counter(initial + "".join(step.argument for step in steps if step.is_ok))
-    for character, count in expected.items():
-        counts = [Access(read.row, read.value.count(character)) for read in reads]
-        if any(one.value < count for one in counts):
-            writes = sorted(
-                Access(one.row, one.argument.count(character)) for one in steps if character in one.argument
-            )
-            yield Cell(steps[0].key, initial.count(character), True, (character,), writes, counts)
-    if not all(step.is_ok for step in steps):  # a text that timed out may have supplied the characters
-        writes = sorted(Access(step.row, len(step.argument)) for step in steps)
-        lengths = [Access(read.row, len(read.value)) for read in reads]
-        name = "the length of " + (
-            "the string" if steps[0].key is None else f"key {format_value(steps[0].key)}"
-        )
-        yield Cell(steps[0].key, len(initial), is_sum=True, writes=writes, reads=lengths, name=name)
+    # A lost "1" still occurs in "12", so the whole string is a cell too.
+    if writes := sorted(Access(step.row, text) for text, group in appends.items() for step in group):
+        yield Cell(steps[0].key, initial or "", is_sum=True, writes=writes, reads=reads)
 
 
 def _split_collection(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
@@ -387,8 +362,10 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
         any other function               does not fit
     """
     cells: dict[str, Cell] = {}
-    listings = []
+    listings, final_rows = [], set()
     for step in steps:
+        if step.is_final:
+            final_rows.add(step.row)
         argument = expand_argument(step.function, step.argument, step.key)
         if step.function == "watch" or "at" in argument:
             continue
@@ -421,7 +398,13 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
         for entry in step.result["entries"]:
             if "value" in entry and entry["key"] in cells:
                 cells[entry["key"]].reads.append(Access(step.row, entry["value"]))
-    yield from cells.values()
+    for cell in cells.values():
+        final_values = [read.value for read in cell.reads if read.row in final_rows]
+        is_unseen = bool(final_values) and all(value is UNSEEN for value in final_values)
+        if is_unseen or any(write.value is UNSEEN for write in cell.writes):  # only existence can be compared
+            for accesses in (cell.reads, cell.writes):
+                accesses[:] = (one if one.value is None else one._replace(value=UNSEEN) for one in accesses)
+        yield cell
 
 
 def _get_value(entry: Mapping[str, Any]) -> Any:

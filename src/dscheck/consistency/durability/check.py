@@ -54,6 +54,7 @@ _DELIVERY: Final = "at-least-once"
 _EXPLAIN_VALUE: Final = (
     "request linearizable, which also finds writes that took effect twice, or although they failed"
 )
+_NAME_ONE_NODE: Final = "if the system has no replicas, add the hint one_node"
 
 
 class Durability(NamedTuple):
@@ -178,7 +179,7 @@ def check_durability(
         return Durability()
     promise = find_promise(history, decisions.datatype, levels)
     if replicas_may_reorder:
-        promise = promise._replace(permits_reordering=True, orders_writes=False)
+        promise = promise._replace(permits_reordering=True, orders_writes=False, keeps_process_order=False)
     finder = LossFinder(history, cells, promise, is_bank=decisions.datatype == "bank")
     durability = _check_cells(history, cells, finder)
     return durability._replace(left_out=_leave_out(obstacle)) if obstacle else durability
@@ -243,9 +244,9 @@ def _classify_missing(
     if newest is not None:  # a write is due too if a much later one is visible
         due = max(due, _find_position_before(history, newest, _SETTLE_NS))
     are_totals = all(cell.is_sum and not cell.element for cell in cells)
-    if history.events and are_totals and not finder.has_lagging_sum():
+    if history.events and are_totals and not finder.may_sums_lag():
         # A sum does not show which updates it lacks. If an old +1 is lost and a recent +1 is not yet due, the
-        # total looks as if only the recent one were late. But no read lagged before the first fault, so
+        # total looks as if only the recent one were late. But nothing suggests that reads lag, so
         # lateness is not accepted as an explanation, and all updates are due.
         due = NEVER
     overdue = finder.list_overdue(due)
@@ -254,6 +255,9 @@ def _classify_missing(
     # No loss is proved. One is possible if every final read lacks a write, or if, after a fault, some lack
     # one that is due. Anything else is explained by a replica that lags.
     possible = [loss for loss in missing if loss.is_everywhere] or (overdue if history.events else [])
+    if possible and possible[0].may_be_reordered:
+        reason = f"a write is lost, or an earlier one won among replicas: {possible[0].sentence}"
+        return Durability(doubts=(Doubt(reason, _NAME_ONE_NODE),))
     if possible:
         return Durability(doubts=(_doubt_loss(possible[0].sentence),))
     return Durability(warnings=(f"the final reads may be stale: {missing[0].sentence}",))

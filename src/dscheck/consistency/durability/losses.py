@@ -11,6 +11,7 @@ from functools import cached_property
 from dscheck.consistency.durability.cells import Access, Cell
 from dscheck.consistency.durability.promise import Promise
 from dscheck.consistency.durability.register_losses import RegisterLosses
+from dscheck.consistency.durability.string_losses import find_string_loss
 from dscheck.consistency.durability.sum_losses import SumCheck, find_joint_loss, has_lagging_sum
 from dscheck.consistency.durability.timeline import Cause, Loss, Timeline
 from dscheck.histories.history import NEVER, History
@@ -67,6 +68,8 @@ class LossFinder:
     ) -> Loss | None:
         if not reads or not (required := self._list_required(cell, reads, due)):
             return None
+        if cell.is_sum and isinstance(cell.initial, str):
+            return find_string_loss(self._timeline, cell, required, reads)
         if cell.is_sum:
             return SumCheck(self._timeline, self._promise, cell, required, reads).find_loss()
         return self.registers.check(cell, required, reads, includes_unproven=includes_unproven)
@@ -99,7 +102,10 @@ class LossFinder:
             if not write.is_optional and invoked[write.row] < due and returned[write.row] < start
         ]
 
-    def has_lagging_sum(self) -> bool:
+    def may_sums_lag(self) -> bool:
+        """Whether a read was seen to lag, or the level permits that and there may be replicas."""
+        if self._promise.permits_reordering and not self._timeline.history.metadata.has_one_node:
+            return True
         return has_lagging_sum(self._timeline, self._cells)
 
 

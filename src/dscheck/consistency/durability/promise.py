@@ -34,6 +34,8 @@ class Promise(NamedTuple):
     """Whether a write may win over one that began after it ended."""
     orders_writes: bool = True
     """Whether all replicas have one order of the writes. Otherwise each may go by its own clock."""
+    keeps_process_order: bool = False
+    """Whether, in spite of `permits_reordering`, the writes of one process take effect in their order."""
 
     def qualify(self, explanation: str) -> str:
         """Add to the explanation of a missing write that the levels permit it, or how to name one."""
@@ -64,6 +66,7 @@ def find_promise(history: History, datatype: str, requested: Sequence[str]) -> P
         permits_repeats=not implies_any(levels, ("serializable", "coherent")),
         permits_reordering=not (orders_writes and any(map(needs_real_time, levels))),
         orders_writes=orders_writes,
+        keeps_process_order=implies_any(levels, ("monotonic-writes",)),
     )
 
 

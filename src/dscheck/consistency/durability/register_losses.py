@@ -3,10 +3,10 @@
     write(1), write(2), a crash, final read -> 1       the write of 2 is missing
 
 This assumes that a later write replaces an earlier one. A consistency level without real time does not
-promise that: it may order write(2) before write(1). At such a level, an older value proves a loss only if the
-system was never seen to return to an older value outside a fault. Otherwise the loss is *unproven*, or the
-level permits it. A final read of the initial value needs no such assumption, since no order puts that value
-after a write. Nor does one of a value that a `cas` has replaced.
+promise that: it may order write(2) before write(1). At such a level, an older value proves a loss only on a
+single node that was never seen to return to an older value outside a fault. Otherwise the loss is *unproven*,
+or the level permits it. A final read of the initial value needs no such assumption, since no order puts that
+value after a write. Nor does one of a value that a `cas` has replaced, or that the level orders first.
 
 Each element of a collection is a register of its own, to which an add writes True and a removal False.
 """
@@ -16,6 +16,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property
 from itertools import accumulate
 from typing import Final, NamedTuple
@@ -62,12 +63,16 @@ class RegisterLosses:
         """Return the loss, if one of the final `reads` is older than the newest of the `required` writes."""
         if len(cell.writes) == 1 and all(_is_same(read.value, required[0].value) for read in reads):
             return None  # the usual case, and much faster
+        end = max(self._timeline.returned[read.row] for read in reads)
+        cell = replace(cell, writes=[one for one in cell.writes if self._timeline.invoked[one.row] < end])
         writers = _group_writers(cell)
-        if not (sources := self._find_sources(cell, writers)):
-            return None
+        sources = self._find_sources(cell, writers)
+        last_start = self._timeline.invoked[required[-1].row]
+        for value in sources.keys() - self._list_last_values(cell, last_start):
+            sources[value] = min(sources[value], sources[value]._replace(end=last_start))
         # For each read that is too old, the write that replaced its value, and the call that confirms that.
         stale: dict[int, tuple[Access, Access, int]] = {}
-        permitted = None
+        permitted, may_be_reordered = None, False
         known = [read for read in reads if _identify(read.value) in sources]
         for write, confirming in self._iter_newest(cell, required):
             for read in known:
@@ -76,23 +81,30 @@ class RegisterLosses:
                     continue
                 if confirming != write.row and not self._has_fresh_reads:
                     break
-                if source.is_initial or self._keeps_later_write(write, includes_unproven):
+                rows = writers.get(_identify(read.value), ())  # none for the initial value
+                if all(self._is_ordered(row, write.row) for row in rows):
                     stale.setdefault(read.row, (read, write, confirming))
+                elif self._keeps_later_write(write, includes_unproven):
+                    stale.setdefault(read.row, (read, write, confirming))
+                    may_be_reordered = self._promise.permits_reordering and not self._has_one_node
                 else:
                     permitted = permitted or (read, write, confirming)
         for read in known:
-            if write := _find_replacing_cas(cell, required, writers, read.value):
-                stale.setdefault(read.row, (read, write, write.row))
+            if cas := _find_replacing_cas(cell, required, writers, read.value):
+                stale.setdefault(read.row, (read, cas, cas.row))
         if stale:
             read, write, confirming = next(iter(stale.values()))
             is_everywhere = all(one.row in stale for one in reads)
-            return self._describe(
-                cell, read, write, (sources[_identify(read.value)].row, confirming), is_everywhere
-            )
+            others = (sources[_identify(read.value)].row, confirming)
+            loss = self._describe(cell, read, write, others, is_everywhere)
+            return loss._replace(may_be_reordered=may_be_reordered)
         for read in reads:
             if read.value is not UNSEEN and _identify(read.value) not in sources:
                 return self._describe_unwritten(cell, read)
         if permitted is None:
+            if len(writers.get(UNSEEN, ())) > 1 and any(read.value is UNSEEN for read in reads):
+                sentence = f"the check for lost writes has no values for {format_key(cell.key, 'a key')}"
+                return Loss(cell.key, (), sentence, is_everywhere=False, cause=Cause.PERMITTED)
             return None
         loss = self._describe(cell, permitted[0], permitted[1], (), is_everywhere=False)
         permission = self._promise.qualify("the earlier write may have won")
@@ -104,7 +116,9 @@ class RegisterLosses:
         else:
             found = f"returned {format_value(read.value)} for {format_key(cell.key, 'the register')}"
         reader = format_transaction(self._timeline.history, read.row)
-        sentence = f"the final read of {reader} {found}, but no acknowledged or indeterminate call wrote that"
+        sentence = (
+            f"the final read of {reader} {found}, but no acknowledged or indeterminate call had written that"
+        )
         return Loss(cell.key, (read.row,), sentence, is_everywhere=False, cause=Cause.UNKNOWN)
 
     def _describe(
@@ -123,7 +137,8 @@ class RegisterLosses:
             finding = "lacks it" if write.value else "has it"
         else:
             target = format_key(cell.key, "the register")
-            change = "deleted" if write.value is None else f"wrote {format_value(write.value)} to"
+            value = "a value" if write.value is UNSEEN else format_value(write.value)
+            change = "deleted" if write.value is None else f"wrote {value} to"
             finding = "returned an older value"
         sentence = f"{writer} {change} {target}, which was acknowledged, but {reader} {finding}"
         return Loss(cell.key, tuple(sorted({*others, write.row, read.row} - {-1})), sentence, is_everywhere)
@@ -165,14 +180,26 @@ class RegisterLosses:
                 yield write, read.row
                 return
 
+    def _list_last_values(self, cell: Cell, last_start: int) -> set[Hashable]:
+        """Return the values that may remain if an acknowledged write began at `last_start`.
+
+        An indeterminate `cas` can come last only if the value that it expects may have remained until then.
+        """
+        returned, values, successors = self._timeline.returned, [], defaultdict(list)
+        for write in cell.writes:
+            if write.shows and returned[write.row] == NEVER:
+                successors[_identify(write.shows[0])].append(_identify(write.value))
+            elif returned[write.row] > last_start:
+                values.append(_identify(write.value))
+        for value in values:  # the list grows
+            values += successors.pop(value, ())
+        return set(values)
+
     def _find_sources(self, cell: Cell, writers: Mapping[Hashable, list[int]]) -> dict[Hashable, _Source]:
         """Return, for each value, the last to end of the writes that may have stored it.
 
-        If even that write had taken effect before some call began, then all writes of the value had. The
-        result is empty if the value of some write is unknown, so that no loss is then reported for the cell.
+        If even that write had taken effect before some call began, then all writes of the value had.
         """
-        if _identify(UNSEEN) in writers:
-            return {}
         initial, sources = _identify(cell.initial), {}
         invoked, returned = self._timeline.invoked, self._timeline.returned
         last_values = {write.row: write.value for write in cell.writes} if self._has_transactions else {}
@@ -193,6 +220,14 @@ class RegisterLosses:
                 )
         sources.setdefault(initial, _INITIAL)
         return sources
+
+    def _is_ordered(self, earlier: int, later: int) -> bool:
+        """Whether the writes in these rows have that order even without real time."""
+        if earlier == later:  # both are in one transaction
+            return True
+        timeline, process = self._timeline, self._timeline.history.process
+        is_next = process[earlier] == process[later] and timeline.returned[earlier] < timeline.invoked[later]
+        return self._promise.keeps_process_order and bool(is_next)
 
     def _keeps_later_write(self, write: Access, includes_unproven: bool) -> bool:
         """Whether `write` must have replaced those that took effect before it."""
@@ -215,22 +250,28 @@ class RegisterLosses:
         )
         return any(len(processes) > 1 for processes in readers)
 
+    @property
+    def _has_one_node(self) -> bool:
+        """One final reader does not show that, since it may read just one of several replicas."""
+        return self._timeline.history.metadata.has_one_node and not self._is_replicated
+
     @cached_property
     def _follows_real_time(self) -> bool:
         """Whether a write replaces those that completed before it began.
 
-        No level without real time promises that. So it is not assumed of replicas that need no common order,
-        nor of a system that has returned to an older value while no fault was active.
+        No level without real time promises that. So it is assumed only of a single node, and not of one
+        that has returned to an older value while no fault was active.
 
         A stale read of the initial value does not count, since it shows no order of two writes.
         """
-        if self._is_replicated and not self._promise.orders_writes:
-            return False
-        return all(source.is_initial for _, source in self._stale_reads)
+        return self._has_one_node and all(source.is_initial for _, source in self._stale_reads)
 
     @cached_property
     def _followed_real_time_at_first(self) -> bool:
-        """As `_follows_real_time`, but only up to the first fault, which may have caused what came later."""
+        """Whether the store may follow real time, as far as the reads before the first fault show.
+
+        That is not expected of known replicas that need no common order.
+        """
         if not self._timeline.history.events or (self._is_replicated and not self._promise.orders_writes):
             return False
         first_fault = min(event.begin for event in self._timeline.history.events)
@@ -279,8 +320,6 @@ class RegisterLosses:
         invoked, returned = self._timeline.invoked, self._timeline.returned
         writers = _group_writers(cell)
         sources = self._find_sources(cell, writers)
-        if not sources:
-            return
         for write in cell.writes:
             if returned[write.row] != NEVER:
                 yield _Sourced(write.row, invoked[write.row], _Source(returned[write.row], write.row))

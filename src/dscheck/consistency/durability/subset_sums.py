@@ -55,6 +55,11 @@ class Sums(NamedTuple):
         is_in_range = self.least <= total <= self.greatest and not rest
         return is_in_range and (self.bits is None or bool(self.bits >> index & 1))
 
+    @property
+    def is_exact(self) -> bool:
+        """Whether `has` is true only for the totals."""
+        return self.greatest - self.least <= _MAX_WIDTH * self.unit
+
     def _list_bits(self, unit: int) -> int:
         """Return the bits for a `unit` that divides the present one."""
         bits = self.bits or (2 << (self.greatest - self.least) // (self.unit or 1)) - 1

@@ -30,7 +30,7 @@ from dscheck.consistency.operation_formatting import format_transaction, format_
 _MAX_WITNESS_UPDATES: Final = 6
 _MAX_UPDATES_REPLAYED: Final = 20_000
 """The work allowed for comparing the choices of updates with the values that updates returned."""
-_LOST_OR_EXTRA: Final = "an update was lost, unless one was applied twice or although it failed"
+LOST_OR_EXTRA: Final = "an update was lost, unless one was applied twice or although it failed"
 _CHECKED_ALONE: Final = (
     "the check for lost writes took each account alone, since too many transfers are indeterminate"
 )
@@ -71,7 +71,7 @@ class SumCheck:
         reader = format_transaction(self._timeline.history, read.row)
         sentence = f"the final read of {reader} returned {read.value:,} for {self._subject}, but {reason}"
         is_everywhere = sum(finding[0] is cause for finding in findings) == len(self.reads)
-        return Loss(self.cell.key, (*_list_shown(self.cell.writes), read.row), sentence, is_everywhere, cause)
+        return Loss(self.cell.key, (*list_shown(self.cell.writes), read.row), sentence, is_everywhere, cause)
 
     @property
     def _subject(self) -> str:
@@ -82,7 +82,11 @@ class SumCheck:
 
     def _explain(self, value: int) -> tuple[Cause, str] | None:
         """Return why a final read of `value` is wrong; None if it is not."""
-        if self._optional_sums.has(value - self.expected):
+        try:
+            is_explained = self._has_choice(value - self.expected)
+        except TooManyChoicesError:
+            return Cause.PERMITTED, "too many updates are indeterminate to tell whether it lacks one"
+        if is_explained:
             return None if self._promise.permits_lost_updates else self._compare_results(value)
         reason = self._describe_expected()
         promise = self._promise
@@ -98,10 +102,17 @@ class SumCheck:
         if all(amount * (value - self.expected) <= 0 for amount in amounts):
             return Cause.MISSING, reason
         if add_up(amounts).has(value - self.cell.initial):
-            return Cause.MISSING, f"{reason}; {_LOST_OR_EXTRA}"
+            return Cause.MISSING, f"{reason}; {LOST_OR_EXTRA}"
         if self.cell.element:  # further copies are no loss, and a string may contain a text by chance
             return None
         return Cause.UNKNOWN, f"{reason}; no loss of updates gives that value either"
+
+    def _has_choice(self, total: int) -> bool:
+        """Whether some of the optional updates add up to `total`."""
+        if self._optional_sums.is_exact or total == 0:
+            return self._optional_sums.has(total)
+        changes = (((0, write.value),) for write in self.optional)
+        return next(iter_choices(changes, {0: total}), None) is not None
 
     @property
     def _may_advise(self) -> bool:
@@ -207,7 +218,7 @@ def find_joint_loss(timeline: Timeline, accounts: Sequence[SumCheck]) -> Loss | 
         return Loss(None, (), _CHECKED_ALONE, is_everywhere=False, cause=Cause.PERMITTED)
     if not (wrong := [row for row, balances in reads.items() if tuple(balances.items()) not in right]):
         return None
-    cause, finding = Cause.MISSING, _LOST_OR_EXTRA
+    cause, finding = Cause.MISSING, LOST_OR_EXTRA
     with suppress(TooManyChoicesError):
         if not _is_reachable(accounts, reads[wrong[0]], may_lose=True):
             cause, finding = Cause.UNKNOWN, "no loss explains that either"
@@ -215,7 +226,7 @@ def find_joint_loss(timeline: Timeline, accounts: Sequence[SumCheck]) -> Loss | 
         f"the final read of {format_transaction(timeline.history, wrong[0])} returned balances that the "
         f"acknowledged transfers do not leave, whichever of the others took effect; {finding}"
     )
-    shown = _list_shown([write for account in accounts for write in account.cell.writes])
+    shown = list_shown([write for account in accounts for write in account.cell.writes])
     return Loss(None, (*shown, wrong[0]), sentence, len(wrong) == len(reads), cause)
 
 
@@ -232,7 +243,7 @@ def _is_reachable(accounts: Sequence[SumCheck], balances: Mapping[int, int], *, 
     return next(choices, None) is not None
 
 
-def _list_shown(writes: Sequence[Access]) -> set[int]:
+def list_shown(writes: Sequence[Access]) -> set[int]:
     """Return the rows of the updates for a witness. A sum does not show which of many are lost."""
     rows = {write.row for write in writes}
     return rows if len(rows) <= _MAX_WITNESS_UPDATES else set()

@@ -46,6 +46,8 @@ class Loss(NamedTuple):
     is_everywhere: bool
     """Whether all final reads of the cell lack them."""
     cause: Cause = Cause.MISSING
+    may_be_reordered: bool = False
+    """Whether it is unproven only because the store may have replicas, among which the earlier write won."""
 
 
 def format_key(key: object, without_key: str) -> str:

@@ -86,6 +86,7 @@ _HINTS: Final = (
     "one_group",
     WHOLE_FINAL_READS,
     "promised_level",
+    "one_node",
     NODE_FAILURES,
     FINDINGS,
 )
