@@ -1279,8 +1279,9 @@ class LinearizationReport:
     """The stop reason: done, time, memory, interrupted, width or known."""
     violated: list[tuple[int, int]]
     """(object, row whose completion left no linearization) for each non-linearizable object."""
-    undecided: list[tuple[int, int, int]]
-    """(object, events known to be linearizable, total events) for each undecided object."""
+    undecided: list[tuple[int, int, int, int | None]]
+    """(object, events known to be linearizable, total events, row of the next completion) for each
+    undecided object."""
     step_count: int
     """The number of specification steps taken."""
     peak: int

@@ -98,7 +98,7 @@ impl Operations {
 pub struct LinearizationReport {
     stop: &'static str,
     violated: Vec<(u32, u32)>,
-    undecided: Vec<(u32, u64, u64)>,
+    undecided: Vec<(u32, u64, u64, Option<u32>)>,
     step_count: u64,
     peak: u64,
 }
@@ -250,11 +250,12 @@ impl StepCache {
         let (results, stop) = orders::check_objects(&timelines, initial, &mut oracle);
         let stop = stop_name(stop)?;
         let (mut violated, mut undecided) = (Vec::new(), Vec::new());
-        for (&object, result) in objects.iter().zip(&results) {
+        for ((&object, timeline), result) in objects.iter().zip(&timelines).zip(&results) {
             if let Some(row) = result.stuck_row {
                 violated.push((object, row));
             } else if !result.is_decided {
-                undecided.push((object, result.processed_events as u64, result.total_events as u64));
+                let (done, total) = (result.processed_events, timeline.events.len());
+                undecided.push((object, done as u64, total as u64, timeline.find_next_completion(done)));
             }
         }
         let peak = results.iter().map(|result| result.peak as u64).max().unwrap_or(0);

@@ -65,6 +65,8 @@ class _Progress(NamedTuple):
     key_number: int
     events_done: int
     event_count: int
+    next_row: int | None
+    """The first operation to complete for which no order was found."""
 
 
 def check(history: History, table: TransitionTable, limits: Limits) -> LevelResult:
@@ -277,6 +279,8 @@ def _describe_coverage(
         name = format_value(history.values.value(search.operations.keys[slowest.key_number]))
         undecided = f"{plural(len(report.undecided), 'key')} undecided"
         progress = f"{undecided}, the least advanced is {name} at {progress}"
+    if slowest.next_row is not None:
+        progress += f", with no order yet for {cite(history, slowest.next_row)}"
     return f"{total}; {reason}: {progress}"
 
 

@@ -53,7 +53,6 @@ pub struct ObjectProgress {
     pub stuck_row: Option<u32>,
     /// The number of events that are known to be linearizable; all of them if the object is.
     pub processed_events: usize,
-    pub total_events: usize,
     pub peak: usize,
 }
 
@@ -122,7 +121,6 @@ pub fn check_object(
     oracle: &mut StepOracle,
     progress: &mut ObjectProgress,
 ) -> Result<(), SearchStop> {
-    progress.total_events = timeline.events.len();
     let mut exact = start_sweep(timeline, initial, false).map(Member::new);
     let mut status = match &mut exact {
         Some(exact) => exact.extend(oracle, progress)?,

@@ -137,6 +137,12 @@ impl Timeline {
         Timeline { operations, events, width }
     }
 
+    /// Returns the history row of the first completion at or after this event.
+    pub fn find_next_completion(&self, event: usize) -> Option<u32> {
+        let completion = self.events[event..].iter().find(|event| event.is_completion)?;
+        Some(self.operations[completion.operation as usize].row)
+    }
+
     /// Returns a timeline that has all linearizations of this one, and few pending operations of each class.
     /// After the first of them, a single repeatable operation stands for all others.
     pub fn relax(&self) -> Timeline {

@@ -14,13 +14,13 @@ const MAX_INFORMATION: f32 = 10.0;
 const DOUBT_PER_UPDATE: f32 = 0.6;
 const MAX_DOUBT: f32 = 1.2;
 const EVIDENCE_PER_STEP: f32 = 0.3;
-/// The cost of going back past twice the evidence.
-const BRANCH_SLOPE: f32 = 1.5;
 pub const MAX_UNCONFIRMED_STEPS: usize = 16;
 
 // While a branch follows the confirmed steps of the path.
 /// Making a move other than the next step, or delaying that step.
 const DEVIATION: f32 = 2.0;
+/// What that costs more after twice as many steps, since deviations that belong together are near each other.
+const STREAK_SLOPE: f32 = 0.5;
 /// Taking a step that was delayed.
 const DELAYED_STEP: f32 = 0.5;
 
@@ -55,7 +55,7 @@ pub fn measure_evidence(item: &Item) -> f32 {
 
 /// The cost grows only logarithmically, since a mistake can show arbitrarily late.
 pub fn compute_branch_cost(later_evidence: f32) -> f32 {
-    BRANCH_SLOPE * log2(1.0 + later_evidence)
+    log2(1.0 + later_evidence)
 }
 
 /// A result that the path explains too earns nothing.
@@ -70,6 +70,14 @@ pub struct Move {
     /// `Step::is_skip`, and `Node::cursor` afterwards.
     pub is_skip: bool,
     pub cursor: u32,
+    /// Whether it is the step of the path at the node's cursor.
+    pub is_next_step: bool,
+}
+
+impl Move {
+    fn new(item: u32, cost: f32, cursor: u32) -> Move {
+        Move { cost, item, is_skip: false, cursor, is_next_step: false }
+    }
 }
 
 /// A point in the iteration over the pending items, from the newest to the oldest. There may be thousands, so
@@ -111,12 +119,15 @@ impl<'a> Moves<'a> {
             .filter(|&index| !self.is_done(self.path.steps[index as usize].item));
         let (next, second) = (ahead.next(), ahead.next());
         let cursor = next.unwrap_or(self.node.cursor.max(self.path.confirmed_count));
-        let followed = [(next, 0.0), (second, DEVIATION)].map(|(index, cost)| self.follow_step(index?, cost));
+        let deviation = self.compute_deviation_cost(cursor);
+        let followed = [
+            next.and_then(|index| self.follow_step(index)).map(|step| Move { is_next_step: true, ..step }),
+            second.and_then(|index| self.follow_step(index)).map(|step| Move { cost: deviation, ..step }),
+        ];
         moves.extend(followed.iter().flatten());
 
-        let deviation = self.compute_deviation_cost(cursor);
         if self.may_skip(self.front) {
-            moves.push(Move { cost: deviation, item: self.open[0], is_skip: true, cursor });
+            moves.push(Move { is_skip: true, ..Move::new(self.open[0], deviation, cursor) });
         }
         for &id in self.open {
             let item = &self.schedule[id];
@@ -131,7 +142,7 @@ impl<'a> Moves<'a> {
                 deviation + self.compute_timing_cost(item)
             };
             let reward = compute_reward(id, self.schedule, self.path);
-            moves.push(Move { cost: cost - reward, item: id, is_skip: false, cursor });
+            moves.push(Move::new(id, cost - reward, cursor));
         }
         cursor
     }
@@ -146,16 +157,20 @@ impl<'a> Moves<'a> {
     }
 
     /// Returns the move that repeats a step of the path, if that is possible now.
-    fn follow_step(&self, index: u32, cost: f32) -> Option<Move> {
+    fn follow_step(&self, index: u32) -> Option<Move> {
         let step = &self.path.steps[index as usize];
         let item = &self.schedule[step.item];
         let is_open_update = !item.is_read_only && item.invoked < self.front.returned;
         let is_possible = is_open_update && (!step.is_skip || self.may_skip(item));
-        is_possible.then_some(Move { cost, item: step.item, is_skip: step.is_skip, cursor: index + 1 })
+        is_possible.then_some(Move { is_skip: step.is_skip, ..Move::new(step.item, 0.0, index + 1) })
     }
 
     fn compute_deviation_cost(&self, cursor: u32) -> f32 {
-        if cursor < self.path.confirmed_count { DEVIATION } else { 0.0 }
+        if cursor < self.path.confirmed_count {
+            DEVIATION + STREAK_SLOPE * log2(1.0 + f32::from(self.node.streak))
+        } else {
+            0.0
+        }
     }
 
     fn may_skip(&self, item: &Item) -> bool {
@@ -189,6 +204,6 @@ impl<'a> Moves<'a> {
     }
 
     pub fn to_move(&self, pending: PendingMove) -> Move {
-        Move { cost: 0.0, item: pending.end - 1, is_skip: false, cursor: self.node.cursor }
+        Move::new(pending.end - 1, 0.0, self.node.cursor)
     }
 }

@@ -29,6 +29,8 @@ pub struct Node {
     pub base: u32,
     /// The index of the step of the path that the branch would follow next.
     pub cursor: u32,
+    /// The number of steps of the path that the branch has followed since it last deviated.
+    pub streak: u16,
     /// In `BestFirst::moves`: the moves that are not made yet.
     pub moves: Range<u32>,
     /// The latest node of the branch whose item is pending, or `NONE`.
@@ -85,6 +87,7 @@ impl Tree {
             cost,
             base,
             cursor: base,
+            streak: 0,
             moves: 0..0,
             last_pending: NONE,
             comparable: NONE,
@@ -116,6 +119,7 @@ impl Tree {
             position,
             cost,
             cursor: next.cursor,
+            streak: if next.is_next_step { parent.streak.saturating_add(1) } else { 0 },
             last_pending: if is_pending { self.nodes.len() as u32 } else { parent.last_pending },
             ..parent
         }
