@@ -22,8 +22,9 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.checker.search.temporal.formulas import FormulaQuestion
-from dscheck.histories.formats.function_table import FunctionTable
 
+_FunctionTable: TypeAlias = tuple[Any, ...]
+"""A `histories.formats.function_table.FunctionTable`. Importing it would make a cycle."""
 Buffer: TypeAlias = npt.NDArray[Any] | array[int] | bytes | memoryview
 """A contiguous array of numbers. The element type depends on the parameter."""
 Path: TypeAlias = list[tuple[int, int]]
@@ -868,7 +869,7 @@ class Reader:
         jepsen: bool = False,
         exact: bool = False,
         truncated: bool = False,
-        vocabulary: tuple[list[tuple[str, str]], list[tuple[str, str]], FunctionTable] | None = None,
+        vocabulary: tuple[list[tuple[str, str]], list[tuple[str, str]], _FunctionTable] | None = None,
     ) -> Self:
         """Create a reader.
 
@@ -951,7 +952,7 @@ def cut_records(records: bytes, blind: Sequence[int], pure: Sequence[int]) -> tu
 def restore_records(
     metadata: bytes,
     records: bytes,
-    functions: FunctionTable,
+    functions: _FunctionTable,
     *,
     jepsen: bool,
     exact: bool,
@@ -1323,12 +1324,12 @@ def have_same_key(first: object, second: object, typed_key: Callable[[Any], Hash
     """Return `typed_key(first) == typed_key(second)`, without building the keys of built-in containers."""
 
 @final
-class StateNumbers:
-    """Numbers states from 0. Two states have the same number if they have the same `typed_key`."""
+class ValueNumbers:
+    """Numbers values from 0. Two values have the same number if they have the same `typed_key`."""
 
     def __new__(cls, typed_key: Callable[[Any], Hashable]) -> Self: ...
-    def intern(self, state: object) -> int:
-        """Return the number of a state, which is the next free one if the state is new."""
+    def intern(self, value: object) -> int:
+        """Return the number of a value, which is the next free one if the value is new."""
 
 @final
 class StepCache:

@@ -7,7 +7,7 @@ from decimal import Decimal
 from itertools import product
 from typing import Any, NamedTuple
 
-from dscheck._engine import StateNumbers
+from dscheck._engine import ValueNumbers
 from dscheck.specifications.equality import same, typed_key
 
 
@@ -44,7 +44,7 @@ def build_values():
 
 
 def test_values_are_the_same_exactly_if_their_keys_are_equal():
-    numbers = StateNumbers(typed_key)
+    numbers = ValueNumbers(typed_key)
     sides = [[(value, typed_key(value), numbers.intern(value)) for value in build_values()] for _ in range(2)]
     for (first, first_key, first_number), (second, second_key, second_number) in product(*sides):
         expected = first_key == second_key

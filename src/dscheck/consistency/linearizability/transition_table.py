@@ -25,13 +25,12 @@ from typing import Any, Final, NoReturn
 import numpy as np
 
 from dscheck._compat import aliases
-from dscheck._engine import StateNumbers, StepCache
+from dscheck._engine import StepCache, ValueNumbers
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.limits import raise_if_out_of_memory
 from dscheck.common.user_frames import frames_of, last_user_frame
 from dscheck.histories.history import INFO, OK, History
-from dscheck.histories.values import ATOM, COMPOUND, Values
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.equality import typed_key
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, OneOf, Specification
@@ -73,13 +72,12 @@ class TransitionTable:
         """The declared effects of built-in specifications are trusted; those of others are checked."""
         self._may_be_none = specification.none_is_a_state
         self._states: list[Hashable] = []
-        self._state_numbers = StateNumbers(typed_key)
-        self._calls: list[Call] = []
-        self._effects: list[int] = []
+        self._state_numbers = ValueNumbers(typed_key)
+        self._call_numbers = ValueNumbers(typed_key)
+        self._calls: dict[int, tuple[Call, int]] = {}
+        """By number, each valid call with its effect."""
         self._successors: dict[int, tuple[int, ...]] = {}
         """By the number of a blind call: its one successor state, once that is known."""
-        self._class_numbers: dict[Hashable, int] = {}
-        """The call number of each (function, argument, result), with values as `_make_key` gives them."""
 
     def restrict_to(self, history: History) -> TransitionTable:
         """Return this table, or a smaller one if the specification can merge states for this history."""
@@ -147,12 +145,11 @@ class TransitionTable:
         for index, (function, argument, result, has_result) in enumerate(classes):
             if (index + 1) % _CALLS_PER_CLOCK_CHECK == 0 and time.monotonic() > end:
                 raise OutOfTimeError
-            result_key = _make_key(values, result) if has_result else UNKNOWN
-            key = (names[function], _make_key(values, argument), result_key)
-            number = self._class_numbers.get(key)
-            if number is None:
-                returned = values.value(result) if has_result else UNKNOWN
-                process, argument_value = None, values.value(argument)
+            argument_value = values.value(argument)
+            returned = values.value(result) if has_result else UNKNOWN
+            number = self._call_numbers.intern((names[function], argument_value, returned))
+            if number not in self._calls:
+                process = None
                 if self.specification.knows_processes:
                     # The argument is a pair from `search.pair_arguments_with_processes`.
                     process, argument_value = argument_value
@@ -162,18 +159,13 @@ class TransitionTable:
                         history, function, values.code(argument_value), result if has_result else None
                     )
                     raise history.error_at(row, problem)
-                number = self._class_numbers[key] = self._add_call(call)
+                self._calls[number] = call, self._get_effect(call)
             numbers.append(number)
-        return EncodedCalls(numbers, bytes(self._effects[number] for number in numbers))
-
-    def _add_call(self, call: Call) -> int:
-        self._calls.append(call)
-        self._effects.append(self._get_effect(call))
-        return len(self._calls) - 1
+        return EncodedCalls(numbers, bytes(self._calls[number][1] for number in numbers))
 
     def _compute_successors(self, state: int, number: int) -> tuple[int, ...]:
         """The engine's callback: return the next states for a state number and a call number."""
-        before, call, effect = self._states[state], self._calls[number], self._effects[number]
+        before, (call, effect) = self._states[state], self._calls[number]
         if effect == BLIND and self._is_built_in and number in self._successors:
             return self._successors[number]
         try:
@@ -210,7 +202,8 @@ class TransitionTable:
         return BLIND if self._run("is_blind", call) else 0
 
     def _check_effect(self, state: int, number: int, successors: tuple[int, ...]) -> None:
-        if self._effects[number] == PURE:
+        call, effect = self._calls[number]
+        if effect == PURE:
             if successors == (state,):
                 return
             claim, fact = "changes nothing", "it does"
@@ -221,7 +214,7 @@ class TransitionTable:
         else:
             return
         raise SpecificationError(
-            f"{self._name} declares that {_format_call(self._calls[number])} {claim}, but in the state "
+            f"{self._name} declares that {_format_call(call)} {claim}, but in the state "
             f"{self._states[state]!r} {fact}"
         )
 
@@ -262,16 +255,3 @@ def _format_call(call: Call) -> str:
     argument = "" if call.argument is None else repr(call.argument)
     result = "" if call.result is None else f" -> {call.result!r}"
     return f"{call.function}({argument}){result}"
-
-
-def _make_key(values: Values, code: int) -> Hashable:
-    """Return a key that identifies a value across histories, and is faster to build than the value.
-
-    A value code below COMPOUND is the same in every history. The others are indices into one history's
-    tables.
-    """
-    if code < COMPOUND:
-        return code
-    if code >= ATOM:
-        return typed_key(values.atoms[code - ATOM])
-    return (values.kinds[code - COMPOUND], *(_make_key(values, item) for item in values.item_codes(code)))

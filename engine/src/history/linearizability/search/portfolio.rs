@@ -21,9 +21,9 @@ const TURN: u64 = 1 << 14;
 /// The shares of the two shortcuts.
 const BEST_FIRST_SHARE: f64 = 0.25;
 const RELAXED_SHARE: f64 = 0.1;
-/// A turn in which the best-first search gets further counts this many times less. The sweeps need most of the
-/// transitions that it computes then, and find them cached.
-const PROGRESS_DISCOUNT: u64 = 4;
+/// The part of its work that the best-first search is refunded once that work has brought it further. The
+/// sweeps need many of the transitions that it has computed, and find them cached.
+const REFUND: f64 = 0.75;
 /// A shortcut counts as at most this many times as far as the exact sweep, which so keeps getting turns.
 const MAX_LEAD: f64 = 40.0;
 
@@ -96,7 +96,8 @@ impl<'t> Member<'t> {
     }
 }
 
-/// Returns a sweep whose bit sets have enough 64-bit words, or `None` if too many operations are open at once.
+/// Returns a sweep whose bit sets have enough 64-bit words, or `None` if too many operations are open at
+/// once.
 pub fn start_sweep<'t>(
     timeline: &'t Timeline,
     initial: u32,
@@ -148,24 +149,25 @@ fn take_turns(
     let relaxed_timeline = timeline.relax();
     let mut relaxed = start_sweep(&relaxed_timeline, initial, true).map(Member::new);
     // Without an exact sweep, the shortcuts take turns as if it did a turn in each round.
-    let mut round = 0.0;
+    let (mut round, mut refund) = (0.0, 0.0);
     loop {
         round += 1.0;
-        let has_turn = |member: &Member, share: f64| {
+        let has_turn = |member: &Member, share: f64, refund: f64| {
             let exact_work = exact.as_ref().map_or(round * TURN as f64, |exact| exact.extrapolate(member));
-            member.work as f64 <= share * exact_work
+            member.work as f64 - refund <= share * exact_work
         };
-        if let Some(member) = best_first.as_mut().filter(|member| has_turn(member, BEST_FIRST_SHARE)) {
-            let (work, events) = (member.work, member.search.processed_events());
+        if let Some(member) = best_first.as_mut().filter(|member| has_turn(member, BEST_FIRST_SHARE, refund))
+        {
+            let events = member.search.processed_events();
             match member.extend(oracle, progress)? {
                 Status::Running if member.search.processed_events() > events => {
-                    member.work = work + (member.work - work) / PROGRESS_DISCOUNT;
+                    refund = REFUND * member.work as f64;
                 }
                 Status::Running => {}
                 Status::GivenUp => best_first = None,
                 verdict => return Ok(verdict),
             }
-        } else if let Some(member) = relaxed.as_mut().filter(|member| has_turn(member, RELAXED_SHARE)) {
+        } else if let Some(member) = relaxed.as_mut().filter(|member| has_turn(member, RELAXED_SHARE, 0.0)) {
             match member.take_turn(oracle) {
                 Ok(Status::Running) => {}
                 Ok(Status::Stuck(row)) => return Ok(Status::Stuck(row)),

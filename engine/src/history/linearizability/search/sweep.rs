@@ -29,7 +29,8 @@
 //! * A configuration is dropped if another can do all that it can (see `configurations`).
 //!
 //! The relaxed sweep also joins configurations, so that their number no longer grows with the subsets of
-//! optional operations and of blind writes. If it is left without a configuration, the exact sweep would be too.
+//! optional operations and of blind writes. If it is left without a configuration, the exact sweep would be
+//! too.
 
 use super::configurations::{Configuration, Configurations, OpenSlots};
 use super::oracle::{SearchStop, StepOracle};
@@ -346,8 +347,8 @@ impl<'t, const W: usize> Sweep<'t, W> {
         oracle.tick(self.open_updates.len() / 2)
     }
 
-    /// Returns whether an open operation *observes* a state: it is enabled there, is not linearized yet, and is
-    /// not a blind write. A blind write is linearized before its completion only if its state is observed.
+    /// Returns whether an open operation *observes* a state: it is enabled there, is not linearized yet, and
+    /// is not a blind write. A blind write is linearized before its completion only if its state is observed.
     ///
     /// Suppose that write(1) and write(2) are open, and that write(2) completes. If an open read returns 1,
     /// the successor by write(1) is kept. Otherwise only another blind write could follow write(1).

@@ -11,9 +11,9 @@
 //! branch 2  enqueue(b)  enqueue(a)  enqueue(c)  dequeue() -> b      the new path
 //! ```
 //!
-//! The less likely a move is, the more it costs, as in the stack algorithm of sequential decoding (Zigangirov, Jelinek).
-//! After a deviation, following the path's order again is free, as in limited discrepancy search (Harvey and
-//! Ginsberg). So a mistake that shows only much later is repaired without trying all orders in between.
+//! The less likely a move is, the more it costs, as in sequential decoding. After a deviation, following the
+//! path's order again is free, as in limited discrepancy search. So a mistake that shows only much later is
+//! repaired without trying all orders in between.
 //!
 //! The search may miss a linearization, so it never shows a violation. One that it finds is validated.
 //!
@@ -214,12 +214,35 @@ impl<'t> BestFirst<'t> {
         let moves = Moves::new(&self.schedule, &self.path, &self.tree, id);
         let (start, first_pending) = (self.moves.len(), moves.first_pending());
         let cursor = moves.list(&mut self.moves);
+        self.favour_observer(id, start, oracle)?;
         self.moves[start..].sort_by(|first, second| first.cost.total_cmp(&second.cost));
         let node = &mut self.tree.nodes[id as usize];
         (node.cursor, node.moves) = (cursor, start as u32..self.moves.len() as u32);
         oracle.tick(2 * node.open.len())?;
         self.queue_pending(id, first_pending, oracle)?;
         self.queue_move(id);
+        Ok(())
+    }
+
+    /// An operation whose result fits and that changes nothing is probably read-only, although the
+    /// specification does not declare that. If the node's moves from `start` on have one, the others cost
+    /// more.
+    fn favour_observer(&mut self, id: u32, start: usize, oracle: &mut StepOracle) -> Result<(), SearchStop> {
+        let state = self.tree.nodes[id as usize].position.state;
+        for index in start..self.moves.len() {
+            let item = self.moves[index].item;
+            let may_observe = self.schedule[item].information > 0.0 && !self.path.changes_state(item);
+            if !may_observe {
+                continue;
+            }
+            let entry = oracle.look_up(state, self.schedule[item].class)?;
+            if oracle.cache.states(&entry) == [state] {
+                self.tree.nodes[id as usize].cost += moves::DELAYED_OBSERVER;
+                self.moves[index].cost =
+                    -moves::DELAYED_OBSERVER - moves::compute_reward(item, &self.schedule, &self.path);
+                break;
+            }
+        }
         Ok(())
     }
 
@@ -236,6 +259,9 @@ impl<'t> BestFirst<'t> {
             if item.is_pending() && state == before {
                 continue;
             }
+            let parent = &mut self.tree.nodes[id as usize];
+            let is_first = !std::mem::replace(&mut parent.has_child, true);
+            let cost = if is_first { cost.min(parent.cost + moves::MAX_FIRST_CHILD) } else { cost };
             let mut node = self.tree.begin_child(id, next, state, cost, &self.schedule);
             self.linearize_reads(&mut node, oracle)?;
             if self.tree.open(&node).first().is_none_or(|&front| Some(front) > self.path.front()) {

@@ -1,7 +1,7 @@
 //! The moves of a node, and their costs.
 //!
-//! Costs are in bits: a move that costs one more is taken to be half as likely. An operation whose result fits
-//! earns its information back. The constants affect only the speed, and none of them by much.
+//! Costs are in bits: a move that costs one more is taken to be half as likely. An operation whose result
+//! fits earns its information back. The constants affect only the speed, and none of them by much.
 
 use super::path::Path;
 use super::schedule::{Item, NONE, Schedule};
@@ -9,11 +9,15 @@ use super::tree::{Node, Tree};
 
 /// The most that one result earns.
 const MAX_INFORMATION: f32 = 10.0;
+/// The most that a node's first child costs more than it. The moves that were likelier have been refused.
+pub const MAX_FIRST_CHILD: f32 = 2.0;
 
 // Where a branch begins.
 const DOUBT_PER_UPDATE: f32 = 0.6;
 const MAX_DOUBT: f32 = 1.2;
 const EVIDENCE_PER_STEP: f32 = 0.3;
+/// The cost of going back past twice the evidence.
+const BRANCH_SLOPE: f32 = 1.4;
 pub const MAX_UNCONFIRMED_STEPS: usize = 16;
 
 // While a branch follows the confirmed steps of the path.
@@ -31,6 +35,8 @@ const LATE_INVOCATION: f32 = 0.2;
 const OPTIONAL_UPDATE: f32 = 2.0;
 /// A blind write before its completion, which no open operation observes.
 pub const UNOBSERVED_WRITE: f32 = 4.0;
+/// A move other than that of an operation which seems to be read-only.
+pub const DELAYED_OBSERVER: f32 = 6.0;
 
 // Pending operations.
 const PENDING_UPDATE: f32 = 4.0;
@@ -55,7 +61,7 @@ pub fn measure_evidence(item: &Item) -> f32 {
 
 /// The cost grows only logarithmically, since a mistake can show arbitrarily late.
 pub fn compute_branch_cost(later_evidence: f32) -> f32 {
-    log2(1.0 + later_evidence)
+    BRANCH_SLOPE * log2(1.0 + later_evidence)
 }
 
 /// A result that the path explains too earns nothing.
@@ -147,8 +153,8 @@ impl<'a> Moves<'a> {
         cursor
     }
 
-    /// If each operation takes effect at a uniformly random time of its call, its likelihood of being the next
-    /// is inversely proportional to the time that it has left.
+    /// If each operation takes effect at a uniformly random time of its call, its likelihood of being the
+    /// next is inversely proportional to the time that it has left.
     fn compute_timing_cost(&self, item: &Item) -> f32 {
         let now = (self.node.position.last_invocation as f32 + self.front.returned as f32) / 2.0;
         let time_left = |item: &Item| item.returned as f32 - now + 1.0;

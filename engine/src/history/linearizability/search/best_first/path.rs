@@ -1,5 +1,5 @@
-//! The path, and its *cut*: the point at which the next branch begins. During a repair, the cut moves from the
-//! end of the path to its start.
+//! The path, and its *cut*: the point at which the next branch begins. During a repair, the cut moves from
+//! the end of the path to its start.
 
 use super::moves;
 use super::schedule::{NONE, Schedule};
@@ -98,6 +98,12 @@ impl Path {
     /// Returns `NONE` if the path lacks the item.
     pub fn index_of(&self, item: u32) -> u32 {
         self.indices[item as usize]
+    }
+
+    /// Returns whether the item is on the path, and has an effect there.
+    pub fn changes_state(&self, item: u32) -> bool {
+        let index = self.index_of(item) as usize;
+        self.steps.get(index).is_some_and(|step| step.position.state != self.last_of(index).position.state)
     }
 
     fn last_of(&self, length: usize) -> &Step {

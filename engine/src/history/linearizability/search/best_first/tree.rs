@@ -9,7 +9,8 @@ use super::path::{Path, Position};
 use super::schedule::{NONE, Schedule};
 use crate::util::hashing::{FastMap, hash};
 
-/// The number of nodes that may differ only in the pending operations that they used. Further ones are dropped.
+/// The number of nodes that may differ only in the pending operations that they used. Further ones are
+/// dropped.
 const MAX_COMPARABLE_NODES: usize = 16;
 /// Clearing a hash table takes time in proportion to its capacity, so a larger one is replaced.
 const MAX_KEPT_CAPACITY: usize = 256;
@@ -33,6 +34,7 @@ pub struct Node {
     pub streak: u16,
     /// In `BestFirst::moves`: the moves that are not made yet.
     pub moves: Range<u32>,
+    pub has_child: bool,
     /// The latest node of the branch whose item is pending, or `NONE`.
     last_pending: u32,
     /// The previous node with the same state and the same items done, apart from pending ones.
@@ -89,6 +91,7 @@ impl Tree {
             cursor: base,
             streak: 0,
             moves: 0..0,
+            has_child: false,
             last_pending: NONE,
             comparable: NONE,
         }
@@ -119,6 +122,7 @@ impl Tree {
             position,
             cost,
             cursor: next.cursor,
+            has_child: false,
             streak: if next.is_next_step { parent.streak.saturating_add(1) } else { 0 },
             last_pending: if is_pending { self.nodes.len() as u32 } else { parent.last_pending },
             ..parent

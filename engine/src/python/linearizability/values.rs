@@ -1,4 +1,4 @@
-//! Compares and numbers the states of a specification, by type and value.
+//! Compares and numbers the states and calls of a specification, by type and value.
 //!
 //! `dscheck.specifications.equality.typed_key` defines which values are the same. Its keys copy the whole
 //! value, which costs more than most steps of a specification. So the built-in containers are walked here,
@@ -16,7 +16,7 @@ type Object<'py> = Bound<'py, PyAny>;
 
 pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(have_same_key, module)?)?;
-    module.add_class::<StateNumbers>()
+    module.add_class::<ValueNumbers>()
 }
 
 /// Returns whether `==` and `hash` can be used on the value and one of the same type.
@@ -117,32 +117,32 @@ fn have_same_key(first: &Object, second: &Object, typed_key: &Object) -> PyResul
 }
 
 #[pyclass(module = "dscheck._engine")]
-pub struct StateNumbers {
+pub struct ValueNumbers {
     typed_key: Py<PyAny>,
-    states: Vec<Py<PyAny>>,
-    /// The number of each state, under its hash or, after a collision, under the next free key.
+    values: Vec<Py<PyAny>>,
+    /// The number of each value, under its hash or, after a collision, under the next free key.
     numbers: FastMap<u64, u32>,
 }
 
 #[pymethods]
-impl StateNumbers {
+impl ValueNumbers {
     #[new]
-    fn new(typed_key: Py<PyAny>) -> StateNumbers {
-        StateNumbers { typed_key, states: Vec::new(), numbers: FastMap::default() }
+    fn new(typed_key: Py<PyAny>) -> ValueNumbers {
+        ValueNumbers { typed_key, values: Vec::new(), numbers: FastMap::default() }
     }
 
-    fn intern(&mut self, state: &Object) -> PyResult<u32> {
-        let typed_key = self.typed_key.bind(state.py());
-        let mut key = compute_hash(state, typed_key, 0)?;
+    fn intern(&mut self, value: &Object) -> PyResult<u32> {
+        let typed_key = self.typed_key.bind(value.py());
+        let mut key = compute_hash(value, typed_key, 0)?;
         while let Some(&number) = self.numbers.get(&key) {
-            if is_same(state, self.states[number as usize].bind(state.py()), typed_key, 0)? {
+            if is_same(value, self.values[number as usize].bind(value.py()), typed_key, 0)? {
                 return Ok(number);
             }
             key = hash(key);
         }
-        let number = self.states.len() as u32;
+        let number = self.values.len() as u32;
         self.numbers.insert(key, number);
-        self.states.push(state.clone().unbind());
+        self.values.push(value.clone().unbind());
         Ok(number)
     }
 }
