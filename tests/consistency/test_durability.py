@@ -148,6 +148,7 @@ RACE = [W1, W2 | {"overlaps": True}, call("read", None, 2)]
 UNKNOWN = {"type": "info"}
 RACING_INCS = [INC, INC | {"overlaps": True}]
 CHAIN = [call("cas", [3, 4], **UNKNOWN), call("cas", [2, 3], **UNKNOWN)]
+HAS_W = final({"value": "w"}, "get", key="d/b")
 EXISTS = final({"exists": True}, "get", key="d/b")
 PAY = call("pay", [0, 5], 7)
 
@@ -235,6 +236,18 @@ PAY = call("pay", [0, 5], 7)
         ("lost", "cas-register", "durable", [W1, call("cas", [1, 3], **UNKNOWN), W2, KILL, final(3)]),
         ("kept", "cas-register", "durable", [W1, *CHAIN, W2, KILL, final(4)]),
         ("lost", "register", "durable", [W1, W2, KILL, final(1), W1 | UNKNOWN]),
+        *(
+            (
+                expected,
+                "versioned-kv",
+                "durable",
+                [PUT, call("cas", terms, key="d/b", **UNKNOWN), KILL, HAS_W],
+            )
+            for expected, terms in [
+                ("kept", {"if_value": "v", "value": "w"}),
+                ("lost", {"if_absent": True, "value": "w"}),
+            ]
+        ),
         # a call without a value still shows whether its key exists
         ("lost", "versioned-kv", "durable", [PUT | {"argument": {}}, KILL, listing()]),
         ("lost", "versioned-kv", "durable", [PUT, call("delete", None, True, key="d/b"), KILL, EXISTS]),

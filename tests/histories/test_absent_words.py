@@ -109,6 +109,14 @@ def test_a_declaration_without_effect_gets_a_warning(calls, meaning, reason, tmp
     assert reason in " ".join(str(verify(save(tmp_path, calls), outcomes={"nil": meaning})).split())
 
 
+def test_a_pattern_for_statuses_warns_of_no_value(tmp_path):
+    path = tmp_path / "calls.csv"
+    path.write_text(
+        "client,op,value,status,start,end\n1,write,5a,200,1,2\n1,read,5a,200,3,4\n1,write,b,503,5,6\n"
+    )
+    assert verify(path, outcomes="200=ok,5*=unknown", strict=True).verdict is Verdict.HOLDS
+
+
 def test_a_declared_number_is_nil_unless_it_may_be_a_sum(tmp_path):
     assert verify(save(tmp_path, list_calls(-1)), outcomes="-1=absent").verdict is Verdict.HOLDS
     path = save(tmp_path, [Call("poll", None, -1), Call("add", 4), Call("poll", None, 4)])

@@ -46,7 +46,9 @@ def test_the_work_is_linear_in_the_length_and_the_same_with_a_warm_cache():
     spec, steps = by_name("cas-register"), []
     for length in (500, 5000, 500):
         random = Random(2)
-        history = record_concurrently(run_sequentially(spec, call_register, length, random), 10, random, info=0.05)
+        history = record_concurrently(
+            run_sequentially(spec, call_register, length, random), 10, random, info=0.05
+        )
         steps.append(check(history, spec)[0].measures["steps"])
     assert steps[1] < 12 * steps[0]
     assert steps[2] == steps[0]

@@ -154,7 +154,13 @@ class Exchange:
     def check(self, *consistency: str, seconds: float | None = None) -> RunCheck:
         history, outcomes = self.clients.recorder.to_bytes(), count_outcomes(self.clients.recorder.lines)
         run = SimpleNamespace(
-            history=history, outcomes=outcomes, failure=None, limit=None, account=Account(), faults=()
+            history=history,
+            outcomes=outcomes,
+            failure=None,
+            limit=None,
+            account=Account(),
+            faults=(),
+            settings=self.factory.settings,
         )
         return check_run(cast("Run", run), self.factory, consistency, seconds)
 

@@ -45,7 +45,7 @@ def apply_declared_words(history: History, vocabulary: Vocabulary, *, is_own_typ
         return history
 
     def find_meaning(result: Any) -> str:
-        return vocabulary.lookup_outcome(str(result).lower().removeprefix(":"))
+        return vocabulary.lookup_outcome(_normalise(str(result)))
 
     # A declared number, such as the status 404, may also be a correct sum, or a result of a user's type.
     takes_numbers = not (is_own_type or adds_up_arguments(history))
@@ -57,7 +57,8 @@ def apply_declared_words(history: History, vocabulary: Vocabulary, *, is_own_typ
     remaining = _select(
         history,
         results[results >= ATOM],
-        lambda result: type(result) is str and find_meaning(result) not in ("", "ok"),
+        # A pattern such as `5*` is meant for statuses, and may match any number of values.
+        lambda result: type(result) is str and vocabulary.outcomes.get(_normalise(result), "ok") != "ok",
     )
     warnings = [
         f"{format_option('outcomes')} does not change the result {shorten_input(word)}, since "
@@ -77,6 +78,8 @@ def guess_absent_words(history: History) -> Alternative | None:
     Those are the usual words for nil and "not found", and any text if no text was written. A number is left
     to the option `initial`.
     """
+    if history.micro is None and not mark_calls(history, lambda function: function.may_find_nothing).any():
+        return None  # such as a generator of ids
     texts = _select_unwritten(history, lambda result: type(result) is str and len(result) <= _MAX_LENGTH)
     if not texts:
         return None
@@ -125,8 +128,12 @@ def adds_up_arguments(history: History) -> bool:
     return any(function.argument in _SUMMANDS for function in declared.values())
 
 
+def _normalise(text: str) -> str:
+    return text.strip().lower().removeprefix(":")
+
+
 def _means_nothing(text: str) -> bool:
-    word = text.strip().lower().removeprefix(":")
+    word = _normalise(text)
     return bool(_NULL.fullmatch(word)) or (is_not_found_error(word) and not word.isdigit())
 
 

@@ -387,7 +387,7 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
             cell.writes.append(Access(step.row, None, is_optional=True))
         elif result.get("succeeded", True) is True and "error" not in result:
             value = None if step.function == "delete" else argument.get("value", UNSEEN)
-            cell.writes.append(Access(step.row, value))
+            cell.writes.append(Access(step.row, value, shows=_list_expected(argument)))
         elif result.get("succeeded") == "unknown":
             raise _NotUnderstoodError
     keys = sorted(cells)
@@ -403,8 +403,17 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
         is_unseen = bool(final_values) and all(value is UNSEEN for value in final_values)
         if is_unseen or any(write.value is UNSEEN for write in cell.writes):  # only existence can be compared
             for accesses in (cell.reads, cell.writes):
-                accesses[:] = (one if one.value is None else one._replace(value=UNSEEN) for one in accesses)
+                accesses[:] = (
+                    one._replace(value=None if one.value is None else UNSEEN, shows=()) for one in accesses
+                )
         yield cell
+
+
+def _list_expected(argument: Mapping[str, Any]) -> tuple[Any, ...]:
+    """Return the value that a conditional write replaces, if its condition names that."""
+    if argument.get("if_absent"):
+        return (None,)
+    return (argument["if_value"],) if "if_value" in argument else ()
 
 
 def _get_value(entry: Mapping[str, Any]) -> Any:
