@@ -248,6 +248,13 @@ PAY = call("pay", [0, 5], 7)
                 ("lost", {"if_absent": True, "value": "w"}),
             ]
         ),
+        ("lost", "cas-register", "durable", [W1, call("cas", [1, 2]), call("cas", [1, 3]), KILL, final(3)]),
+        (
+            "kept",
+            "cas-register",
+            "durable",
+            [W1, call("cas", [1, 2]), W1, call("cas", [1, 3]), KILL, final(3)],
+        ),
         # a call without a value still shows whether its key exists
         ("lost", "versioned-kv", "durable", [PUT | {"argument": {}}, KILL, listing()]),
         ("lost", "versioned-kv", "durable", [PUT, call("delete", None, True, key="d/b"), KILL, EXISTS]),
@@ -265,6 +272,7 @@ PAY = call("pay", [0, 5], 7)
         # a value that no loss explains shows neither that a write was kept, nor that it was lost
         ("doubt", "register", "durable", [W1, KILL, final(7)]),
         ("doubt", "counter", "durable", [INC, KILL, final(2)]),
+        ("doubt", "counter", "durable", [call("add", -5), KILL, final(95)]),
         ("doubt", "bank", "durable", [transfer(1), KILL, final({"a": 8, "b": 12})]),
         # what a level forbids
         ("lost", "counter", "serializable", [*RACING_INCS, KILL, final(1)]),

@@ -188,3 +188,35 @@ def test_linearizability_does_not_apply() -> None:
 def test_an_ack_does_not_make_other_functions_a_queue(calls: str) -> None:
     with pytest.raises(DscheckError, match="no data type is recognised"):
         verify(build(calls))
+
+
+@pytest.mark.parametrize(
+    ("calls", "verdict"),
+    [
+        ("enqueue:a enqueue:b dequeue:b ack:b dequeue:? ack:a bob/dequeue:.", HOLDS),
+        ("enqueue:a enqueue:b dequeue:b ack:b dequeue:? bob/dequeue:.", VIOLATED),
+        ("enqueue:a enqueue:b dequeue:b ack:b dequeue:a crash: dequeue:.", VIOLATED),
+        ("enqueue:a enqueue:b dequeue:a dequeue:b nack:1 ack:2 dequeue:a ack:3 bob/dequeue:.", HOLDS),
+        ("enqueue:a enqueue:b dequeue:a dequeue:b nack:1 ack:2 dequeue:b ack:3 bob/dequeue:.", UNDECIDED),
+    ],
+)
+def test_a_drain_that_waited(calls, verdict):
+    assert verify(build(calls, whole_final_reads=True), consistency="at-least-once").verdict is verdict
+
+
+@pytest.mark.parametrize("argument", [["a", "b"], [1, 2], {"tag": 2, "multiple": True}])
+@pytest.mark.parametrize(
+    ("sent", "later", "level", "verdict"),
+    [
+        ("ab", None, "at-least-once", UNDECIDED),
+        ("abc", None, "at-least-once", VIOLATED),
+        ("ab", "a", "durable-acks", UNDECIDED),
+    ],
+)
+def test_a_batch_of_acks_decides_nothing(argument, sent, later, level, verdict):
+    builder = Builder(hints={"whole_final_reads": True})
+    calls = [*(("enqueue", one, None) for one in sent), ("dequeue", None, "a"), ("dequeue", None, "b")]
+    for function, value, result in [*calls, ("ack", argument, None)]:
+        builder.respond(builder.invoke("ann", function, value), result)
+    builder.respond(builder.invoke("bob", "dequeue", None, final=True), later)
+    assert verify(builder.build(), consistency=level).verdict is verdict

@@ -53,6 +53,8 @@ def check(history: History | str) -> str:
         ("d:subscribe=h d:commit=0 c:[a]", "violated"),
         ("c:subscribe=h c:[a]", "untested"),
         # other commits
+        ("c:[___d] c:[] c:commit c:subscribe=g c:committed=3", "holds"),  # it may store the last offset
+        ("p:e4 c:[___de] c:[] c:commit c:committed=3", "undecided"),
         ("c:commit=1 c:[_b]", "holds"),
         ("c:commit=1 c:[a]", "violated"),
         ("c:commit=1! c:[_b]", "violated"),
@@ -176,3 +178,13 @@ def test_shapes_of_offsets(tmp_path: Path, commit: Any, listed: Any, verdict: Ve
     assert result.verdict is verdict
     assert text in " ".join(str(result).split())
     assert verify(path).verdict is Verdict.HOLDS, "the level decides the verdict only on request"
+
+
+@pytest.mark.parametrize(("name", "verdict"), [("g", "violated"), ("h", "undecided")])
+def test_another_string_may_name_another_group(name, verdict):
+    builder = Builder()
+    calls = [("send", "a", 0), ("subscribe", "g", None), ("poll", None, [[0, "a"]]), ("commit", 1, None)]
+    for function, argument, result in [*calls, ("subscribe", name, None), calls[2]]:
+        key = None if function == "subscribe" else "t"
+        builder.respond(builder.invoke("c", function, argument, key=key), result)
+    assert check(builder.build()) == verdict

@@ -80,7 +80,7 @@ class GroupOffsets:
             self._add_commits()
 
     def list_observed_partitions(self) -> list[str]:
-        return [key for key, observations in self.observations.items() if observations and self.commits[key]]
+        return [key for key, observations in self.observations.items() if observations]
 
     @cached_property
     def records(self) -> OffsetIndex:
@@ -157,6 +157,28 @@ class GroupOffsets:
         is_unknown[[commit.row for commit in self.commits[key]]] = False
         rows = np.flatnonzero(is_unknown & (history.outcome != FAIL)).tolist()
         return [Commit(row, NO_OFFSET, bool(is_bare[row])) for row in rows]
+
+    def list_probable_commits(self, key: str) -> list[Commit]:
+        """Return the confirmed commits without an argument whose poll had no record of this partition.
+
+        Each stores the position that an earlier poll reached, unless a rebalance has taken the partition.
+        """
+        history, has_records = self._history, np.zeros(len(self._history), np.bool_)
+        has_records[[poll.row for poll in self._polled[key]]] = True
+        moves = self._consumers.find_latest(has_records | history.calls("assign", "seek", *RESTARTS))
+        return [
+            commit._replace(offset=self._reached[int(moves[commit.row])][key])
+            for commit in self.list_unknown_commits(key)
+            if commit.is_bare and history.outcome[commit.row] == OK
+            if moves[commit.row] >= 0 and has_records[moves[commit.row]]
+        ]
+
+    def may_have_switched(self, commit: int, observation: int) -> bool:
+        """Whether the process subscribed with another string in between, which may name another group."""
+        history = self._history
+        rows = self._consumers.find_latest(_mark_possible(history, "subscribe"))[[commit, observation]]
+        first, second = (history.values.value(int(code)) for code in history.argument[rows])
+        return bool(rows.min() >= 0) and isinstance(second, str) and first != second
 
     def repeats(self, commit: Commit, unknown: Commit) -> bool:
         """Whether `unknown` can only have stored the position of `commit`, or a later one of the group."""

@@ -22,9 +22,10 @@ import numpy as np
 
 from dscheck.common.account import Doubt
 from dscheck.common.formatting import format_times, plural
+from dscheck.consistency.definitions.auxiliary_functions import select_acks
 from dscheck.consistency.deliveries.accounting import Accounting
 from dscheck.consistency.deliveries.queue_calls import QueueCalls
-from dscheck.consistency.deliveries.settlements import Windows
+from dscheck.consistency.deliveries.settlements import Windows, may_be_tags, number_sessions
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
 from dscheck.consistency.level_result import Finding
 from dscheck.consistency.operation_formatting import cite
@@ -77,7 +78,24 @@ class _LossFinder:
         calls = self._calls
         puts = calls.puts[self._history.outcome[calls.puts] == OK]
         others = calls.deliveries[calls.count(puts)[calls.element[calls.deliveries]] == 0]
+        puts = puts[~self._mark_acked_unseen(puts)]
         return np.concatenate([puts, others[np.unique(calls.element[others], return_index=True)[1]]])
+
+    def _mark_acked_unseen(self, puts: Codes) -> Rows:
+        """Return the puts whose message an ack names, after a take that timed out must have delivered it."""
+        calls, history = self._calls, self._history
+        if self._windows is None or not len(self._timeouts) or may_be_tags(calls):
+            return np.zeros(len(puts), np.bool_)
+        is_ack = history.calls(*select_acks(history.functions)) & (history.outcome == OK)
+        acks = np.flatnonzero(is_ack & (history.returned > history.invoked[self._timeouts].min()))
+        acks = acks[np.isin(history.process[acks], history.process[self._timeouts])]
+        elements = number_groups(history.key, calls.value)
+        is_single = calls.count(calls.puts) == 1
+        is_unseen = (is_single & (calls.count(calls.deliveries) == 0))[calls.element[puts]]
+        # An integer may be a tag that equals an element by chance, unless every ack names an element.
+        names_elements = np.isin(elements[is_ack], elements[calls.puts]).all()
+        is_acked: Rows = is_unseen & np.isin(elements[puts], elements[acks]) & names_elements
+        return is_acked
 
     # Drains
 
@@ -170,7 +188,8 @@ class _LossFinder:
         elements = np.maximum(calls.element[rows], 0)
         is_repeated = calls.count(calls.puts)[elements] > 1
         has_ended = ~is_repeated & calls.mark_before(rows, calls.last_delivery[elements])
-        is_in_drain = calls.is_final[rows] | (history.process[rows] == history.process[self._drain[rows]])
+        sessions = number_sessions(history)
+        is_in_drain = calls.is_final[rows] | (sessions[rows] == sessions[self._drain[rows]])
         has_ended |= self._mark_whole(rows) & ~is_in_drain
         may_be_held = is_delivery & ~has_ended
         stays_open = (~is_delivery & ~is_returned & ~windows.is_ack) + np.where(

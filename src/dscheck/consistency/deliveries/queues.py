@@ -19,7 +19,7 @@ messages satisfies it.
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import cached_property, partial
+from functools import cached_property
 from typing import Final
 
 import numpy as np
@@ -30,7 +30,13 @@ from dscheck.consistency.definitions.auxiliary_functions import select_acks
 from dscheck.consistency.deliveries.queue_calls import QueueCalls
 from dscheck.consistency.deliveries.queue_losses import Losses, find_losses
 from dscheck.consistency.deliveries.redeliveries import find_forgotten_acks
-from dscheck.consistency.deliveries.settlements import Windows, find_windows, may_be_tags
+from dscheck.consistency.deliveries.settlements import (
+    Windows,
+    find_unreadable,
+    find_windows,
+    may_be_tags,
+    replace_tags,
+)
 from dscheck.consistency.level_result import Finding
 from dscheck.consistency.operation_formatting import cite, explain_look_alike
 from dscheck.histories.history import OK, History
@@ -42,7 +48,7 @@ DUPLICATE: Final = "duplicate"
 class QueueChecker:
     def __init__(self, history: History, put: str, take: str, *, is_drained: bool) -> None:
         """`put` and `take` are names of functions. With `is_drained`, whatever is left was lost."""
-        self.put, self._is_drained = put, is_drained
+        self.put, self._take, self._is_drained = put, take, is_drained
         self._calls = QueueCalls(history, put, take)
         self.is_vacuous = not len(self._calls.deliveries)
 
@@ -62,12 +68,39 @@ class QueueChecker:
     def _find_losses(self, windows: Windows | None) -> Losses:
         return find_losses(self._calls, windows, is_drained=self._is_drained)
 
-    def _confirm(self, finding: Finding, check: Callable[[Windows], Finding]) -> Finding:
-        """Keep a violation only if it remains where arguments that look like delivery tags are such."""
+    @cached_property
+    def _unreadable(self) -> Finding | None:
+        """The finding of a check that depends on a settlement which is not understood."""
+        if (row := find_unreadable(self._calls)) is None:
+            return None
+        return Finding(
+            inconclusive=f"{cite(self._calls.history, row)} may settle several deliveries, or discard its "
+            "message: record one ack for each message that is done with, and one nack for each that returns"
+        )
+
+    @cached_property
+    def _counted_calls(self) -> QueueCalls | None:
+        """The calls with elements in place of tags that count deliveries, if the tags leave a choice."""
+        calls, windows = self._calls, self._windows
+        has_choice = len(calls.surplus) and windows.mark_mixed(calls.element[windows.row]).any()
+        if not has_choice or not may_be_tags(calls) or calls.history.metadata.initial:
+            return None
+        return QueueCalls(replace_tags(calls), self.put, self._take)
+
+    def _confirm(self, finding: Finding, check: Callable[[QueueCalls, Windows], Finding]) -> Finding:
+        """Keep a verdict only if it remains where arguments that look like delivery tags are such."""
         calls = self._calls
-        if not finding.anomalies or not may_be_tags(calls):
+        if not calls.has_acks or finding.inconclusive:
             return finding
-        if check(find_windows(calls, reads_tags=True)).anomalies:
+        if not finding.anomalies:
+            counted = self._counted_calls
+            if counted is None or not (anomalies := check(counted, find_windows(counted)).anomalies):
+                return finding
+            return Finding(
+                inconclusive="if the tag n is a consumer's nth delivery, as in AMQP, then "
+                f"{anomalies[0].witness.sentence}: record the element as the argument of each ack and nack"
+            )
+        if not may_be_tags(calls) or check(calls, find_windows(calls, reads_tags=True)).anomalies:
             return finding
         return Finding(
             inconclusive="it is violated if the arguments of the acks are elements, but they may be delivery "
@@ -75,7 +108,14 @@ class QueueChecker:
         )
 
     def find_lost(self) -> Finding:
-        return self._confirm(self._losses.finding, lambda windows: self._find_losses(windows).finding)
+        finding = self._losses.finding
+        if (finding.anomalies or self._losses.doubts) and self._unreadable is not None:
+            # A message that was never delivered is lost whatever the settlements mean.
+            undelivered = self._find_losses(None).finding
+            return undelivered if undelivered.anomalies else self._unreadable
+        return self._confirm(
+            finding, lambda calls, windows: find_losses(calls, windows, is_drained=self._is_drained).finding
+        )
 
     def list_doubts(self) -> tuple[Doubt, ...]:
         """Return why a message may be lost although `find_lost` finds none."""
@@ -85,8 +125,9 @@ class QueueChecker:
         return self._losses.warnings
 
     def find_forgotten_acks(self) -> Finding:
-        check = partial(find_forgotten_acks, self._calls)
-        return self._confirm(check(self._windows), check)
+        if len(self._calls.surplus) and self._unreadable is not None:
+            return self._unreadable
+        return self._confirm(find_forgotten_acks(self._calls, self._windows), find_forgotten_acks)
 
     def explain_untested(self, level: str) -> str:
         """Return why `durable-acks` cannot be violated; empty if it can."""

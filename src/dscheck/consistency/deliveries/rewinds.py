@@ -32,6 +32,7 @@ _GROUP_REMEDY: Final = (
     'give each subscribe an argument such as {"group": "billing"}, or add the hint one_group'
 )
 _SHAPE_REMEDY: Final = "record an offset and the key of its partition, or a map from partitions to offsets"
+_OFFSET_REMEDY: Final = "record the offsets of commits"
 _POSITION_REMEDY: Final = "record a call of committed whenever a member gets a partition"
 
 
@@ -144,13 +145,25 @@ class _Partition:
                 self._doubt(
                     seen, last, f"it may have got that position before the commit: {_POSITION_REMEDY}"
                 )
+        elif commit := self._find_probable(seen):
+            self._doubt(seen, commit, f"a rebalance may have preceded the commit: {_OFFSET_REMEDY}")
+
+    def _find_probable(self, seen: Observation) -> Commit | None:
+        """Return a commit that the observation is behind, if that commit included this partition."""
+        commit = self._probable.find_last(self._invoked[seen.since])
+        if not commit or self._guess_scope(seen).group not in (None, self._groups[commit.row]):
+            return None
+        return commit if _is_behind(seen, commit) and not any(self._list_explanations(seen, commit)) else None
 
     def _report(self, seen: Observation, commit: Commit) -> None:
         """Report a rewind that no commit of a known offset explains, unless one of an unknown offset may."""
+        if self._groups[seen.row] == UNNAMED and self._offsets.may_have_switched(commit.row, seen.row):
+            self._doubt(seen, commit, f"it may have changed its group: {_GROUP_REMEDY}")
+            return
         for other in self._list_later(self._unknown, seen, commit):
             if not self._offsets.repeats(commit, other):
                 call = cite(self._history, other.row)
-                self._doubt(seen, commit, f"{call} may have committed less: record the offsets of commits")
+                self._doubt(seen, commit, f"{call} may have committed less: {_OFFSET_REMEDY}")
                 return
         records = self._locate(commit), self._locate(seen)
         self.violations.append(Occurrence("forgotten-commit", self._describe(seen, commit), records))
@@ -244,6 +257,10 @@ class _Partition:
     @cached_property
     def _unknown(self) -> _Timeline:
         return _Timeline(self._offsets.list_unknown_commits(self._key), self._returned)
+
+    @cached_property
+    def _probable(self) -> _Timeline:
+        return _Timeline(self._offsets.list_probable_commits(self._key), self._returned)
 
     def _locate(self, call: Commit | Observation) -> LogRecord:
         return LogRecord(call.row, self._key, call.offset, value=0, position=0)

@@ -14,6 +14,7 @@ So a is acknowledged. Either b or c is returned, and one of b, c and d is still 
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
@@ -22,7 +23,7 @@ from dscheck.consistency.definitions.auxiliary_functions import select_acks, sel
 from dscheck.consistency.deliveries.queue_calls import QueueCalls
 from dscheck.consistency.groups import Rows, has_repeats, number_groups, reduce_groups, running_max_by_group
 from dscheck.histories.history import FAIL, INFO, OK, History
-from dscheck.histories.values import COMPOUND, NIL, Codes
+from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 
 
 class Windows(NamedTuple):
@@ -109,7 +110,44 @@ def may_be_tags(calls: QueueCalls) -> bool:
     return bool(is_counted) and not has_repeats(number_groups(processes, tags))
 
 
-def _number_sessions(history: History) -> Codes:
+def replace_tags(calls: QueueCalls) -> History:
+    """Read the tag n as the nth delivery of its session, and replace it by the element of that delivery.
+
+    A take that timed out may have used up a tag, so the later deliveries of its session are not counted.
+    """
+    history = calls.history
+    sessions, argument = number_sessions(history).tolist(), history.argument.copy()
+    delivered, uncounted = defaultdict[int, list[int]](list), set[int]()
+    is_settlement = history.calls(*select_settlements(history.functions))
+    for row in np.union1d(calls.takes, np.flatnonzero(is_settlement)).tolist():
+        elements = delivered[sessions[row]]
+        if is_settlement[row]:
+            if 1 <= argument[row] <= len(elements):
+                argument[row] = elements[argument[row] - 1]
+        elif history.outcome[row] == INFO:
+            uncounted.add(sessions[row])
+        elif history.result[row] != NIL and sessions[row] not in uncounted:
+            elements.append(int(history.result[row]))
+    return replace(history, argument=argument)
+
+
+def find_unreadable(calls: QueueCalls) -> int | None:
+    """Return the row of a settlement that may apply to several deliveries, or may discard its message."""
+    history = calls.history
+    rows = np.flatnonzero(history.calls(*select_settlements(history.functions)) & (history.outcome != FAIL))
+    arguments = history.argument[rows]
+    is_compound = (arguments >= COMPOUND) & (arguments < ATOM)
+    for row in rows[is_compound & ~np.isin(arguments, calls.value[calls.element >= 0])].tolist():
+        argument = history.values.value(int(history.argument[row]))
+        if isinstance(argument, dict):
+            if argument.get("multiple") or argument.get("requeue") in (False, 0):
+                return int(row)
+        elif len(argument) > 1:
+            return int(row)
+    return None
+
+
+def number_sessions(history: History) -> Codes:
     """Return the process of each row; but after a call of `crash`, a process counts as a new one."""
     if "crash" not in history.functions:
         return history.process
@@ -128,7 +166,7 @@ class _Matcher:
         is_used[calls.deliveries] = True
         self._rows = rows = np.flatnonzero(is_used)
         self._is_delivery = calls.element[rows] >= 0
-        self._process, self._value = _number_sessions(history)[rows], calls.value[rows]
+        self._process, self._value = number_sessions(history)[rows], calls.value[rows]
         self._outcome = history.outcome[rows]
         self._is_settlement = ~self._is_delivery & (self._outcome != FAIL)
         self._is_ack = history.calls(*select_acks(history.functions))[rows] & self._is_settlement

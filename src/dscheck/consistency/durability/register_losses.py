@@ -98,6 +98,8 @@ class RegisterLosses:
             others = (sources[_identify(read.value)].row, confirming)
             loss = self._describe(cell, read, write, others, is_everywhere)
             return loss._replace(may_be_reordered=may_be_reordered)
+        if not self._promise.permits_reordering and (pair := _find_double_cas(cell, required, writers)):
+            return self._describe_double_cas(cell, *pair)
         for read in reads:
             if read.value is not UNSEEN and _identify(read.value) not in sources:
                 return self._describe_unwritten(cell, read)
@@ -109,6 +111,14 @@ class RegisterLosses:
         loss = self._describe(cell, permitted[0], permitted[1], (), is_everywhere=False)
         permission = self._promise.qualify("the earlier write may have won")
         return loss._replace(sentence=f"{loss.sentence}; {permission}", cause=Cause.PERMITTED)
+
+    def _describe_double_cas(self, cell: Cell, first: Access, second: Access) -> Loss:
+        earlier, later = (format_transaction(self._timeline.history, one.row) for one in (first, second))
+        sentence = (
+            f"{earlier} and {later} both replaced {format_value(first.shows[0])} in "
+            f"{format_key(cell.key, 'the register')}, which was stored only once, so one of them was lost"
+        )
+        return Loss(cell.key, (first.row, second.row), sentence, is_everywhere=True)
 
     def _describe_unwritten(self, cell: Cell, read: Access) -> Loss:
         if cell.element:
@@ -345,6 +355,21 @@ def _find_replacing_cas(
         return None
     replacing = (write for write in required if write.shows and _is_same(write.shows[0], value))
     return next((write for write in replacing if not _is_same(write.value, value)), None)
+
+
+def _find_double_cas(
+    cell: Cell, required: Sequence[Access], writers: Mapping[Hashable, list[int]]
+) -> tuple[Access, Access] | None:
+    """Return two acknowledged calls of `cas` that replaced a value which was stored only once."""
+    replacing: dict[Hashable, Access] = {}
+    for write in required:
+        if write.shows and not _is_same(write.shows[0], write.value):
+            value = _identify(write.shows[0])
+            is_single = len(writers.get(value, ())) + (value == _identify(cell.initial)) == 1
+            if is_single and value in replacing:
+                return replacing[value], write
+            replacing[value] = write
+    return None
 
 
 def _group_writers(cell: Cell) -> dict[Hashable, list[int]]:

@@ -19,6 +19,7 @@ from itertools import accumulate, islice
 from typing import Final
 
 from dscheck.common.formatting import plural
+from dscheck.common.option_names import format_option
 from dscheck.consistency.durability.cells import Access, Cell
 from dscheck.consistency.durability.lost_updates import Update, build_total_test
 from dscheck.consistency.durability.promise import Promise
@@ -31,6 +32,7 @@ _MAX_WITNESS_UPDATES: Final = 6
 _MAX_UPDATES_REPLAYED: Final = 20_000
 """The work allowed for comparing the choices of updates with the values that updates returned."""
 LOST_OR_EXTRA: Final = "an update was lost, unless one was applied twice or although it failed"
+_NO_LOSS: Final = "no loss of updates gives that value either"
 _CHECKED_ALONE: Final = (
     "the check for lost writes took each account alone, since too many transfers are indeterminate"
 )
@@ -98,6 +100,11 @@ class SumCheck:
             if promise.permits_lost_updates:
                 reason += f"; the lost updates that {promise.name} permits cannot explain that"
         amounts = [write.value for write in self.cell.writes]
+        history = self._timeline.history
+        is_beyond_start = all(amount * (value - self.cell.initial) <= 0 for amount in amounts)
+        may_start_elsewhere = history.metadata.initial is None and not self.cell.element
+        if may_start_elsewhere and is_beyond_start and value != self.cell.initial:
+            return Cause.UNKNOWN, f"{reason}; {_NO_LOSS}{_describe_start()}"
         # A value that lies against the direction of all updates is too short, whatever made it so.
         if all(amount * (value - self.expected) <= 0 for amount in amounts):
             return Cause.MISSING, reason
@@ -105,7 +112,7 @@ class SumCheck:
             return Cause.MISSING, f"{reason}; {LOST_OR_EXTRA}"
         if self.cell.element:  # further copies are no loss, and a string may contain a text by chance
             return None
-        return Cause.UNKNOWN, f"{reason}; no loss of updates gives that value either"
+        return Cause.UNKNOWN, f"{reason}; {_NO_LOSS}" + (_describe_start() if may_start_elsewhere else "")
 
     def _has_choice(self, total: int) -> bool:
         """Whether some of the optional updates add up to `total`."""
@@ -201,6 +208,10 @@ class SumCheck:
                 if not all(possible.has(value - self.cell.initial) for value in write.shows):
                     return write
         return None
+
+
+def _describe_start() -> str:
+    return f" (if it did not start at 0, use {format_option('initial', 'VALUE')})"
 
 
 def find_joint_loss(timeline: Timeline, accounts: Sequence[SumCheck]) -> Loss | None:

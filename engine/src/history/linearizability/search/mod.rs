@@ -11,6 +11,7 @@
 //! * `prefix`: explains a violation.
 //! * `sequential_consistency`: a depth-first search of all objects together.
 //! * `oracle`: looks up a transition of the specification in `step_cache`, or else calls Python.
+//! * `tests`: compares each search with brute force.
 //!
 //! Terms:
 //!
