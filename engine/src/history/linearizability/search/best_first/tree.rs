@@ -9,9 +9,9 @@ use super::path::{Path, Position};
 use super::schedule::{NONE, Schedule};
 use crate::util::hashing::{FastMap, hash};
 
-/// The number of nodes that may differ only in the pending operations that they used. Further ones are
-/// dropped.
-const MAX_COMPARABLE_NODES: usize = 16;
+/// A node is dropped if this many comparable ones have used no more pending operations, although other ones.
+/// Each of them can follow the whole rest of the path, and the difference seldom matters.
+const MAX_RIVALS: usize = 2;
 /// Clearing a hash table takes time in proportion to its capacity, so a larger one is replaced.
 const MAX_KEPT_CAPACITY: usize = 256;
 
@@ -145,12 +145,13 @@ impl Tree {
         node.comparable = self.latest.get(&key).copied().unwrap_or(NONE);
         self.nodes.push(node);
         let node = &self.nodes[id as usize];
-        let is_redundant =
-            std::iter::successors(self.get(node.comparable), |other| self.get(other.comparable))
-                .enumerate()
-                .any(|(count, other)| {
-                    count == MAX_COMPARABLE_NODES - 1 || self.dominates(other, node, schedule, path)
-                });
+        let others = std::iter::successors(self.get(node.comparable), |other| self.get(other.comparable));
+        let count_used = |node: &Node| path.count_pending(node.base) + self.iter_pending(node).count();
+        let used = count_used(node);
+        let rivals = others.filter(|other| count_used(other) <= used);
+        let is_redundant = rivals
+            .enumerate()
+            .any(|(count, other)| count + 1 == MAX_RIVALS || self.dominates(other, node, schedule, path));
         if is_redundant {
             self.items.truncate(node.reads.start as usize);
             self.nodes.pop();
