@@ -71,7 +71,7 @@ class TransitionTable:
         self._is_built_in = type(specification) in SPECIFICATIONS.values()
         """The declared effects of built-in specifications are trusted; those of others are checked."""
         self._may_be_none = specification.none_is_a_state
-        self._states: list[Hashable] = []
+        self._states: dict[int, Hashable] = {}
         self._state_numbers = ValueNumbers(typed_key)
         self._call_numbers = ValueNumbers(typed_key)
         self._calls: dict[int, tuple[Call, int]] = {}
@@ -118,8 +118,7 @@ class TransitionTable:
                 f"{self._name}: the state {shorten(repr(state), 200)} is not hashable; use tuples and "
                 "frozensets"
             ) from error
-        if number == len(self._states):
-            self._states.append(state)
+        self._states.setdefault(number, state)
         return number
 
     def encode_calls(
