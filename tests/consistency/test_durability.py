@@ -12,7 +12,7 @@ import pytest
 
 from consistency.simulated_store import DATA_TYPES, compare
 from dscheck import Verdict, read, verify
-from dscheck.consistency.durability import lost_updates
+from dscheck.consistency.durability import lost_updates, sum_losses
 from dscheck.consistency.durability.check import Durability, check_durability, include_durability
 from dscheck.consistency.durability.subset_sums import Sums
 from dscheck.consistency.interpretation.passes import interpret
@@ -577,3 +577,53 @@ def test_a_lost_write_is_the_evidence_against_linearizability(tmp_path: Path) ->
     assert headline.endswith("is not linearizable")
     assert "final read" in evidence
     assert str(result).count("  line 2 ") == 1
+
+
+def put(value: str, version: int | None = None, **conditions: Any) -> dict[str, Any]:
+    return call("put", {"value": value, **conditions}, {"version": version}, key="d/b")
+
+
+def put_unknown(value: str, **conditions: Any) -> dict[str, Any]:
+    return put(value, **conditions) | UNKNOWN | {"result": None}
+
+
+DELETE = call("delete", None, True, key="d/b")
+IS_ABSENT = final(None, "get", key="d/b")
+
+
+@pytest.mark.parametrize(
+    ("expected", "story"),
+    [
+        ("lost", [put("u", 1), put_unknown("w", if_version=1), put("v", 2), KILL, HAS_W]),
+        ("kept", [put("u", 1), put_unknown("w", if_version=2), put("v", 2), KILL, HAS_W]),
+        ("kept", [put("u", 1), put("v", 2, if_version=1), put_unknown("w", if_version=2), KILL, HAS_W]),
+        ("lost", [put("u", 1), put("v", 2), put_unknown("w", if_version=1, if_value="v"), KILL, HAS_W]),
+        ("lost", [put("u", 1), put_unknown("w", if_version=0), KILL, HAS_W]),
+        ("kept", [put("u", 1), DELETE, put_unknown("w", if_version=0), KILL, HAS_W]),
+        # a write that returned no version may have got any, but a store rarely uses one again
+        ("kept", [put("u", 1), put("v"), put_unknown("w", if_version=7), KILL, HAS_W]),
+        ("kept", [put("u", 1), put("u"), put_unknown("w", if_version=1), KILL, HAS_W]),
+        ("doubt", [put("u", 1), put("v"), put_unknown("w", if_version=1), KILL, HAS_W]),
+        ("kept", [put("u", 1), put_unknown("w", if_version=2), put_unknown("v", if_version=1), KILL, HAS_W]),
+        ("lost", [put("u", 1), put_unknown("w", if_present=True), DELETE, KILL, HAS_W]),
+        ("kept", [put("u", 1), put_unknown("w", if_present=True), KILL, HAS_W]),
+        ("lost", [put("u", 1), call("delete", {"if_version": 7}, False, key="d/b"), KILL, IS_ABSENT]),
+    ],
+)
+def test_a_conditional_write_comes_last_only_if_its_condition_may_be_true(expected, story, tmp_path):
+    path = write_story(tmp_path, "versioned-kv", story, one_node=True)
+    assert summarize(check(path, "durable")) == expected
+    if expected != "doubt":
+        assert verify(path, consistency="linearizable").verdict is (
+            Verdict.VIOLATED if expected == "lost" else Verdict.HOLDS
+        )
+
+
+@pytest.mark.parametrize(("total", "expected"), [(21, "warning"), (22, "kept")])
+def test_results_that_were_not_compared_with_all_choices_cause_a_warning(
+    total, expected, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(sum_losses, "_MAX_UPDATES_REPLAYED", 1)
+    updates = [call("add", amount, **UNKNOWN) for amount in range(1, 8)]
+    story = [*updates, call("add_and_get", 1, 22), KILL, final(total)]
+    assert summarize(check(write_story(tmp_path, "counter", story), "durable")) == expected

@@ -220,3 +220,11 @@ def test_a_batch_of_acks_decides_nothing(argument, sent, later, level, verdict):
         builder.respond(builder.invoke("ann", function, value), result)
     builder.respond(builder.invoke("bob", "dequeue", None, final=True), later)
     assert verify(builder.build(), consistency=level).verdict is verdict
+
+
+@pytest.mark.parametrize(("again", "verdict"), [("a", HOLDS), ("b", UNDECIDED)])
+def test_tags_count_the_deliveries_of_initial_elements(again, verdict):
+    history = build(
+        f"dequeue:a dequeue:b nack:1 ack:2 dequeue:{again} ack:3 bob/dequeue:.", whole_final_reads=True
+    )
+    assert verify(history, consistency="at-least-once", initial=["a", "b"]).verdict is verdict

@@ -316,11 +316,13 @@ def _to_state(balances: Mapping[Any, Any]) -> tuple[tuple[Any, Number], ...]:
 
 
 def _matches_balances(reported: Mapping[Any, Any], state: tuple[tuple[Any, Number], ...]) -> bool:
-    for account, balance in reported.items():
-        index = _find_account(state, account)
-        if index is None or not matches_number(balance, state[index][1]):
+    if len(reported) != len(state):
+        return False
+    # Most reads that the search tries differ at once, so the types of the names are compared last.
+    for account, balance in state:
+        if account not in reported or not matches_number(reported[account], balance):
             return False
-    return len(reported) == len(state)
+    return {typed_key(account) for account in reported} == {typed_key(account) for account, _ in state}
 
 
 def _find_account(state: tuple[tuple[Any, Number], ...], account: Any) -> int | None:

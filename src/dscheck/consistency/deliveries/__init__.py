@@ -20,6 +20,8 @@
     rewinds         reports groups that are behind a confirmed commit
     log_cycles      reports cycles of transactions; transactions has their algorithms
 
+An *element* of a queue is a key and a value.
+
 In the code for logs, a `send` or a `poll` is one `LogRecord`, and its `key` is its partition. Other terms:
 
 - A *message* is a partition and a value. It may be sent several times, and has a *copy* at each offset that

@@ -9,7 +9,7 @@ from functools import cached_property
 import numpy as np
 
 from dscheck.consistency.definitions.auxiliary_functions import select_settlements
-from dscheck.consistency.groups import Rows, number_groups
+from dscheck.consistency.groups import Rows, has_repeats, number_groups
 from dscheck.consistency.interpretation.initial_puts import add_initial_puts
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.operation_formatting import format_value
@@ -29,7 +29,7 @@ def _doubt_refusals(history: History) -> History:
 class QueueCalls:
     def __init__(self, history: History, put: str, take: str) -> None:
         """`put` and `take` are names of functions."""
-        self._recorded_rows = len(history)
+        self.recorded_rows = len(history)
         """A put of each initial element follows these rows, with a time before all calls."""
         history = add_initial_puts(history, put) if history.metadata.initial else history
         self.history = history = _doubt_refusals(history)
@@ -104,16 +104,40 @@ class QueueCalls:
         is_surplus = self.rank(deliveries) >= self.count_earlier(self.puts, deliveries, self.sent_at)
         return deliveries[is_surplus]
 
+    @cached_property
+    def session(self) -> Codes:
+        """By row, its process; but after a call of `crash`, a process counts as a new one."""
+        history = self.history
+        if "crash" not in history.functions:
+            return history.process
+        order = np.argsort(history.process, kind="stable")
+        crashes = np.empty_like(order)
+        crashes[order] = np.cumsum((history.calls("crash") & (history.outcome != FAIL))[order])
+        return number_groups(history.process, crashes)
+
+    @cached_property
+    def may_have_tags(self) -> bool:
+        """Whether the settlements could count the deliveries of their process, as the tags of AMQP do."""
+        history = self.history
+        rows = np.flatnonzero(history.calls(*select_settlements(history.functions)) & (history.outcome == OK))
+        rows = rows[history.argument[rows] != NIL]
+        processes, tags = history.process[rows], history.argument[rows]
+        receivers = np.sort(history.process[self.deliveries])
+        counts = np.searchsorted(receivers, processes, side="right") - np.searchsorted(receivers, processes)
+        counts[counts == 0] = len(receivers)  # a process that settles the deliveries of others
+        is_counted = len(rows) > 0 and ((tags >= 1) & (tags <= counts)).all()
+        return bool(is_counted) and not has_repeats(number_groups(processes, tags))
+
     def mark_before(self, rows: Codes, later: Codes) -> Rows:
         """Return which of `rows` certainly completed before the corresponding row of `later` began."""
         history = self.history
         is_own = (history.process[rows] == history.process[later]) & (rows < later)
         is_earlier = history.ordered_in_time & (history.returned[rows] < history.invoked[later])
-        before: Rows = is_earlier | (is_own & (history.outcome[rows] == OK)) | (rows >= self._recorded_rows)
+        before: Rows = is_earlier | (is_own & (history.outcome[rows] == OK)) | (rows >= self.recorded_rows)
         return before
 
     def is_initial(self, row: int) -> bool:
-        return row >= self._recorded_rows
+        return row >= self.recorded_rows
 
     def format_element(self, row: int) -> str:
         return format_value(self.history.values.value(int(self.value[row])))

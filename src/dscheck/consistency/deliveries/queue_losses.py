@@ -25,7 +25,7 @@ from dscheck.common.formatting import format_times, plural
 from dscheck.consistency.definitions.auxiliary_functions import select_acks
 from dscheck.consistency.deliveries.accounting import Accounting
 from dscheck.consistency.deliveries.queue_calls import QueueCalls
-from dscheck.consistency.deliveries.settlements import Windows, may_be_tags, number_sessions
+from dscheck.consistency.deliveries.settlements import Windows
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
 from dscheck.consistency.level_result import Finding
 from dscheck.consistency.operation_formatting import cite
@@ -84,7 +84,7 @@ class _LossFinder:
     def _mark_acked_unseen(self, puts: Codes) -> Rows:
         """Return the puts whose message an ack names, after a take that timed out must have delivered it."""
         calls, history = self._calls, self._history
-        if self._windows is None or not len(self._timeouts) or may_be_tags(calls):
+        if self._windows is None or not len(self._timeouts) or calls.may_have_tags:
             return np.zeros(len(puts), np.bool_)
         is_ack = history.calls(*select_acks(history.functions)) & (history.outcome == OK)
         acks = np.flatnonzero(is_ack & (history.returned > history.invoked[self._timeouts].min()))
@@ -188,7 +188,7 @@ class _LossFinder:
         elements = np.maximum(calls.element[rows], 0)
         is_repeated = calls.count(calls.puts)[elements] > 1
         has_ended = ~is_repeated & calls.mark_before(rows, calls.last_delivery[elements])
-        sessions = number_sessions(history)
+        sessions = calls.session
         is_in_drain = calls.is_final[rows] | (sessions[rows] == sessions[self._drain[rows]])
         has_ended |= self._mark_whole(rows) & ~is_in_drain
         may_be_held = is_delivery & ~has_ended

@@ -11,14 +11,14 @@ any later time, or never. The levels restrict the machine:
     durable-acks    no message leaves the state acknowledged
     at-most-once    no message is delivered twice
 
-Order is ignored, as in Jepsen's total-queue, and each key is a queue of its own. An *element* is a key and a
-value. Messages with one element cannot be told apart, so a level holds if some assignment of the calls to
-messages satisfies it.
+Order is ignored, as in Jepsen's total-queue, and each key is a queue of its own. Messages with one element
+are indistinguishable, so a level holds if some assignment of the calls to messages satisfies it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from functools import cached_property
 from typing import Final
 
@@ -34,7 +34,6 @@ from dscheck.consistency.deliveries.settlements import (
     Windows,
     find_unreadable,
     find_windows,
-    may_be_tags,
     replace_tags,
 )
 from dscheck.consistency.level_result import Finding
@@ -49,7 +48,7 @@ class QueueChecker:
     def __init__(self, history: History, put: str, take: str, *, is_drained: bool) -> None:
         """`put` and `take` are names of functions. With `is_drained`, whatever is left was lost."""
         self.put, self._take, self._is_drained = put, take, is_drained
-        self._calls = QueueCalls(history, put, take)
+        self._history, self._calls = history, QueueCalls(history, put, take)
         self.is_vacuous = not len(self._calls.deliveries)
 
     def __str__(self) -> str:
@@ -83,9 +82,9 @@ class QueueChecker:
         """The calls with elements in place of tags that count deliveries, if the tags leave a choice."""
         calls, windows = self._calls, self._windows
         has_choice = len(calls.surplus) and windows.mark_mixed(calls.element[windows.row]).any()
-        if not has_choice or not may_be_tags(calls) or calls.history.metadata.initial:
+        if not has_choice or not calls.may_have_tags:
             return None
-        return QueueCalls(replace_tags(calls), self.put, self._take)
+        return QueueCalls(replace(self._history, argument=replace_tags(calls)), self.put, self._take)
 
     def _confirm(self, finding: Finding, check: Callable[[QueueCalls, Windows], Finding]) -> Finding:
         """Keep a verdict only if it remains where arguments that look like delivery tags are such."""
@@ -100,7 +99,7 @@ class QueueChecker:
                 inconclusive="if the tag n is a consumer's nth delivery, as in AMQP, then "
                 f"{anomalies[0].witness.sentence}: record the element as the argument of each ack and nack"
             )
-        if not may_be_tags(calls) or check(calls, find_windows(calls, reads_tags=True)).anomalies:
+        if not calls.may_have_tags or check(calls, find_windows(calls, reads_tags=True)).anomalies:
             return finding
         return Finding(
             inconclusive="it is violated if the arguments of the acks are elements, but they may be delivery "

@@ -14,15 +14,14 @@ So a is acknowledged. Either b or c is returned, and one of b, c and d is still 
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
 
 from dscheck.consistency.definitions.auxiliary_functions import select_acks, select_settlements
 from dscheck.consistency.deliveries.queue_calls import QueueCalls
-from dscheck.consistency.groups import Rows, has_repeats, number_groups, reduce_groups, running_max_by_group
-from dscheck.histories.history import FAIL, INFO, OK, History
+from dscheck.consistency.groups import Rows, number_groups, reduce_groups, running_max_by_group
+from dscheck.histories.history import FAIL, INFO, OK
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 
 
@@ -97,26 +96,13 @@ def find_windows(calls: QueueCalls, *, reads_tags: bool = False) -> Windows:
     return windows
 
 
-def may_be_tags(calls: QueueCalls) -> bool:
-    """Whether the settlements could count the deliveries of their process, as the tags of AMQP do."""
-    history = calls.history
-    rows = np.flatnonzero(history.calls(*select_settlements(history.functions)) & (history.outcome == OK))
-    rows = rows[history.argument[rows] != NIL]
-    processes, tags = history.process[rows], history.argument[rows]
-    receivers = np.sort(history.process[calls.deliveries])
-    counts = np.searchsorted(receivers, processes, side="right") - np.searchsorted(receivers, processes)
-    counts[counts == 0] = len(receivers)  # a process that settles the deliveries of others
-    is_counted = len(rows) > 0 and ((tags >= 1) & (tags <= counts)).all()
-    return bool(is_counted) and not has_repeats(number_groups(processes, tags))
-
-
-def replace_tags(calls: QueueCalls) -> History:
-    """Read the tag n as the nth delivery of its session, and replace it by the element of that delivery.
+def replace_tags(calls: QueueCalls) -> Codes:
+    """Return the recorded arguments, with the tag n replaced by the element of its session's nth delivery.
 
     A take that timed out may have used up a tag, so the later deliveries of its session are not counted.
     """
     history = calls.history
-    sessions, argument = number_sessions(history).tolist(), history.argument.copy()
+    sessions, argument = calls.session.tolist(), history.argument[: calls.recorded_rows].copy()
     delivered, uncounted = defaultdict[int, list[int]](list), set[int]()
     is_settlement = history.calls(*select_settlements(history.functions))
     for row in np.union1d(calls.takes, np.flatnonzero(is_settlement)).tolist():
@@ -128,7 +114,7 @@ def replace_tags(calls: QueueCalls) -> History:
             uncounted.add(sessions[row])
         elif history.result[row] != NIL and sessions[row] not in uncounted:
             elements.append(int(history.result[row]))
-    return replace(history, argument=argument)
+    return argument
 
 
 def find_unreadable(calls: QueueCalls) -> int | None:
@@ -147,16 +133,6 @@ def find_unreadable(calls: QueueCalls) -> int | None:
     return None
 
 
-def number_sessions(history: History) -> Codes:
-    """Return the process of each row; but after a call of `crash`, a process counts as a new one."""
-    if "crash" not in history.functions:
-        return history.process
-    order = np.argsort(history.process, kind="stable")
-    crashes = np.empty_like(order)
-    crashes[order] = np.cumsum((history.calls("crash") & (history.outcome != FAIL))[order])
-    return number_groups(history.process, crashes)
-
-
 class _Matcher:
     """Its columns have an entry for each delivery and settlement, in the order of their invocations."""
 
@@ -166,7 +142,7 @@ class _Matcher:
         is_used[calls.deliveries] = True
         self._rows = rows = np.flatnonzero(is_used)
         self._is_delivery = calls.element[rows] >= 0
-        self._process, self._value = number_sessions(history)[rows], calls.value[rows]
+        self._process, self._value = calls.session[rows], calls.value[rows]
         self._outcome = history.outcome[rows]
         self._is_settlement = ~self._is_delivery & (self._outcome != FAIL)
         self._is_ack = history.calls(*select_acks(history.functions))[rows] & self._is_settlement

@@ -9,6 +9,7 @@ this.
     timeline          the order of the calls, and `Loss`
     losses            finds the writes that the final reads of each cell lack
     register_losses   its rule for registers
+    last_values       which values a register may end with
     sum_losses        its rule for sums
     string_losses     its rule for strings that are appended to
     subset_sums       which indeterminate updates can make up a total

@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, insort
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from operator import attrgetter
 from typing import Any, Final, NamedTuple
@@ -38,10 +38,12 @@ from dscheck.specifications.equality import typed_key
 from dscheck.specifications.functions import Effect
 from dscheck.specifications.key_value import ABSENT
 from dscheck.specifications.meanings import declared_functions
-from dscheck.specifications.versioned_kv.calls import expand_argument, expand_result
+from dscheck.specifications.versioned_kv.calls import expand_argument, expand_result, is_conditional
 
 UNSEEN: Final = object()
 """The value of a read or write that shows a key to exist, but not what it holds."""
+ABSENT_VERSION: Final = "0"
+"""The version that a condition may use for an absent key."""
 
 
 class Access(NamedTuple):
@@ -55,6 +57,15 @@ class Access(NamedTuple):
     register, the one that a `cas` replaced, or had to find if it is indeterminate."""
     attempts: tuple[int, ...] = ()
     """The rows of earlier calls that timed out, and may have made this write."""
+    version: str | None = None
+    """The version of the value, if the call returned it. It is text, since a log may have both 7 and "7"."""
+    if_version: str | None = None
+    if_present: bool = False
+
+
+def identify(value: object) -> Hashable:
+    """Return a key that is equal for the same values of accesses."""
+    return value if value is UNSEEN else typed_key(value)
 
 
 @dataclass(slots=True)
@@ -382,12 +393,12 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
             raise _NotUnderstoodError
         cell = cells.setdefault(key, Cell(key, None))
         if step.function == "get":
-            cell.reads.append(Access(step.row, _get_value(result)))
+            cell.reads.append(_read_entry(step.row, result))
         elif step.function == "delete" and (result.get("count") == 0 or step.result is False):
-            cell.writes.append(Access(step.row, None, is_optional=True))
+            if not is_conditional(argument):  # otherwise it was refused
+                cell.writes.append(Access(step.row, None, is_optional=True))
         elif result.get("succeeded", True) is True and "error" not in result:
-            value = None if step.function == "delete" else argument.get("value", UNSEEN)
-            cell.writes.append(Access(step.row, value, shows=_list_expected(argument)))
+            cell.writes.append(_write_entry(step, argument, result))
         elif result.get("succeeded") == "unknown":
             raise _NotUnderstoodError
     keys = sorted(cells)
@@ -397,7 +408,7 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
             cells[key].reads.append(Access(step.row, None))
         for entry in step.result["entries"]:
             if "value" in entry and entry["key"] in cells:
-                cells[entry["key"]].reads.append(Access(step.row, entry["value"]))
+                cells[entry["key"]].reads.append(_read_entry(step.row, entry))
     for cell in cells.values():
         final_values = [read.value for read in cell.reads if read.row in final_rows]
         is_unseen = bool(final_values) and all(value is UNSEEN for value in final_values)
@@ -409,6 +420,17 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
         yield cell
 
 
+def _write_entry(step: _Step, argument: Mapping[str, Any], result: Mapping[str, Any]) -> Access:
+    return Access(
+        step.row,
+        None if step.function == "delete" else argument.get("value", UNSEEN),
+        shows=_list_expected(argument),
+        version=_format_version(result.get("version")),
+        if_version=_format_version(argument.get("if_version")),
+        if_present=bool(argument.get("if_present")),
+    )
+
+
 def _list_expected(argument: Mapping[str, Any]) -> tuple[Any, ...]:
     """Return the value that a conditional write replaces, if its condition names that."""
     if argument.get("if_absent"):
@@ -416,8 +438,13 @@ def _list_expected(argument: Mapping[str, Any]) -> tuple[Any, ...]:
     return (argument["if_value"],) if "if_value" in argument else ()
 
 
-def _get_value(entry: Mapping[str, Any]) -> Any:
-    return entry.get("value", None if entry.get("exists") is False else UNSEEN)
+def _read_entry(row: int, entry: Mapping[str, Any]) -> Access:
+    value = entry.get("value", None if entry.get("exists") is False else UNSEEN)
+    return Access(row, value, version=_format_version(entry.get("version")))
+
+
+def _format_version(version: object) -> str | None:
+    return None if version is None else str(version)
 
 
 def _list_absent_keys(page: Any, selection: Mapping[str, Any], keys: list[str]) -> Iterator[str]:

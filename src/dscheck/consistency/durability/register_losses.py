@@ -21,12 +21,12 @@ from functools import cached_property
 from itertools import accumulate
 from typing import Final, NamedTuple
 
-from dscheck.consistency.durability.cells import UNSEEN, Access, Cell
+from dscheck.consistency.durability.cells import UNSEEN, Access, Cell, identify
+from dscheck.consistency.durability.last_values import list_last_values
 from dscheck.consistency.durability.promise import Promise
 from dscheck.consistency.durability.timeline import Cause, Loss, Timeline, format_key
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 from dscheck.histories.history import NEVER
-from dscheck.specifications.equality import typed_key
 
 
 class _Source(NamedTuple):
@@ -68,20 +68,21 @@ class RegisterLosses:
         writers = _group_writers(cell)
         sources = self._find_sources(cell, writers)
         last_start = self._timeline.invoked[required[-1].row]
-        for value in sources.keys() - self._list_last_values(cell, last_start):
+        last_values = list_last_values(cell, self._timeline.returned, last_start, reuses_versions=True)
+        for value in sources.keys() - last_values:
             sources[value] = min(sources[value], sources[value]._replace(end=last_start))
         # For each read that is too old, the write that replaced its value, and the call that confirms that.
         stale: dict[int, tuple[Access, Access, int]] = {}
         permitted, may_be_reordered = None, False
-        known = [read for read in reads if _identify(read.value) in sources]
+        known = [read for read in reads if identify(read.value) in sources]
         for write, confirming in self._iter_newest(cell, required):
             for read in known:
-                source = sources[_identify(read.value)]
+                source = sources[identify(read.value)]
                 if source.end > self._timeline.invoked[confirming] or _is_same(read.value, write.value):
                     continue
                 if confirming != write.row and not self._has_fresh_reads:
                     break
-                rows = writers.get(_identify(read.value), ())  # none for the initial value
+                rows = writers.get(identify(read.value), ())  # none for the initial value
                 if all(self._is_ordered(row, write.row) for row in rows):
                     stale.setdefault(read.row, (read, write, confirming))
                 elif self._keeps_later_write(write, includes_unproven):
@@ -95,14 +96,20 @@ class RegisterLosses:
         if stale:
             read, write, confirming = next(iter(stale.values()))
             is_everywhere = all(one.row in stale for one in reads)
-            others = (sources[_identify(read.value)].row, confirming)
+            others = (sources[identify(read.value)].row, confirming)
             loss = self._describe(cell, read, write, others, is_everywhere)
             return loss._replace(may_be_reordered=may_be_reordered)
         if not self._promise.permits_reordering and (pair := _find_double_cas(cell, required, writers)):
             return self._describe_double_cas(cell, *pair)
         for read in reads:
-            if read.value is not UNSEEN and _identify(read.value) not in sources:
+            if read.value is not UNSEEN and identify(read.value) not in sources:
                 return self._describe_unwritten(cell, read)
+        if any(write.if_version is not None for write in cell.writes):
+            usual = list_last_values(cell, self._timeline.returned, last_start, reuses_versions=False)
+            needing_reuse = last_values - usual
+            for read in known:
+                if identify(read.value) in needing_reuse and self._keeps_later_write(required[-1], True):
+                    return self._describe_reused_version(cell, read, required[-1])
         if permitted is None:
             if len(writers.get(UNSEEN, ())) > 1 and any(read.value is UNSEEN for read in reads):
                 sentence = f"the check for lost writes has no values for {format_key(cell.key, 'a key')}"
@@ -119,6 +126,13 @@ class RegisterLosses:
             f"{format_key(cell.key, 'the register')}, which was stored only once, so one of them was lost"
         )
         return Loss(cell.key, (first.row, second.row), sentence, is_everywhere=True)
+
+    def _describe_reused_version(self, cell: Cell, read: Access, write: Access) -> Loss:
+        loss = self._describe(cell, read, write, (), is_everywhere=False)
+        exception = (
+            "unless an old version came back, and an indeterminate write with if_version then succeeded"
+        )
+        return loss._replace(sentence=f"{loss.sentence}, {exception}", cause=Cause.UNKNOWN)
 
     def _describe_unwritten(self, cell: Cell, read: Access) -> Loss:
         if cell.element:
@@ -162,9 +176,9 @@ class RegisterLosses:
         rows = []
         for cell in self._cells:
             if not cell.is_sum:
-                seen = {_identify(read.value) for read in self._timeline.list_final_reads(cell)}
-                seen.discard(_identify(cell.initial))
-                writes = (write for write in cell.writes if _identify(write.value) in seen)
+                seen = {identify(read.value) for read in self._timeline.list_final_reads(cell)}
+                seen.discard(identify(cell.initial))
+                writes = (write for write in cell.writes if identify(write.value) in seen)
                 rows += [write.row for write in writes if self._timeline.returned[write.row] != NEVER][:1]
         return max(rows, default=None)
 
@@ -180,50 +194,35 @@ class RegisterLosses:
         identifies its write. It also fails if that read may be stale, so the caller tests `_has_fresh_reads`.
         """
         yield required[-1], required[-1].row
-        counts = Counter(_identify(write.value) for write in (*cell.writes, Access(-1, cell.initial)))
-        unique = {_identify(write.value): write for write in required if counts[_identify(write.value)] == 1}
+        counts = Counter(identify(write.value) for write in (*cell.writes, Access(-1, cell.initial)))
+        unique = {identify(write.value): write for write in required if counts[identify(write.value)] == 1}
         for read in reversed(cell.reads):
-            write = None if self._timeline.is_final[read.row] else unique.get(_identify(read.value))
+            write = None if self._timeline.is_final[read.row] else unique.get(identify(read.value))
             if write and not self._timeline.has_fault_between(
                 self._timeline.invoked[write.row], self._timeline.returned[read.row]
             ):
                 yield write, read.row
                 return
 
-    def _list_last_values(self, cell: Cell, last_start: int) -> set[Hashable]:
-        """Return the values that may remain if an acknowledged write began at `last_start`.
-
-        An indeterminate `cas` can come last only if the value that it expects may have remained until then.
-        """
-        returned, values, successors = self._timeline.returned, [], defaultdict(list)
-        for write in cell.writes:
-            if write.shows and returned[write.row] == NEVER:
-                successors[_identify(write.shows[0])].append(_identify(write.value))
-            elif returned[write.row] > last_start:
-                values.append(_identify(write.value))
-        for value in values:  # the list grows
-            values += successors.pop(value, ())
-        return set(values)
-
     def _find_sources(self, cell: Cell, writers: Mapping[Hashable, list[int]]) -> dict[Hashable, _Source]:
         """Return, for each value, the last to end of the writes that may have stored it.
 
         If even that write had taken effect before some call began, then all writes of the value had.
         """
-        initial, sources = _identify(cell.initial), {}
+        initial, sources = identify(cell.initial), {}
         invoked, returned = self._timeline.invoked, self._timeline.returned
         last_values = {write.row: write.value for write in cell.writes} if self._has_transactions else {}
         for value, rows in writers.items():
             # A transaction that writes a key again has replaced its first value from the start.
             sources[value] = max(
                 _Source(
-                    invoked[row] if last_values and _identify(last_values[row]) != value else returned[row],
+                    invoked[row] if last_values and identify(last_values[row]) != value else returned[row],
                     row,
                 )
                 for row in rows
             )
         for read in cell.reads:  # a write has taken effect once its value is read
-            value = _identify(read.value)
+            value = identify(read.value)
             if value != initial and len(writers.get(value, ())) == 1:
                 sources[value] = min(
                     sources[value], sources[value]._replace(end=self._timeline.returned[read.row])
@@ -339,9 +338,9 @@ class RegisterLosses:
             for value, rows in writers.items()
         }
         for read in cell.reads:
-            rows = writers.get(value := _identify(read.value), [])
+            rows = writers.get(value := identify(read.value), [])
             count = bisect_left(rows, returned[read.row], key=invoked.__getitem__)
-            is_initial = value == _identify(cell.initial)
+            is_initial = value == identify(cell.initial)
             if count or is_initial:
                 source = min(latest[value][count], sources[value]) if count else _INITIAL
                 yield _Sourced(read.row, -1 if is_initial else invoked[rows[0]], source)
@@ -351,7 +350,7 @@ def _find_replacing_cas(
     cell: Cell, required: Sequence[Access], writers: Mapping[Hashable, list[int]], value: object
 ) -> Access | None:
     """Return a `cas` that replaced `value`, if only one write had stored that."""
-    if len(writers.get(_identify(value), ())) != 1 or _is_same(value, cell.initial):
+    if len(writers.get(identify(value), ())) != 1 or _is_same(value, cell.initial):
         return None
     replacing = (write for write in required if write.shows and _is_same(write.shows[0], value))
     return next((write for write in replacing if not _is_same(write.value, value)), None)
@@ -364,8 +363,8 @@ def _find_double_cas(
     replacing: dict[Hashable, Access] = {}
     for write in required:
         if write.shows and not _is_same(write.shows[0], write.value):
-            value = _identify(write.shows[0])
-            is_single = len(writers.get(value, ())) + (value == _identify(cell.initial)) == 1
+            value = identify(write.shows[0])
+            is_single = len(writers.get(value, ())) + (value == identify(cell.initial)) == 1
             if is_single and value in replacing:
                 return replacing[value], write
             replacing[value] = write
@@ -375,13 +374,9 @@ def _find_double_cas(
 def _group_writers(cell: Cell) -> dict[Hashable, list[int]]:
     writers = defaultdict(list)
     for write in cell.writes:
-        writers[_identify(write.value)].append(write.row)
+        writers[identify(write.value)].append(write.row)
     return writers
 
 
 def _is_same(value: object, other: object) -> bool:
-    return _identify(value) == _identify(other)
-
-
-def _identify(value: object) -> Hashable:
-    return value if value is UNSEEN else typed_key(value)
+    return identify(value) == identify(other)

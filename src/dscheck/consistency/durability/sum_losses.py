@@ -87,7 +87,7 @@ class SumCheck:
         try:
             is_explained = self._has_choice(value - self.expected)
         except TooManyChoicesError:
-            return Cause.PERMITTED, "too many updates are indeterminate to tell whether it lacks one"
+            return Cause.PERMITTED, "too many updates are indeterminate to decide whether it lacks one"
         if is_explained:
             return None if self._promise.permits_lost_updates else self._compare_results(value)
         reason = self._describe_expected()
@@ -162,20 +162,23 @@ class SumCheck:
             return None
         changes = [((0, write.value),) for write in self.optional]
         most, wrong = max(1, _MAX_UPDATES_REPLAYED // len(self.cell.writes)), []
-        try:
-            choices = list(islice(iter_choices(changes, {0: value - self.expected}), most + 1))
-        except TooManyChoicesError:
-            return None
-        if not 0 < len(choices) <= most:
-            return None
-        for choice in choices:
-            counts = {change[0][1]: count for change, count in choice.items()}
-            if (write := self._find_unexplained_result(counts)) is None:
-                return None
-            wrong.append(write)
+        is_complete = False
+        with suppress(TooManyChoicesError):
+            choices = iter_choices(changes, {0: value - self.expected})
+            for choice in islice(choices, most):
+                counts = {change[0][1]: count for change, count in choice.items()}
+                if (write := self._find_unexplained_result(counts)) is None:
+                    return None
+                wrong.append(write)
+            is_complete = next(choices, None) is None
         # Results that no choice at all explains are wrong, or no values of the sum. They show no loss.
         if self._find_unexplained_result(Counter(write.value for write in self.optional)):
             return None
+        if not is_complete:
+            return (
+                Cause.PERMITTED,
+                "too many updates are indeterminate to compare it with the results of updates",
+            )
         history, write = self._timeline.history, max(wrong)
         reason = (
             f"{format_transaction(history, write.row)} had already got {write.shows[0]:,} from an update; "

@@ -33,7 +33,7 @@ class Cause(IntEnum):
     UNKNOWN = auto()
     """No choice of the writes gives its value, which therefore does not show whether one is missing."""
     PERMITTED = auto()
-    """The run's level permits it, or the check could not tell."""
+    """The run's level permits it, or the check could not decide."""
 
 
 class Loss(NamedTuple):

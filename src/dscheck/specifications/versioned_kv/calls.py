@@ -83,7 +83,7 @@ class ParsedCall:
         """Every (name, value) of the argument and the result, at every depth."""
         self.function = "put" if call.function == "cas" else call.function
         self.argument = self._parse_argument(self.function, expand_argument(call.function, call.argument))
-        if call.function == "cas" and not _is_conditional(self.argument):
+        if call.function == "cas" and not is_conditional(self.argument):
             raise DscheckError("cas needs a condition, such as if_value")
         self.result: Map | None = None
         """None if the call has not returned, or if its reply leaves open whether it succeeded or was refused.
@@ -119,7 +119,7 @@ class ParsedCall:
         what = f"the argument of {function}"
         argument = self._parse_map(what, given, _ARGUMENTS[function])
         # A condition is about one key, so a conditional `delete` cannot select a range.
-        required = "key" if _is_conditional(argument) else _REQUIRED.get(function)
+        required = "key" if is_conditional(argument) else _REQUIRED.get(function)
         if required and required not in argument:
             raise DscheckError(f"{what} needs the field {required}")
         selectors = [name for name in _SELECTION if name in argument]
@@ -173,7 +173,7 @@ class ParsedCall:
             raise DscheckError(f"{what} {problem}")
         if function == "get":
             return _normalise_entry(result)
-        if function == "delete" and not _is_conditional(argument) and result.pop("succeeded", True) is False:
+        if function == "delete" and not is_conditional(argument) and result.pop("succeeded", True) is False:
             result["count"] = 0  # without a condition, false means that there was nothing to delete
         # A result means success unless it says otherwise. A count implies nothing, because 0 may be a
         # refusal.
@@ -251,7 +251,7 @@ def _find_contradiction(function: str, argument: Map, result: Map) -> str | None
             return f"cannot have the error {format_literal(result['error'])} with this argument"
         if result.get("succeeded") or result.keys() - {"error", "succeeded", "revision"}:
             return "has an error beside the fields of a success"
-    elif is_refusal and function == "put" and not _is_conditional(argument):
+    elif is_refusal and function == "put" and not is_conditional(argument):
         return "is a refusal, but there is no condition; if it had no effect, its outcome is fail"
     if is_refusal and ("version" in result or result.get("count")):
         return "is a refusal, but has a version or a count"
@@ -283,7 +283,7 @@ def _normalise_entry(entry: Map) -> Map:
     return {name: value for name, value in entry.items() if name not in ENTRY_FIELDS} | {"exists": False}
 
 
-def _is_conditional(argument: Map) -> bool:
+def is_conditional(argument: Map) -> bool:
     return bool(
         argument.get("if_absent")
         or argument.get("if_present")
