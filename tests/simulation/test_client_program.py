@@ -1,5 +1,6 @@
 """`record --simulate` with clients that open their own sockets."""
 
+import json
 import shutil
 import socket
 from contextlib import suppress
@@ -11,7 +12,8 @@ from command import dscheck
 from dscheck import DscheckError, Verdict, simulate_system
 from dscheck.recording.systems.key_value.redis import Redis
 from dscheck.recording.workloads.objects import ReadYourWrites
-from dscheck.simulation.servers.client_program.choice import locate_class, uses_libraries
+from dscheck.simulation.servers.client_program.choice import locate_class
+from dscheck.simulation.servers.system import SimulatedSystem
 from simulation import library_systems as systems
 from simulation.test_servers import Sets
 
@@ -35,9 +37,84 @@ class Mixed(Sets):
 
 
 def test_only_a_class_that_connects_by_itself_needs_the_program():
-    assert [uses_libraries(system) for system in (Redis, Sets, systems.Urllib)] == [False, False, True]
+    places = [SimulatedSystem(system).begins_in_program for system in (Redis, Sets, systems.Urllib)]
+    assert places == [False, False, True]
     assert locate_class(systems.Urllib).name == "Urllib"
     assert locate_class(type("Local", (Sets,), {})) is None
+
+
+IMPORT = "from dscheck.recording import open_connection"
+CLASS = """
+from simulation.library_systems import {base}
+{head}
+
+class Own({base}):
+    {body}
+"""
+FETCH = """def fetch(self, *request):
+        with recording.open_connection(self.network.hosts[0], self.address, self.port) as connection:
+            connection.sendall(format_request(*request))
+            return connection.makefile("rb").read().partition(b"\\r\\n\\r\\n")[2]
+
+    def answers(self, node=0):
+        with suppress(NoEffect):
+            return super().answers(node)
+"""
+FETCH_IMPORTS = """
+from contextlib import suppress
+from dscheck import recording
+from dscheck.recording import NoEffect
+from simulation.library_systems import format_request
+"""
+
+
+def write_class(folder, head, body="pass", base="Urllib"):
+    file = folder / "own_system.py"
+    file.write_text(CLASS.format(head=head, body=body, base=base))
+    return f"{file}:Own"
+
+
+@pytest.mark.parametrize(
+    ("head", "body", "expected"),
+    [
+        ("# not with open_connection or host.connect()", "pass", True),
+        ("", '"""Unlike open_connection, it has a pool."""', True),
+        (f"NOTE = {IMPORT!r}", "pass", True),
+        ("from asyncio import open_connection", "pass", True),
+        (IMPORT, "pass", False),
+        (f"{IMPORT} as connect", "pass", False),
+        (IMPORT, "driver = 'ctypes'", True),
+    ],
+)
+def test_imports_and_declarations_choose_the_place_and_text_does_not(head, body, expected, tmp_path):
+    assert SimulatedSystem(write_class(tmp_path, head, body)).begins_in_program is expected
+
+
+@pytest.mark.exhaustive
+@supervised
+def test_native_client_moves_to_the_program_despite_an_unused_import(tmp_path):
+    result = simulate(write_class(tmp_path, IMPORT, base="Native"), start_timeout=2)
+    assert result.verdict is Verdict.HOLDS, str(result)
+
+
+@pytest.mark.exhaustive
+@supervised
+@pytest.mark.parametrize("is_stored", [True, False])
+@pytest.mark.parametrize("in_program", [True, False])
+def test_plan_repeats_in_the_place_of_its_run(in_program, is_stored, tmp_path, monkeypatch):
+    """The class would now begin in the other place, as some of those do that release 0.5.0 has run."""
+    monkeypatch.chdir(tmp_path)
+    heads = {True: FETCH_IMPORTS, False: FETCH_IMPORTS + IMPORT}
+    source = write_class(tmp_path, heads[in_program], FETCH)
+    assert simulate(source, into="run").verdict is Verdict.HOLDS
+    plan = json.loads(Path("run/plan.json").read_text())
+    assert plan["system"]["client_program"] is in_program
+    if not is_stored:
+        del plan["system"]["client_program"]
+    Path("alone").mkdir()
+    Path("alone/plan.json").write_text(json.dumps(plan))
+    write_class(tmp_path, heads[not in_program], FETCH)
+    assert "it repeated exactly" in dscheck("replay", "alone").stdout
 
 
 @pytest.mark.slow

@@ -129,7 +129,7 @@ def _write_run(folder: Path, setup: Setup, trial: Trial) -> None:
         "command": setup.program.command,
         "environment": setup.program.environment,
         "variables": setup.variables,
-        **setup.list_further_fields(),
+        **setup.list_further_fields(run),
         **describe_place(folder, setup.relocation.working_folder),
         "consistency": setup.consistency,
         "time": "real" if setup.real_time else "virtual",

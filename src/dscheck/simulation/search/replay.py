@@ -120,10 +120,11 @@ def replay_folder(
 
 
 def _repeat(setup: Setup, saved: SavedRun, budget: Budget) -> tuple[Runner, Trial]:
-    """Run a saved plan. If it differs in another checkout, run it again with the files at their saved paths.
+    """Run a saved plan. If the run differs, try the other setups in which it may have been saved.
 
-    Even the length of a path can change a run, as it does for Node.js. But at its saved path, a checkout may
-    hide other files. So the second run counts only if it repeats the saved one, or alone shows its failure.
+    In another checkout, one has the files at their saved paths: even the length of a path can change a run,
+    as it does for Node.js. But at its saved path, a checkout may hide other files. So a further run counts
+    only if it repeats the saved one, or alone shows its failure.
     """
 
     def attempt(variant: Setup) -> tuple[Runner, Trial]:
@@ -134,10 +135,14 @@ def _repeat(setup: Setup, saved: SavedRun, budget: Budget) -> tuple[Runner, Tria
         return trial.run.digest == saved.digest, not trial.check.signature.isdisjoint(saved.anomalies)
 
     runner, trial = attempt(setup)
-    if trial.run.digest != saved.digest and runner.host.is_virtual and setup.relocation.moves:
+    variants = setup.list_variants()
+    if aliases := {new: old for old, new in setup.relocation.moves.items()}:
+        variants += [replace(variant, aliases=aliases) for variant in (setup, *variants)]
+    for variant in variants:
+        if trial.run.digest == saved.digest or not runner.host.is_virtual:
+            break
         with suppress(DscheckError):
-            aliases = {new: old for old, new in setup.relocation.moves.items()}
-            other_runner, other = attempt(replace(setup, aliases=aliases))
+            other_runner, other = attempt(variant)
             if rank(other) > rank(trial):
-                return other_runner, other
+                runner, trial = other_runner, other
     return runner, trial

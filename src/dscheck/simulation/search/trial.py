@@ -213,9 +213,13 @@ class Setup:
     def check(self, run: Run, seconds: float | None) -> RunCheck:
         return check_run(run, self.workload, self.consistency, seconds)
 
-    def list_further_fields(self) -> dict[str, Any]:
-        """Return what a saved plan needs, beside the fields of this class."""
+    def list_further_fields(self, run: Run) -> dict[str, Any]:
+        """Return what the saved plan of a run needs, beside the fields of this class."""
         return {}
+
+    def list_variants(self) -> list[Setup]:
+        """Return the other setups that the saved plan of this one may stand for."""
+        return []
 
     def prepare_replay(
         self, command: Sequence[str], workload: str | None, place: Place, announce: Callable[[str], None]

@@ -30,7 +30,7 @@ from dscheck.simulation.events import EventQueue
 from dscheck.simulation.run import Execution, number_further_calls
 from dscheck.simulation.search.starting import StartError, quote_lines
 from dscheck.simulation.search.trial import RunCutOff
-from dscheck.simulation.servers.client_program.choice import MOVE_CLASS, locate_class, uses_libraries
+from dscheck.simulation.servers.client_program.choice import MOVE_CLASS, find_declared_need, locate_class
 from dscheck.simulation.servers.client_program.remote import start_in_program
 from dscheck.simulation.servers.failed_start import keeping_logs
 from dscheck.simulation.servers.faults import SystemNodes
@@ -87,18 +87,25 @@ def execute_on_servers(
     plan.validate(settings)
     system = target.system_class
     has_program = settings.rules.has_client_program and locate_class(system) is not None
-    in_program = has_program and uses_libraries(system)
+    in_program = has_program and target.begins_in_program
     while True:
         events = EventQueue(is_virtual=True, deadline=deadline)
         runtime = SimulatedRuntime(target, host, settings, plan.random_seed, events)
         try:
             return _execute(runtime, target, create_workload(), plan, half_open, in_program=in_program)
         except DscheckError:
-            if not runtime.refusals.has_bypass:
+            can_move = has_program and not in_program
+            if runtime.refusals.has_bypass:
+                if not can_move:
+                    raise runtime.refusals.explain(_MOVE_TO_SESSION if in_program else MOVE_CLASS) from None
+            elif not (can_move and _may_connect_natively(system, runtime)):
                 raise
-            if in_program or not has_program:
-                raise runtime.refusals.explain(_MOVE_TO_SESSION if in_program else MOVE_CLASS) from None
             in_program = True
+
+
+def _may_connect_natively(system: type[System], runtime: SimulatedRuntime) -> bool:
+    """Return whether a failed run suggests a client in native code, which no audit hook notices."""
+    return find_declared_need(system) is None and bool(runtime.world.nodes) and not runtime.has_connected
 
 
 def _execute(

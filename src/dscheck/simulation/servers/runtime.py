@@ -72,6 +72,8 @@ class SimulatedRuntime(Runtime):
         self.network.hosts = [_SimulatedHost(self, number) for number in range(1, settings.nodes + 1)]
         self._ports, self._tokens = count(_FIRST_PORT), count(1)
         self.is_set_up = False
+        self.has_connected = False
+        """Whether code in this process has tried to connect through one of the `network`'s hosts."""
         _running.append(self)
 
     def close(self) -> None:
@@ -143,6 +145,7 @@ class _SimulatedHost(Host):
         self.address = format_host(number)
 
     def connect(self, address: str, port: int, timeout: float) -> socket.socket:
+        self._runtime.has_connected = True
         hosts = cast("Sequence[_SimulatedHost]", self._runtime.network.hosts)
         number = next((host.number for host in hosts if host.address == address), None)
         if number is None:

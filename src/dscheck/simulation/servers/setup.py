@@ -24,6 +24,7 @@ from dscheck.recording.run import require_offered
 from dscheck.recording.workloads import WORKLOADS, get_workload_name, load_workload_class
 from dscheck.recording.workloads.workload import Workload, has_final_read
 from dscheck.simulation.checking import RunCheck, conclude_check
+from dscheck.simulation.envelopes import SETUP_CLIENT
 from dscheck.simulation.final_reads import discount_unsettled
 from dscheck.simulation.levels import read_history
 from dscheck.simulation.machines.machine import Host
@@ -31,6 +32,7 @@ from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import UnsupportedError
 from dscheck.simulation.recorded_check import check_run, validate_level_names
 from dscheck.simulation.search.trial import CHECK_SECONDS, Setup
+from dscheck.simulation.servers.client_program.choice import find_declared_need
 from dscheck.simulation.servers.clocks import substitute_clocks
 from dscheck.simulation.servers.half_open import LAG_LEVELS, execute_with_timers
 from dscheck.simulation.servers.host import ServerHost
@@ -129,8 +131,17 @@ class ServerSetup(Setup):
             SimulatedSystem.from_json(stored["system"]), workload, settings, stored["consistency"]
         )
 
-    def list_further_fields(self) -> dict[str, Any]:
-        return {"system": self.system.to_json(), "load": dict(self.workload.options)}
+    def list_further_fields(self, run: Run) -> dict[str, Any]:
+        system = {**self.system.to_json(), "client_program": SETUP_CLIENT in run.logs}
+        return {"system": system, "load": dict(self.workload.options)}
+
+    def list_variants(self) -> list[Setup]:
+        """Return this setup with the class in the other place, if the saved run may have had it there."""
+        system = self.system
+        is_known = system.was_in_program is not None or find_declared_need(system.system_class) is not None
+        if is_known or not self.settings.rules.has_client_program:
+            return []
+        return [replace(self, system=replace(system, was_in_program=not system.begins_in_program))]
 
     def prepare_replay(
         self, command: Sequence[str], workload: str | None, place: Place, announce: Callable[[str], None]
@@ -148,6 +159,8 @@ class ServerSetup(Setup):
             origin=source or relocation.apply(stored.source),
             program=program or (stored.program and relocation.apply(stored.program)),
             settings={name: relocation.apply(value) for name, value in stored.settings.items()},
+            # The program's log shows its use in a folder of release 0.5.0.
+            was_in_program=(place.folder / f"{SETUP_CLIENT}.log").is_file() or stored.was_in_program,
         )
         if not source and _FILE.fullmatch(system.source) and not parse_file_path(system.source).is_file():
             raise DscheckError(

@@ -14,7 +14,12 @@ from dscheck.recording.network.hosts import Network
 from dscheck.recording.steps import select_steps
 from dscheck.recording.systems import format_system_source, load_system_class
 from dscheck.recording.systems.system import System, resolve_level
-from dscheck.simulation.servers.client_program.choice import MOVE_CLASS, locate_class
+from dscheck.simulation.servers.client_program.choice import (
+    MOVE_CLASS,
+    find_declared_need,
+    imports_open_connection,
+    locate_class,
+)
 from dscheck.simulation.servers.files import SetupResults
 from dscheck.simulation.settings import FAULTS, RESTARTS
 
@@ -24,6 +29,7 @@ SYSTEM_SHAPE: Final = {
     "program": (str, None),
     "settings": {"*": str},
     "promotes": bool,
+    "client_program?": bool,
 }
 
 
@@ -39,6 +45,8 @@ class SimulatedSystem:
     """Settings of its servers, by their own names."""
     promotes: bool = False
     """Whether the runs have the fault `failover`, which promotes a replica to primary."""
+    was_in_program: bool | None = None
+    """In a replay, whether the saved run used the client program. Release 0.5.0 did not store that."""
     setup_results: SetupResults = field(default_factory=dict, init=False, repr=False, compare=False)
     """What its setup commands wrote in earlier runs, so that they need not run again."""
 
@@ -54,6 +62,15 @@ class SimulatedSystem:
     def full_level(self) -> str:
         """The name under which the system lists `level`, or that of its default level."""
         return resolve_level(self.system_class, self.level)
+
+    @property
+    def begins_in_program(self) -> bool:
+        """Whether a run begins in the client program, provided that the plan and the class can use it."""
+        if (declared := find_declared_need(self.system_class)) is not None:
+            return declared
+        if self.was_in_program is not None:
+            return self.was_in_program
+        return not imports_open_connection(self.system_class)
 
     def check(self, faults: Sequence[str]) -> None:
         """Raise DscheckError if the class shows that it cannot be simulated with these faults."""
@@ -89,4 +106,5 @@ class SimulatedSystem:
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> SimulatedSystem:
-        return cls(data["source"], data["level"], data["program"], data["settings"], data["promotes"])
+        options = data["level"], data["program"], data["settings"], data["promotes"]
+        return cls(data["source"], *options, was_in_program=data.get("client_program"))

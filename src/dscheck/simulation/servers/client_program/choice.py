@@ -1,26 +1,29 @@
 """Decides whether a system's class runs in the client program.
 
 A class that connects with `open_connection` runs in dscheck's own process. That saves the start of an
-interpreter in each run, and is how all classes and plans of release 0.4.0 work.
+interpreter in each run, and is how all classes and plans of release 0.4.0 work. The first of these decides
+where a run begins:
+
+1. The class's `driver`, or a built-in base class.
+2. In a replay, the place of the saved run.
+3. Whether the class's modules have imported `open_connection`.
+
+A run that begins in dscheck's process begins again in the program if the class connects by itself.
 """
 
 from __future__ import annotations
 
 import inspect
-import re
 import sys
-from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from functools import cache
 from types import FunctionType, ModuleType
 from typing import Final, NamedTuple
 
 from dscheck.common.user_frames import is_user_code
-from dscheck.recording.systems.system import System
+from dscheck.recording.systems.system import System, open_connection
 
 MOVE_CLASS: Final = "define the class at the top level of a file"
 """The remedy if a class needs the client program, but cannot be imported there."""
-_CONNECTS: Final = re.compile(r"(?<!asyncio\.)\bopen_connection\b|\bhosts?(\[.*\])?\.connect\(")
 
 
 class ClassPlace(NamedTuple):
@@ -41,26 +44,28 @@ def locate_class(system: type[System]) -> ClassPlace | None:
     return ClassPlace("dscheck_main" if module == "__main__" else module, file, name)
 
 
-@cache
-def uses_libraries(system: type[System]) -> bool:
-    """Return whether the class, judged by its source, does not connect through dscheck."""
+def find_declared_need(system: type[System]) -> bool | None:
+    """Return whether the class needs the program, if its `driver` or a built-in base says so; else None."""
     if system.driver != system._simulated_driver:
         return True
-    bases = [base for base in system.__mro__ if issubclass(base, System) and base is not System]
-    if any(base.__module__.startswith("dscheck.") for base in bases):
-        return False
-    return not any(map(_CONNECTS.search, _read_sources(filter(None, map(inspect.getmodule, bases)))))
+    return False if any(base.__module__.startswith("dscheck.") for base in _list_bases(system)) else None
 
 
-def _read_sources(modules: Iterable[ModuleType]) -> Iterator[str]:
-    """Yield the source of these modules, and of the user's modules from which they import."""
-    pending = list(modules)
-    for module in pending:
-        with suppress(OSError, TypeError):
-            yield inspect.getsource(module)
+@cache
+def imports_open_connection(system: type[System]) -> bool:
+    """Return whether the modules of the class, or the user's modules that they import, have that function."""
+    modules = [module for base in _list_bases(system) if (module := inspect.getmodule(base))]
+    for module in modules:
         for value in list(vars(module).values()):
+            if value is open_connection:
+                return True
             if isinstance(value, ModuleType | FunctionType | type):
                 other = inspect.getmodule(value)
                 file = getattr(other, "__file__", None)
-                if other and file and other not in pending and is_user_code(file):
-                    pending.append(other)
+                if other and file and other not in modules and is_user_code(file):
+                    modules.append(other)
+    return False
+
+
+def _list_bases(system: type[System]) -> list[type[System]]:
+    return [base for base in system.__mro__ if issubclass(base, System) and base is not System]
