@@ -22,6 +22,7 @@ from pathlib import Path
 import pytest
 from hypothesis import settings
 from hypothesis.internal.conjecture import providers
+from hypothesis.internal.entropy import deterministic_PRNG
 
 pytest_plugins = ["tiers"]
 pytest.register_assert_rewrite("differential.agreement")
@@ -54,6 +55,10 @@ GARBAGE_THRESHOLD = 10_000
 def pytest_configure(config: pytest.Config) -> None:
     profile = "thorough" if config.getoption("thorough") else "quick"
     settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", profile))
+    # On its first use, Hypothesis registers a generator, and warns if the garbage collector finds no object
+    # that refers to it. Since Python 3.14 that is so after `gc.freeze`, so the first use comes before.
+    with deterministic_PRNG():
+        pass
 
 
 @pytest.hookimpl(wrapper=True)

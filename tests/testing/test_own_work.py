@@ -215,3 +215,29 @@ def create_after_own_loop():
 )
 def test_less_common_primitives_are_scheduled(make):
     assert "blocked" not in assert_passes(make, 1, clients=2, calls=1)
+
+
+class Tickets:
+    last = 0
+
+    def take(self) -> int:
+        ticket = self.last + 1
+        self.last = ticket
+        return ticket
+
+
+def create_tickets_after_own_loop():
+    asyncio.run(asyncio.sleep(1))
+    return Tickets()
+
+
+@pytest.mark.parametrize("make", [Tickets, create_tickets_after_own_loop])
+def test_test_may_be_called_from_a_running_task(make):
+    async def cell():
+        task = asyncio.current_task()
+        report = assert_fails(make, first=[[("take",)], [("take",)]])
+        await asyncio.sleep(0)
+        assert asyncio.current_task() is task
+        return report
+
+    assert "take() returned 1" in asyncio.run(cell())

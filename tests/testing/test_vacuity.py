@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import sqlite3
+from contextlib import ExitStack, closing
 
 import pytest
 from hypothesis import settings
@@ -18,8 +19,8 @@ FEW_EXAMPLES = settings(max_examples=6, derandomize=True, database=None)
 class Seats:
     """Every call raises, because sqlite3 rejects the use of a connection from another thread."""
 
-    def __init__(self):
-        self.db = sqlite3.connect(":memory:")
+    def __init__(self, db):
+        self.db = db
 
     def book(self, seat: int) -> bool:
         return bool(self.db.execute("select ?", (seat,)).fetchone())
@@ -65,11 +66,19 @@ class Silent:
 
 
 @pytest.mark.exhaustive
+def test_object_that_is_bound_to_its_thread_is_an_error():
+    reason = "nothing was tested: every call raised an exception .for example, book raised ProgrammingError"
+    with ExitStack() as stack, pytest.raises(DscheckError, match=reason):
+        linearizable(
+            lambda: Seats(stack.enter_context(closing(sqlite3.connect(":memory:")))), settings=FEW_EXAMPLES
+        )()
+
+
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("check", [linearizable, sequentially_consistent, serializable])
 @pytest.mark.parametrize(
     ("make", "reason"),
     [
-        (Seats, "every call raised an exception .for example, book raised ProgrammingError"),
         (Offline, "every call raised an exception .for example, get raised ConnectionError"),
         (Overdrawn, "every call( of withdraw)? raised"),
         (Silent, "every call returned None"),

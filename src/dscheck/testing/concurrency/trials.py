@@ -64,6 +64,7 @@ from dscheck.testing.concurrency.options import DEFAULT_OPTIONS, Options, valida
 from dscheck.testing.concurrency.scheduling.patching import patch_primitives
 from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
+from dscheck.testing.concurrency.scheduling.tasks import replace_running_loop
 from dscheck.testing.concurrency.scheduling.watchdog import watch_runs
 from dscheck.testing.concurrency.search.enumeration import PairSearch
 from dscheck.testing.concurrency.search.findings import Finding, Findings, ProgramFailed, SearchEnded
@@ -122,7 +123,11 @@ def build_test(criterion: Criterion, test: Test, options: Options) -> Test:
         __tracebackhide__ = True
         failure: CheckFailed | DscheckError
         try:
-            with patch_primitives(getattr(test, "__globals__", {})) as patcher, watch_runs(work := Work()):
+            with (
+                replace_running_loop(None),  # the caller may be a task, as a cell of a notebook is
+                patch_primitives(getattr(test, "__globals__", {})) as patcher,
+                watch_runs(work := Work()),
+            ):
                 scope = TraceScope(patcher.patch_package)
                 subject = Subject(partial(test, *args, **fixtures), scope, work=work)
                 runner = _TestRunner(criterion, test, subject, options, accepted)

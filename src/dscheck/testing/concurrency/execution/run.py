@@ -20,7 +20,7 @@ import sys
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, nullcontext
 from contextvars import Context
 from dataclasses import dataclass, field
 from functools import partial
@@ -43,7 +43,7 @@ from dscheck.testing.concurrency.objects.variations import mask
 from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs, Reading, Site, current_inputs
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.schedules import Choices
-from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop
+from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop, replace_running_loop
 from dscheck.testing.concurrency.scheduling.threads import (
     Abandoned,
     ThreadScheduler,
@@ -164,11 +164,8 @@ class ProgramRun:
     def _create_instance(self) -> None:
         async def create() -> None:
             subject = self._subject
-            asyncio._set_running_loop(None if subject.runs_own_loop else self._loop)
-            try:
+            with replace_running_loop(None) if subject.runs_own_loop else nullcontext():
                 created = subject.factory()  # a future is the object itself, and is not awaited
-            finally:
-                asyncio._set_running_loop(self._loop)
             is_object = subject.is_awaited or isinstance(created, Future) or asyncio.isfuture(created)
             subject.created_class = type(created)
             self.instance = created if is_object else await resolve(created)

@@ -15,7 +15,7 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
-from types import FunctionType, ModuleType
+from types import FunctionType, MethodType, ModuleType
 from typing import Any, Final
 
 from dscheck.testing.concurrency.objects.introspection import get_attributes, is_among
@@ -89,7 +89,8 @@ def _iter_data_bindings(value: Any) -> Generator[_Bindings, None, list[Any]]:
     if cls.__module__ != "builtins":  # a plain list or dict has only items
         attributes = get_attributes(value)
         inner += attributes.values()
-        yield partial(object.__setattr__, value), attributes.items()
+        # `partial` would fail for the value `functools.Placeholder`.
+        yield MethodType(object.__setattr__, value), attributes.items()
     base: Any = next((base for base in _CONTAINERS if issubclass(cls, base)), None)
     if base is None or base.__len__(value) > MAX_CONTAINER_SIZE:
         return inner

@@ -121,20 +121,18 @@ class ScheduledLoop(asyncio.BaseEventLoop):
 
     @contextmanager
     def activate(self) -> Iterator[None]:
-        outer_loop = asyncio._get_running_loop()
-        asyncio._set_running_loop(self)
-        self._thread_id: int | None = get_ident()
-        try:
-            yield
-        finally:
-            self.scheduler.is_over = True
+        with replace_running_loop(self):
+            self._thread_id: int | None = get_ident()
             try:
-                self._cancel_tasks()
+                yield
             finally:
-                self._thread_id = None
-                asyncio._set_running_loop(outer_loop)
-                for task in self.tasks:
-                    asyncio._unregister_task(task)  # or each later `all_tasks` would scan it again
+                self.scheduler.is_over = True
+                try:
+                    self._cancel_tasks()
+                finally:
+                    self._thread_id = None
+                    for task in self.tasks:
+                        asyncio._unregister_task(task)  # or each later `all_tasks` would scan it again
 
     def _cancel_tasks(self) -> None:
         """Cancel all tasks, and run the callbacks that follow, so that their `finally` blocks run.
@@ -326,6 +324,25 @@ class ScheduledLoop(asyncio.BaseEventLoop):
             run_traced(scheduler.scope.discover, handle._run)
         else:
             handle._run()
+
+
+@contextmanager
+def replace_running_loop(loop: asyncio.AbstractEventLoop | None) -> Iterator[None]:
+    """Make `loop` this thread's running loop during the block, with no current task.
+
+    Since Python 3.14 the current task belongs to the thread, and no task of any loop can run while it is set.
+    """
+    outer_loop = asyncio._get_running_loop()
+    outer_task = asyncio.current_task() if outer_loop else None
+    if outer_loop and outer_task:
+        asyncio._leave_task(outer_loop, outer_task)
+    asyncio._set_running_loop(loop)
+    try:
+        yield
+    finally:
+        asyncio._set_running_loop(outer_loop)
+        if outer_loop and outer_task:
+            asyncio._enter_task(outer_loop, outer_task)
 
 
 def create_event_loop(create_real: Callable[[], asyncio.AbstractEventLoop]) -> asyncio.AbstractEventLoop:

@@ -19,7 +19,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from time import monotonic, process_time
 from types import FrameType
-from typing import Final
+from typing import Final, NoReturn
 
 from dscheck.testing.concurrency.budget import RunTooLong, Work
 from dscheck.testing.concurrency.scheduling.stack_frames import find_location, is_interruptible
@@ -102,8 +102,16 @@ class _Watchdog:
             # If the thread cannot be interrupted at this moment, the next sample tries again.
             if thread == self._test_thread and self.can_signal and _SIGNAL:
                 signal.pthread_kill(thread, _SIGNAL)
+            elif is_waiting and frame and frame.f_trace and frame.f_trace_opcodes:
+                # The thread may be waiting in `with lock:`. Since Python 3.14, `_raise_in` would take effect
+                # after it has got the lock but before the block begins, and the lock would stay held.
+                frame.f_trace = _abandon_at_next_instruction
             elif is_interruptible(sys._current_frames().get(thread)):
                 _raise_in(thread)
+
+
+def _abandon_at_next_instruction(*_: object) -> NoReturn:
+    raise Abandoned
 
 
 def _raise_in(thread: int) -> None:

@@ -174,7 +174,7 @@ class CallStrategies:
         self.never_returned = never_returned
         declared = {name: _find_result_type(member.function) for name, member in members.items()}
         self._result_types = {
-            name: cls for name, cls in declared.items() if cls not in (None, *never_returned)
+            name: cls for name, cls in declared.items() if not _is_listed(cls, (None, *never_returned))
         }
         self._taken_types: list[Any] = []
         """The types whose only value as an argument is `LAST`."""
@@ -200,7 +200,7 @@ class CallStrategies:
         A resource must come from the object, as in `release(c: Connection)` beside `acquire() -> Connection`.
         So the argument is `LAST`, the client's last result. A value type is also built.
         """
-        if annotation not in self._result_types.values():
+        if not _is_listed(annotation, self._result_types.values()):
             return None
         if not _is_value_type(annotation):
             self._taken_types.append(annotation)
@@ -215,7 +215,7 @@ class CallStrategies:
         have returned an object.
         """
         returned = [cls for name, cls in self._result_types.items() if name in producers]
-        if missing := [cls for cls in self._taken_types if cls not in returned and _can_build(cls)]:
+        if missing := [cls for cls in self._taken_types if not _is_listed(cls, returned) and _can_build(cls)]:
             raise NeverReturned([*self.never_returned, *missing])
 
     def skip(self, name: str, reason: str) -> None:
@@ -241,6 +241,13 @@ class CallStrategies:
             Raises(later=argument._later) if type(argument) is Gives else argument for argument in examples[0]
         )
         return [*examples, failing] if is_failing(failing) else examples
+
+
+def _is_listed(annotation: Any, annotations: Iterable[Any]) -> bool:
+    """Like `in`, but classes are compared by identity, because the `==` of a metaclass may raise."""
+    if isinstance(annotation, type):
+        return any(annotation is other for other in annotations)
+    return annotation in (other for other in annotations if not isinstance(other, type))
 
 
 def is_failing(call: MethodCall) -> bool:
