@@ -68,6 +68,13 @@ INDEPENDENT = {
 }
 """Lower layers that a package does not import either."""
 
+BYTECODE_READERS = {
+    "dscheck.common.interpreter",
+    "dscheck._compat.bytecode",
+    "dscheck.checker.notation.bytecode",
+    "dscheck.trace_validation.semantics.bytecode",
+}
+
 NON_REGISTERING_DECORATORS = {
     "property",
     "cached_property",
@@ -83,6 +90,7 @@ NON_REGISTERING_DECORATORS = {
     "abstractmethod",
     "overload",
     "runtime_checkable",
+    "once_per_instruction",
 }
 
 TEXT_SUFFIXES = {"", ".py", ".pyi", ".rs", ".md", ".toml", ".json", ".yml", ".sh"}
@@ -162,6 +170,19 @@ def test_no_string_with_a_join_lacks_its_f() -> None:
             for path in list_modules().values()
             for node in ast.walk(parse_file(path))
             if isinstance(node, ast.Constant) and re.search(r"\{'[^']*'\.join\(", str(node.value))
+        ]
+    )
+
+
+def test_one_module_of_a_package_reads_bytecode() -> None:
+    """These modules take a safe path on unknown bytecode; tests/rules/test_bytecode.py checks that."""
+    reads_bytecode = re.compile(r"^\s*(import|from) (dis|_?opcode)\b|\.co_code\b", re.MULTILINE)
+    assert_no_violations(
+        [
+            f"{name} reads bytecode"
+            for name, path in list_modules().items()
+            if name not in BYTECODE_READERS and not name.startswith("dscheck.testing.")
+            if reads_bytecode.search(path.read_text("utf-8"))
         ]
     )
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import cProfile
 import functools
 import gc
 import heapq
@@ -10,8 +11,10 @@ import itertools
 import os
 import random
 import secrets
+import sys
 import time
 import uuid
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cache, cached_property, lru_cache, partial
@@ -226,6 +229,64 @@ def test_a_clock_is_refused_although_its_value_is_unused_but_other_functions_of_
         explore(model(step=lambda m, s: time.monotonic()), deadlock=False)
     harmless = model(step=lambda m, s: (time.gmtime(0), datetime.fromordinal(1)))
     assert explore(harmless, deadlock=False).states == 9
+
+
+def read_clock(m, s):
+    time.monotonic()
+
+
+def test_a_clock_is_refused_under_a_profile_function_which_still_sees_the_method():
+    called = set()
+
+    def profile(frame, event, _):
+        called.add(frame.f_code.co_name)
+
+    sys.setprofile(profile)
+    try:
+        with pytest.raises(HiddenState, match="reads the clock"):
+            explore(model(step=read_clock))
+        assert sys.getprofile() is profile
+    finally:
+        sys.setprofile(None)
+    assert "read_clock" in called
+
+
+def test_a_clock_is_refused_under_cprofile_which_goes_on_afterwards():
+    def afterwards(): ...
+
+    with cProfile.Profile() as profile:
+        with pytest.raises(HiddenState, match="reads the clock"):
+            explore(model(step=read_clock))
+        afterwards()
+    assert afterwards.__code__ in [entry.code for entry in profile.getstats()]
+
+
+@contextmanager
+def tracing(function):
+    previous = sys.gettrace()
+    sys.settrace(function)
+    try:
+        yield
+    finally:
+        sys.settrace(previous)
+
+
+def test_a_clock_is_refused_under_a_trace_function():
+    with tracing(lambda *_: None), pytest.raises(HiddenState, match="reads the clock"):
+        explore(model(step=read_clock))
+
+
+def test_at_a_debuggers_prompt_the_account_says_that_clocks_were_not_watched():
+    results = []
+
+    def prompt(*_):
+        if not results:
+            results.extend([explore(model(step=read_clock)), explore(model())])
+
+    with tracing(prompt):
+        (lambda: None)()
+    assumed = ["no method reads a clock" in " ".join(result.account.assumptions) for result in results]
+    assert assumed == [True, False]
 
 
 def test_randomness_is_refused_by_every_engine(check):

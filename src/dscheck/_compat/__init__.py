@@ -4,6 +4,7 @@
     moved             import hooks for the former paths of modules
     module_names      the table of former names in modules, which those hooks add
     overrides         users' subclasses whose base class has gained or renamed a member
+    bytecode          finds the attributes that such a subclass reads and assigns
     history_fields    two former fields of `History`
     catalogue         the former names in the catalogue (`dscheck.models`), from `catalogue_names.json`
     restored_names    those names in users' subclasses

@@ -8,13 +8,14 @@ meant for dscheck is an override.
 
 from __future__ import annotations
 
-import dis
 import inspect
 import sys
 from collections.abc import Collection, Mapping
 from functools import cached_property
-from types import CodeType, FunctionType, UnionType
+from types import FunctionType, UnionType
 from typing import Any, Final, NamedTuple
+
+from dscheck._compat.bytecode import list_accesses
 
 _Kind = type | UnionType
 """The type that a member must have to count as an override."""
@@ -54,7 +55,7 @@ def separate_members(
         rule = _OverrideRule(cls, kind, original, is_optional=name in optional)
         own, override = rule.find_members(name, former_names.get(name, name))
         # An assignment such as `self.key_table = ...` in the user's methods also makes the name their own.
-        if own is not _ABSENT or _uses_attribute(cls, name, "STORE_ATTR"):
+        if own is not _ABSENT or _uses_attribute(cls, name, is_store=True):
             type.__setattr__(cls, name, _Separated(name, own, override, kind))
 
 
@@ -128,7 +129,7 @@ class _OverrideRule(NamedTuple):
             # The type of a property's value is not known here, so a property is accepted.
             is_computed = isinstance(member, property | cached_property)
             return self.original is not _ABSENT and (is_computed or isinstance(member, self.kind))
-        if self.is_optional and _uses_attribute(self.cls, name, "LOAD_ATTR", "LOAD_METHOD"):
+        if self.is_optional and _uses_attribute(self.cls, name, is_store=False):
             return False
         # A plain method needs an instance, so it cannot replace one that may be called on the class.
         if isinstance(self.original, classmethod) and isinstance(member, FunctionType):
@@ -202,18 +203,12 @@ def _unwrap(member: Any) -> Any:
     return inspect.unwrap(function) if isinstance(function, FunctionType) else function
 
 
-def _uses_attribute(cls: type, name: str, *opcodes: str) -> bool:
-    """Whether the user's methods, other than one of that name, access an attribute with these opcodes."""
+def _uses_attribute(cls: type, name: str, *, is_store: bool) -> bool:
+    """Whether the user's methods, other than one of that name, assign an attribute, or else read it."""
     members = (item for base in cls.__mro__ if not _is_in_dscheck(base) for item in vars(base).items())
     functions = (_unwrap(member) for _, member in members)
     codes = [one.__code__ for one in functions if isinstance(one, FunctionType) and one.__name__ != name]
-    while codes:
-        code = codes.pop()
-        codes += [constant for constant in code.co_consts if isinstance(constant, CodeType)]
-        instructions = dis.get_instructions(code) if name in code.co_names else ()
-        if any(one.opname in opcodes and one.argval == name for one in instructions):
-            return True
-    return False
+    return any(access.is_store == is_store for code in codes for access in list_accesses(code, {name}))
 
 
 def is_called_by_dscheck() -> bool:

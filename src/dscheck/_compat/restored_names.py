@@ -9,11 +9,10 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Set
-from dis import get_instructions
 from inspect import getattr_static, isfunction
-from itertools import pairwise
 from typing import Any
 
+from dscheck._compat.bytecode import Access, list_accesses
 from dscheck._compat.catalogue import (
     ALIASES,
     PACKAGE,
@@ -48,7 +47,7 @@ def restore_names(cls: type, is_unrelated: Callable[[type, str], bool]) -> None:
             if not is_overridden:
                 _remove_forwarding(base, former, current)
             is_taken = is_unrelated(base, current) or (is_overridden and user_defines(base, current))
-            if is_taken or accesses_self(base, {former}, "STORE_ATTR"):
+            if is_taken or accesses_self(base, {former}, is_store=True):
                 # The user's code needs the current name for itself, or assigns to the former one at run time.
                 # So each lookup must decide, by its caller, which member is meant.
                 restored[current] = former
@@ -78,19 +77,10 @@ def _remove_forwarding(cls: type, former: str, current: str) -> None:
             delattr(cls, current)
 
 
-def accesses_self(cls: type, names: Set[str], *opcodes: str) -> bool:
+def accesses_self(cls: type, names: Set[str], *, is_store: bool) -> bool:
     bases = (base for base in cls.__mro__ if not base.__module__.startswith("dscheck."))
     codes = (member.__code__ for base in bases for member in vars(base).values() if isfunction(member))
-    for code in codes:
-        if names.isdisjoint(code.co_names):
-            continue
-        # `self.NAME` compiles to an instruction that loads `self`, and then one that accesses the attribute.
-        for load, access in pairwise(get_instructions(code)):
-            # Since Python 3.13, one instruction may load two local variables.
-            loaded = load.argval[-1:] if isinstance(load.argval, tuple) else (load.argval,)
-            if access.opname in opcodes and access.argval in names and loaded == ("self",):
-                return True
-    return False
+    return any(Access(is_store, is_on_self=True) in list_accesses(code, names) for code in codes)
 
 
 def _get_attribute(owner: object, name: str) -> Any:

@@ -27,6 +27,7 @@
     cluster/             work on other machines
     minimization.py      minimises a failing set
     exports.py           lazy imports of public names
+    syntax.py            the source of running code
     interpreter.py       whether the bytecode of the running Python is known
     version.py           the installed version
 

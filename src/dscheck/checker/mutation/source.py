@@ -22,7 +22,9 @@ from types import CodeType
 from typing import Any, Final
 
 from dscheck.checker.mutation.operators import SWITCH, Edit, call_switch
+from dscheck.checker.notation.bytecode import outline_code
 from dscheck.common.errors import DscheckError
+from dscheck.common.syntax import has_rewritten_assertions
 from dscheck.common.user_frames import nested_codes
 
 MARKER: Final = "# survives:"
@@ -71,7 +73,9 @@ class SourceFile:
         compiled = [other for other in self._codes if _is_same_function(code, other)]
         # `code` is what was imported, and `compiled` comes from the file as it is now. They must agree,
         # unless pytest has changed the code on import, so that no comparison is possible.
-        if not any(_outline(code) == _outline(other) or _was_rewritten(code) for other in compiled):
+        if not any(
+            outline_code(code) == outline_code(other) or has_rewritten_assertions(code) for other in compiled
+        ):
             raise self._changed_error()
         definitions = [
             node
@@ -181,19 +185,6 @@ def _may_be_endless(loop: ast.For | ast.comprehension) -> bool:
 
 def _is_same_function(code: CodeType, other: CodeType) -> bool:
     return (code.co_name, code.co_firstlineno) == (other.co_name, other.co_firstlineno)
-
-
-def _outline(code: CodeType) -> list[object]:
-    """Return the names and integer constants of a function. If they differ, its file has been edited."""
-    return [
-        (part.co_names, part.co_freevars, [value for value in part.co_consts if isinstance(value, int)])
-        for part in nested_codes(code)
-    ]
-
-
-def _was_rewritten(code: CodeType) -> bool:
-    """Return whether pytest has rewritten the function's assertions."""
-    return any("@pytest_ar" in part.co_names for part in nested_codes(code))
 
 
 def _locate(new: Any, old: ast.AST) -> Any:

@@ -1,39 +1,318 @@
-"""Finds out which operation called a special method, from the current instruction of the calling frame.
+"""All that the model checker reads from bytecode, and the safe answer where it does not know the bytecode.
 
-For example, both ``for v in s.votes`` and ``sorted(s.votes)`` call `__iter__`. Only the first is a loop in
-the model's code, whose condition may allow a set variable to skip some members.
+Some questions are about a running frame. For example, both ``for v in s.votes`` and ``sorted(s.votes)`` call
+`__iter__`, but only the first is a loop whose condition may allow a set variable to skip some members. The
+others are about what a function may do.
+
+On a Python whose bytecode is not known (common/interpreter.py), no function here looks at an instruction:
+
+    the answer serves to                   it is then
+    skip work: elements, guards, helpers   "no", so that nothing is skipped
+    select an audit, or what it watches    "it may", for every name in the code
+    give a proxy Python's meaning          read from the source; without source, the model gets no proxies
 """
 
 from __future__ import annotations
 
-from dis import get_instructions, opmap
-from functools import cache
+import ast
+import dis
+import sys
+from collections.abc import Callable, Hashable, Iterator
+from functools import wraps
+from itertools import pairwise
 from types import CodeType, FrameType
+from typing import Final, Literal, TypeVar
 
-_GET_ITER, _CONTAINS_OP = opmap["GET_ITER"], opmap["CONTAINS_OP"]
+from dscheck.common.errors import ModelError
+from dscheck.common.interpreter import is_bytecode_known
+from dscheck.common.user_frames import nested_codes
+
+T = TypeVar("T")
+Span = tuple[int | None, ...]
+"""The first and last line, and the first and last column, of an expression."""
+
+_MAX_REMEMBERED: Final = 10_000
+_BINDING_OPCODES: Final = {
+    "global": "STORE_GLOBAL",
+    "nonlocal": "STORE_DEREF",
+    "attribute": "STORE_ATTR",
+    "module": "IMPORT_NAME",
+}
 
 
+def _list_instructions(code: CodeType) -> list[dis.Instruction]:
+    return [one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"]
+
+
+def _iter_having(code: CodeType, opname: str) -> Iterator[list[dis.Instruction]]:
+    """Yield the instructions of each nested code object that has the opcode. The others are not decoded."""
+    for nested in nested_codes(code):
+        if dis.opmap[opname] in nested.co_code[::2]:  # an instruction has two bytes, opcode first
+            yield _list_instructions(nested)
+
+
+# -- running frames
+
+
+def once_per_instruction(function: Callable[[FrameType], T]) -> Callable[[FrameType], T]:
+    """Cache a function whose result depends only on the instruction that a frame is executing."""
+    answers: dict[tuple[int, int], tuple[T, CodeType]] = {}  # holding the code keeps its id valid
+
+    @wraps(function)
+    def answer(frame: FrameType) -> T:
+        location = id(frame.f_code), frame.f_lasti
+        if (known := answers.get(location)) is None:
+            if len(answers) >= _MAX_REMEMBERED:  # `eval` makes new code in every run
+                answers.clear()
+            known = answers[location] = function(frame), frame.f_code
+        return known[0]
+
+    return answer
+
+
+def _find_running(frame: FrameType) -> list[dis.Instruction]:
+    """Return the running instruction, and those after it. `f_lasti` may point into its inline cache."""
+    instructions = _list_instructions(frame.f_code)
+    return instructions[sum(one.offset <= frame.f_lasti for one in instructions) - 1 :]
+
+
+def _find_running_node(frame: FrameType, advice: str) -> ast.AST:
+    from dscheck.common.syntax import find_running_syntax  # seldom needed
+
+    if (nodes := find_running_syntax(frame)) is None:
+        raise ModelError(
+            f"{frame.f_code.co_filename}, line {frame.f_lineno}: dscheck does not know the bytecode of "
+            f"Python {sys.version.split()[0]}, and finds no source that shows the operator here; {advice}"
+        )
+    return nodes[0]
+
+
+@once_per_instruction
 def is_starting_loop(frame: FrameType) -> bool:
     """Return whether the iterator that the frame is creating goes straight to a comprehension or `for`."""
-    return frame.f_code.co_code[frame.f_lasti] == _GET_ITER
+    if not is_bytecode_known():
+        return False
+    running = _find_running(frame)[0]
+    if running.opname != "CALL":
+        return running.opname == "GET_ITER"
+    # Since Python 3.15, a generator expression creates its first iterator before its own frame is visible.
+    # The visible frame is then in the call of that expression's code, which has the position of its load.
+    has_columns = running.positions is not None and None not in running.positions
+    return has_columns and any(
+        isinstance(one.argval, CodeType)
+        and one.argval.co_name == "<genexpr>"
+        and one.positions == running.positions
+        for one in _list_instructions(frame.f_code)
+    )
 
 
+def find_target_span(frame: FrameType) -> Span | None:
+    """If the frame is getting the next element of a loop, return the position of the loop's target."""
+    if not is_bytecode_known():
+        return None
+    running, *later = _find_running(frame)
+    return tuple(later[0].positions or ()) if running.opname == "FOR_ITER" else None
+
+
+@once_per_instruction
 def is_testing_membership(frame: FrameType) -> bool:
-    return frame.f_code.co_code[frame.f_lasti] == _CONTAINS_OP
+    if is_bytecode_known():
+        return _find_running(frame)[0].opname == "CONTAINS_OP"
+    node = _find_running_node(frame, "write frozenset(...) around the set")
+    return isinstance(node, ast.Compare) and any(isinstance(one, ast.In | ast.NotIn) for one in node.ops)
 
 
+@once_per_instruction
 def is_augmented_assignment(frame: FrameType) -> bool:
     """Return whether the frame is executing an augmented assignment, such as `+=` or `|=`.
 
     Python calls the same reflected method for ``x | s.votes`` and ``x |= s.votes``. Only the second must
-    mutate `x`, which may have aliases, so the caller's bytecode has to be inspected.
+    mutate `x`, which may have aliases.
     """
-    return _is_augmented(frame.f_code, frame.f_lasti)
+    if is_bytecode_known():
+        running = _find_running(frame)[0]
+        return running.opname == "BINARY_OP" and running.argrepr.endswith("=")
+    node = _find_running_node(frame, "write set(...) or list(...) around the right operand")
+    return isinstance(node, ast.AugAssign)
 
 
-@cache
-def _is_augmented(code: CodeType, offset: int) -> bool:
+# -- what a function, with the functions in it, may do
+
+
+def list_bound_names(code: CodeType, kind: Literal["global", "nonlocal", "attribute", "module"]) -> set[str]:
+    """Return the names of one kind that a function may assign, or the modules that it may import."""
+    if not is_bytecode_known():
+        if kind == "nonlocal":
+            return set(code.co_freevars)
+        return {name for nested in nested_codes(code) for name in nested.co_names}
+    opname = _BINDING_OPCODES[kind]
+    return {one.argval for steps in _iter_having(code, opname) for one in steps if one.opname == opname}
+
+
+def may_use_is(code: CodeType) -> bool:
+    """Return whether a function may apply `is`. A test for None in a condition has another opcode.
+
+    >>> [may_use_is(compile(x, "", "eval")) for x in ("a is b", "1 if a is None else 2", "any(x for x in a)")]
+    [True, False, False]
+    """
+    if not is_bytecode_known():
+        return True
+    # Since Python 3.14, the compiler itself tests whether a name such as `any` is the built-in function.
     return any(
-        instruction.offset == offset and instruction.argrepr.endswith("=")
-        for instruction in get_instructions(code)
+        test.opname == "IS_OP" and (first.opname, second.opname) != ("COPY", "LOAD_COMMON_CONSTANT")
+        for steps in _iter_having(code, "IS_OP")
+        for first, second, test in zip(steps, steps[1:], steps[2:], strict=False)
     )
+
+
+def may_call_type(code: CodeType) -> bool:
+    """Return whether a function may use the built-in `type`, other than as `type(self)`.
+
+    >>> [may_call_type(compile(f"lambda self: {x}", "", "eval")) for x in ("type(self)", "type(self.log)")]
+    [False, True]
+    """
+    if not is_bytecode_known():
+        return True
+    for nested in nested_codes(code):
+        steps = _list_instructions(nested)
+        for index, one in enumerate(steps):
+            if one.opname in ("LOAD_GLOBAL", "LOAD_NAME") and one.argval == "type":
+                match steps[index + 1 : index + 3]:
+                    case [argument, call] if argument.argval == "self" and call.opname in ("PRECALL", "CALL"):
+                        continue
+                return True
+    return False
+
+
+def may_need_builtin_classes(code: CodeType) -> bool:
+    """Return whether a function may import a module, or use `vars` or an unbound method such as `list.sort`.
+
+    >>> [may_need_builtin_classes(compile(x, "", "exec")) for x in ("list(x)", "list.sort(x)", "import os")]
+    [False, True, True]
+    """
+    if not is_bytecode_known():
+        return True
+    return any(
+        step.opname == "IMPORT_NAME"
+        or (step.opname == "LOAD_GLOBAL" and step.argval == "vars")
+        or (step.argval in ("list", "dict", "set", "deque") and after.opname in ("LOAD_ATTR", "LOAD_METHOD"))
+        for nested in nested_codes(code)
+        for step, after in pairwise(_list_instructions(nested))
+    )
+
+
+def may_catch(code: CodeType, errors: frozenset[str]) -> bool:
+    """Return whether a function may have a bare `except`, or a handler for one of these classes.
+
+    >>> codes = [compile(f"try: f()\\nexcept {x}: pass", "", "exec") for x in ("KeyError", "TypeError", "")]
+    >>> [may_catch(code, frozenset(["TypeError"])) for code in codes]
+    [False, True, True]
+    """
+    if not is_bytecode_known():
+        if (nodes := _list_syntax(code)) is None:
+            return True
+        handlers = [node for node in nodes if isinstance(node, ast.ExceptHandler)]
+        is_named = any(not errors.isdisjoint(nested.co_names) for nested in nested_codes(code))
+        return any(is_named or handler.type is None for handler in handlers)
+    return any(
+        ("PUSH_EXC_INFO", "POP_TOP") in pairwise(one.opname for one in steps)
+        or any(one.opcode in dis.hasname and one.argval in errors for one in steps)
+        for steps in _iter_having(code, "PUSH_EXC_INFO")
+    )
+
+
+def may_have_string(code: CodeType, text: str) -> bool:
+    """Return whether a function may have this string as a literal."""
+    if not is_bytecode_known():
+        nodes = _list_syntax(code)
+        return nodes is None or any(isinstance(one, ast.Constant) and one.value == text for one in nodes)
+    return any(type(one) is str and one == text for nested in nested_codes(code) for one in nested.co_consts)
+
+
+def may_pass_keyword(code: CodeType, name: str) -> bool:
+    if not is_bytecode_known():
+        return True
+    constants = (one for nested in nested_codes(code) for one in nested.co_consts)
+    return any(type(one) is tuple and name in one for one in constants)  # a call's keywords are one tuple
+
+
+def _list_syntax(code: CodeType) -> list[ast.AST] | None:
+    from dscheck.common.syntax import list_syntax  # seldom needed
+
+    # The methods that `dataclass` generates have no source, but nothing that the callers look for either.
+    return [] if code.co_qualname.startswith("__create_fn__.") else list_syntax(code)
+
+
+# -- what direct runs may skip
+
+
+def returns_value(code: CodeType) -> bool:
+    """Return whether a function is known to have a `return` with something other than the constant None.
+
+    >>> def stop(self): self.is_running = False
+    >>> [returns_value(function.__code__) for function in (stop, lambda: 0, lambda x: x)]
+    [False, True, True]
+    """
+    if not is_bytecode_known():
+        return False
+    for before, this in pairwise(_list_instructions(code)):
+        if this.opname == "RETURN_CONST" and this.argval is not None:
+            return True
+        is_none = before.opname in ("LOAD_CONST", "LOAD_COMMON_CONSTANT") and before.argrepr == "None"
+        if this.opname == "RETURN_VALUE" and not is_none:
+            return True
+    return False
+
+
+def locate_strings(code: CodeType) -> dict[str, int] | None:
+    """Return the offset at which a function last loads each of its string literals; None if not known."""
+    if not is_bytecode_known():
+        return None
+    return {
+        one.argval: one.offset
+        for one in _list_instructions(code)
+        if one.opcode in dis.hasconst and type(one.argval) is str
+    }
+
+
+def list_unused_locals(code: CodeType, offset: int) -> set[str]:
+    """Return local variables that a function cannot have used if it stops at this offset."""
+    if not is_bytecode_known():
+        return set()
+    instructions = _list_instructions(code)
+    if any(one.opname == "PUSH_EXC_INFO" for one in instructions):
+        return set()  # it has `try` or `with`, whose control flow the jumps do not show
+    last = offset
+    # If the offset is in a loop, the instructions up to the loop's backward jump may have run too.
+    for one in instructions:
+        if one.opcode in dis.hasjrel and one.argval <= last < one.offset:
+            last = one.offset
+    unused = set(code.co_varnames)
+    for one in instructions:
+        if one.offset <= last and one.opcode in (*dis.haslocal, *dis.hasfree) and one.opname != "MAKE_CELL":
+            # Since Python 3.13, one instruction can load two variables.
+            unused.difference_update(one.argval if isinstance(one.argval, tuple) else [one.argval])
+    return unused
+
+
+# -- comparisons of code
+
+
+def identify_code(code: CodeType) -> Hashable:
+    """Return a key that is equal for functions with the same body. It interprets no instruction."""
+    return code.co_code, code.co_names, repr(code.co_consts)
+
+
+def outline_code(code: CodeType) -> object:
+    """Return the names and integers of a function. If they differ, so does its source."""
+    outline = []
+    for nested in nested_codes(code):
+        integers = [one for one in nested.co_consts if isinstance(one, int)]
+        if not is_bytecode_known():
+            outline.append((nested.co_names, nested.co_freevars, integers, nested.co_code))
+            continue
+        # Since Python 3.14, some integers are arguments of instructions, and not constants.
+        inline = ("LOAD_SMALL_INT", "LOAD_COMMON_CONSTANT")
+        arguments = [one.argrepr or one.arg for one in _list_instructions(nested) if one.opname in inline]
+        outline.append((nested.co_names, nested.co_freevars, integers, arguments))
+    return outline

@@ -1,4 +1,4 @@
-"""What a model's functions may use, as far as the names in their bytecode show.
+"""What a model's functions may use, as far as the names in their code objects show.
 
 >>> def total(self):
 ...     return self.count() + BONUS
@@ -10,11 +10,11 @@ Names are not resolved, so `count` stands for every function of that name.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from dis import get_instructions, opmap
-from itertools import pairwise, takewhile
+from collections.abc import Iterable
+from itertools import takewhile
 from types import CodeType, FunctionType
 
+from dscheck.checker.notation.bytecode import may_catch, may_have_string, may_pass_keyword
 from dscheck.checker.notation.marks import mark_of
 from dscheck.common.user_frames import nested_codes
 
@@ -23,6 +23,8 @@ _FREE_PREFIX = "free:"
 """Marks the name of an enclosing function's variable, to distinguish it from a global or attribute."""
 _REJECTIONS = frozenset(("TypeError", "AttributeError", "Exception", "BaseException"))
 _INSPECTORS = frozenset(("JSONEncoder", "pformat", "saferepr", "PrettyPrinter", "Hashable", "dir"))
+_IN_PLACE_OPERATORS = frozenset(("iadd", "iand", "ior", "isub", "ixor"))
+"""A proxy cannot tell ``operator.ior(x, s.votes)``, which must change `x`, from ``x | s.votes``."""
 _SERIALISERS = frozenset(("dump", "dumps", "packb"))
 
 
@@ -57,26 +59,6 @@ def drop_free_prefix(name: str) -> str:
     return name.removeprefix(_FREE_PREFIX)
 
 
-def codes_with(code: CodeType, operation: str) -> Iterator[CodeType]:
-    """Yield the nested code objects that contain the opcode. Each instruction has two bytes, opcode first."""
-    return (nested for nested in nested_codes(code) if opmap[operation] in nested.co_code[::2])
-
-
-def calls_type(code: CodeType) -> bool:
-    """Return whether a function uses the built-in `type`, other than as `type(self)`.
-
-    >>> [calls_type(compile(f"lambda self: {x}", "", "eval")) for x in ("type(self)", "type(self.log)")]
-    [False, True]
-    """
-    for nested in nested_codes(code):
-        steps = list(get_instructions(nested))
-        for one, argument, call in zip(steps, steps[1:], steps[2:], strict=False):
-            is_of_self = argument.argval == "self" and call.opname in ("PRECALL", "CALL")
-            if one.opname == "LOAD_GLOBAL" and one.argval == "type" and not is_of_self:
-                return True
-    return False
-
-
 def may_inspect_proxy(code: CodeType) -> bool:
     """Return whether a function might treat a proxy differently from a built-in container, without an error.
 
@@ -84,25 +66,9 @@ def may_inspect_proxy(code: CodeType) -> bool:
     [False, True]
     """
     names = used_names(code)
-    constants = [constant for nested in nested_codes(code) for constant in nested.co_consts]
-    has_fallback = any(type(one) is tuple and "default" in one for one in constants)  # names of arguments
-    is_serialised = has_fallback and not names.isdisjoint(_SERIALISERS)
-    return is_serialised or "__dict__" in constants or not names.isdisjoint(_INSPECTORS)
-
-
-def needs_builtin_classes(code: CodeType) -> bool:
-    """Return whether a function imports a module, or uses `vars` or an unbound method such as `list.sort`.
-
-    >>> [needs_builtin_classes(compile(x, "", "exec")) for x in ("list(x)", "list.sort(x)", "import heapq")]
-    [False, True, True]
-    """
-    steps = (step for nested in nested_codes(code) for step in get_instructions(nested))
-    return any(
-        step.opname == "IMPORT_NAME"
-        or (step.opname == "LOAD_GLOBAL" and step.argval == "vars")
-        or (step.argval in ("list", "dict", "set", "deque") and after.opname in ("LOAD_ATTR", "LOAD_METHOD"))
-        for step, after in pairwise(steps)
-    )
+    is_serialised = not names.isdisjoint(_SERIALISERS) and may_pass_keyword(code, "default")
+    is_inspected = may_have_string(code, "__dict__") or not names.isdisjoint(_INSPECTORS)
+    return is_serialised or is_inspected or not names.isdisjoint(_IN_PLACE_OPERATORS)
 
 
 def may_catch_rejection(code: CodeType) -> bool:
@@ -112,23 +78,7 @@ def may_catch_rejection(code: CodeType) -> bool:
     [False, True]
     """
     names = used_names(code)
-    if "suppress" in names and not names.isdisjoint(_REJECTIONS):
-        return True
-    for nested in codes_with(code, "PUSH_EXC_INFO"):
-        operations = [step.opname for step in get_instructions(nested)]
-        has_bare_except = ("PUSH_EXC_INFO", "POP_TOP") in pairwise(operations)
-        if has_bare_except or not _REJECTIONS.isdisjoint(nested.co_names):
-            return True
-    return False
-
-
-def bound_names(code: CodeType, operation: str) -> set[str]:
-    return {
-        instruction.argval
-        for nested in codes_with(code, operation)
-        for instruction in get_instructions(nested)
-        if instruction.opname == operation
-    }
+    return ("suppress" in names and not names.isdisjoint(_REJECTIONS)) or may_catch(code, _REJECTIONS)
 
 
 def find_setup_methods(cls: type) -> dict[str, list[FunctionType]]:

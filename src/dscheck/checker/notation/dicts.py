@@ -21,6 +21,7 @@ from copy import deepcopy
 from types import FunctionType
 from typing import Any, Self
 
+from dscheck.checker.notation.bytecode import identify_code
 from dscheck.checker.notation.codec import Proxy
 from dscheck.checker.notation.entries import MISSING, EntryBuffer
 from dscheck.checker.notation.global_objects import copy_constant
@@ -217,8 +218,7 @@ def _identify_factory(factory: Any) -> object:
     """Return an object that is the same for two lambdas with the same text and no free variables."""
     if not isinstance(factory, FunctionType) or factory.__closure__ or factory.__defaults__:
         return factory
-    code = factory.__code__
-    return code.co_code, code.co_names, repr(code.co_consts), id(factory.__globals__)
+    return identify_code(factory.__code__), id(factory.__globals__)
 
 
 def find_missing_entry(error: KeyError) -> Place | None:

@@ -15,12 +15,12 @@ from itertools import chain
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 
+from dscheck.checker.notation.bytecode import may_need_builtin_classes
 from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.code_names import (
     find_setup_methods,
     may_catch_rejection,
     may_inspect_proxy,
-    needs_builtin_classes,
     used_names,
 )
 from dscheck.checker.notation.type_calls import TypeSubstitutes
@@ -183,7 +183,7 @@ class NamedObjects:
             if type(value) in (ModuleType, FunctionType, BuiltinFunctionType)
         )
         is_named = any(not self._is_users(name) and name.partition(".")[0] != "dscheck" for name in modules)
-        return is_named or needs_builtin_classes(function.__code__)
+        return is_named or may_need_builtin_classes(function.__code__)
 
     def _add_code(self, code: FunctionType | type) -> None:
         if code not in self._seen:

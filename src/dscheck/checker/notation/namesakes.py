@@ -64,7 +64,7 @@ def _classify_namesake(cls: type, name: str) -> _Namesake | None:
     The tests look for evidence of an override or of an unrelated member, the strongest first.
     """
     # A class that assigns `self.NAME` uses the name for data, and not for a method.
-    if accesses_self(cls, {name}, "STORE_ATTR"):
+    if accesses_self(cls, {name}, is_store=True):
         return _Namesake.UNRELATED
     owner = next((base for base in cls.__mro__ if is_user_class(base) and defines(base, name)), None)
     if owner is None:
@@ -89,7 +89,7 @@ def _classify_namesake(cls: type, name: str) -> _Namesake | None:
     # A class that uses any former name was written before the rename.
     former_names = list_renamed_methods(cls).keys()
     has_former_override = any(defines(base, former) for base in cls.__mro__ for former in former_names)
-    if has_former_override or accesses_self(cls, former_names, "LOAD_ATTR", "LOAD_METHOD"):
+    if has_former_override or accesses_self(cls, former_names, is_store=False):
         return _Namesake.UNRELATED
     return _Namesake.UNCLEAR
 

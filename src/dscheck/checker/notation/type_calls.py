@@ -23,7 +23,8 @@ from threading import Lock
 from types import FunctionType, SimpleNamespace
 from typing import Any, Final, NamedTuple
 
-from dscheck.checker.notation.code_names import calls_type, used_names
+from dscheck.checker.notation.bytecode import may_call_type
+from dscheck.checker.notation.code_names import used_names
 from dscheck.checker.notation.codec import SortedSet, is_constant
 from dscheck.checker.notation.values import NotAValue
 
@@ -89,7 +90,7 @@ class TypeSubstitutes:
         for name in names:
             value = module.get(name, _Type if name == "type" else None)
             if name == "type" and value is _Type:
-                if calls_type(function.__code__):
+                if may_call_type(function.__code__):
                     self._add(module, name, _Type, None)
             elif (value is builtins or value is _BUILTINS) and "type" in names:
                 self._add(module, name, _BUILTINS, builtins)

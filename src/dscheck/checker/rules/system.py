@@ -153,7 +153,8 @@ class System(CompiledModel):
         """Return where the search may differ from Python, as far as it has not ruled that out."""
         abstract = self.spec.list_assumptions() if self.spec else []
         uses_of_type = self.encoding.layout.type_substitutes.list_assumptions()
-        return [*self.dict_order_audit.describe_assumption(), *uses_of_type, *abstract]
+        unwatched = self.surroundings.list_assumptions() if self.surroundings else []
+        return [*self.dict_order_audit.describe_assumption(), *uses_of_type, *unwatched, *abstract]
 
     # -- queries of the engine
 

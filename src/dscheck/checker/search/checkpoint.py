@@ -12,8 +12,9 @@ order, which gives each value its former number. If a method then behaves differ
 and the checkpoint is refused.
 
 A journal of an earlier *encoding*, the way in which values are numbered, may fail to replay although the
-model is the same. The search is then *repeated* in `restarted`, and the former files are kept. The sizes of
-the levels do not depend on the encoding, so they take over the detection of a changed model:
+model is the same. So may one from another version of Python, whose bytecode decides which loops are filtered.
+The search is then *repeated* in `restarted`, and the former files are kept. The sizes of the levels depend on
+neither, so they take over the detection of a changed model:
 
     former journal   repeated search
     1, 3, 9          1, 3, 9, 20, ...    the sizes are confirmed, and the search goes on
@@ -45,6 +46,7 @@ from dscheck.checker.notation.revisions import find_revision
 from dscheck.common.errors import DscheckError, ModelError
 from dscheck.common.files import atomic_write
 from dscheck.common.formatting import plural
+from dscheck.common.interpreter import is_bytecode_known
 from dscheck.common.option_names import format_option
 from dscheck.common.stored import CHECKPOINT, JOURNAL, Format, Shape, StoredFileError
 from dscheck.common.text import escape_unprintable
@@ -62,6 +64,7 @@ _MANIFEST_SHAPE: Final = {
     "search": dict,
     "revision?": (int, None),
     "encoding?": int,
+    "bytecode?": str,
     "expected_levels?": [int],
     "corrections?": {"*": int},
     "failed_properties?": [str],
@@ -106,6 +109,10 @@ def read_checkpoint_file(file: Path, stored: Format, shape: Shape) -> dict[str, 
     return data
 
 
+def _name_bytecode() -> str:
+    return f"{sys.version_info.major}.{sys.version_info.minor}" if is_bytecode_known() else "unknown"
+
+
 @contextmanager
 def wrap_write_errors(folder: Path) -> Iterator[None]:
     try:
@@ -143,6 +150,7 @@ class Checkpoint:
             "search": {"dscheck": version(), **_describe_search(self.model, self._request)},
             "revision": find_revision(type(self.model)),
             "encoding": _ENCODING,
+            "bytecode": _name_bytecode(),
             **fields,
         }
         if "expected_levels" in self._manifest and folder == self.folder:
@@ -330,20 +338,24 @@ class Checkpoint:
             # undone. The former files have more progress, so they decide whether the model has changed.
             self._close_subfolder()
             raise CheckpointReopened
-        if self._manifest.get("encoding", 1) < _ENCODING:
+        if (
+            self._manifest.get("encoding", 1) < _ENCODING
+            or self._manifest.get("bytecode") != _name_bytecode()
+        ):
             self._begin_repeat()
             raise CheckpointReopened
         raise self._report_changed_model(change) from None
 
     def _begin_repeat(self) -> None:
-        # The sizes are comparable only with the same symmetry classes and properties.
-        names = ("exchanges", "failed_properties")
+        # The sizes are comparable only with the same symmetry classes, properties and precision.
+        names = ("exchanges", "failed_properties", "precision")
         kept = {name: self._manifest[name] for name in names if name in self._manifest}
         self._open_subfolder(expected_levels=self._read_level_sizes(), **kept)
         _log_warning(
-            f"the search in {self.folder} is repeated from the start, because an earlier release saved it "
-            "and numbered the values differently, or the model has changed. The counts of states will be "
-            f"compared. The former files are kept, and progress is saved in {self._file.parent}"
+            f"the search in {self.folder} is repeated from the start, because an earlier release or another "
+            "version of Python saved it and numbered the values differently, or the model has changed. The "
+            "counts of states will be compared. The former files are kept, and progress is saved in "
+            f"{self._file.parent}"
         )
 
     def handle_different_level(self, depth: int, size: int, *, has_copies: bool) -> NoReturn:

@@ -20,7 +20,8 @@ import ast
 import inspect
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from itertools import islice, takewhile
+from itertools import takewhile
+from traceback import extract_tb
 from types import FrameType, TracebackType
 from typing import Any, Final
 
@@ -112,7 +113,8 @@ def explain_exception(entry: TracebackType) -> tuple[Reason, ...]:
 def _find_raising(scope: Scope, entry: TracebackType, statement: ast.stmt) -> ast.expr | None:
     """Return the expression of the instruction that has raised, if it cannot have changed its operands."""
     code = entry.tb_frame.f_code
-    position = next(islice(code.co_positions(), entry.tb_lasti // 2, None))  # an instruction has two bytes
+    raised = extract_tb(entry, limit=1)[0]
+    position = raised.lineno, raised.end_lineno, raised.colno, raised.end_colno
     for node in ast.walk(statement):
         # Since Python 3.12 these have no frame of their own, and an exception discards their variables.
         if isinstance(node, ast.ListComp | ast.SetComp | ast.DictComp) and not code.co_name.endswith("comp>"):

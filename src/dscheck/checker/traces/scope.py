@@ -9,10 +9,8 @@ from __future__ import annotations
 import ast
 import inspect
 import linecache
-import sys
 import warnings
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import cache, lru_cache
 from types import CodeType, FrameType, ModuleType
@@ -21,6 +19,7 @@ from typing import Any
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.source import first_line
 from dscheck.checker.notation.values import format_value
+from dscheck.checker.rules.audits.profile_hooks import can_observe_calls, observe_calls
 from dscheck.checker.traces.effects import has_effects, list_changing_helpers
 from dscheck.common.user_frames import is_user_code, nested_codes
 
@@ -85,16 +84,18 @@ class Scope:
         mutable = list(filter(_may_be_changed, mentioned))
         if self.is_read_only and not mutable:
             return self._run(node)
+        if not can_observe_calls():
+            raise NotRepeatable
         called: dict[CodeType, None] = {}
 
-        def note_call(frame: FrameType, event: str) -> None:
+        def note_call(frame: FrameType, event: str, _: object) -> None:
             if event == "call" and frame.f_code not in called and self._is_own(frame.f_code):
                 called[frame.f_code] = None
                 if _any_has_effects(list(called)):
                     raise NotRepeatable  # before the function changes the values that are shown next
 
         before = list(map(format_value, mutable))
-        with _profiling(note_call):
+        with observe_calls(note_call):
             value = self._run(node)
         # The user's code may have caught the exception.
         if _any_has_effects(list(called)) or before != list(map(format_value, mutable)):
@@ -145,26 +146,13 @@ def capture_return(code: CodeType, call: Callable[[], object], *, is_read_only: 
     """Make a call, and return the scope in which `code` has last returned: the outermost, if it recurs."""
     returns: list[Scope] = []
 
-    def note_return(frame: FrameType, event: str) -> None:
+    def note_return(frame: FrameType, event: str, _: object) -> None:
         if event == "return" and frame.f_code is code:
             returns[:] = [Scope.of_frame(frame, frame.f_lineno, is_read_only=is_read_only)]
 
-    with _profiling(note_return):
+    with observe_calls(note_return):
         call()
     return returns[0] if returns else None
-
-
-@contextmanager
-def _profiling(on_event: Callable[[FrameType, str], None]) -> Iterator[None]:
-    previous = sys.getprofile()
-    sys.setprofile(lambda frame, event, _: on_event(frame, event))
-    try:
-        yield
-    finally:
-        if previous is not None and hasattr(previous, "enable"):  # a cProfile profiler is not callable
-            previous.enable()
-        else:
-            sys.setprofile(previous)
 
 
 def _may_be_changed(value: object) -> bool:

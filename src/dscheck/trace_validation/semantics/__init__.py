@@ -8,6 +8,7 @@
     arguments.py      finds the values that a logged argument may mean
     step_runner.py    runs a step for each combination of its choices
     execution.py      the method run, which reads and writes a state
+    bytecode.py       finds the name of a choice
     network.py        the messages in flight
     comparison.py     compares the new state with the log
     facts.py          reads the variable that a fact names

@@ -25,10 +25,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
-from dis import get_instructions
-from functools import cache
 from operator import is_
-from types import CodeType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dscheck.checker.notation import actions
@@ -43,6 +40,7 @@ from dscheck.checker.rules.monitors.properties import (
 )
 from dscheck.checker.rules.runs.step_run import detach
 from dscheck.checker.rules.runs.tracked_run import check_event_is_monitored
+from dscheck.trace_validation.semantics.bytecode import find_assigned_name
 from dscheck.trace_validation.semantics.large_values import (
     CHUNK_SIZE,
     Entries,
@@ -382,17 +380,4 @@ def _find_choice_name() -> str:
     frame = sys._getframe(2)
     if frame.f_code is actions.choose.__code__ and frame.f_back:
         frame = frame.f_back
-    return _find_assigned_name(frame.f_code, frame.f_lasti)
-
-
-@cache
-def _find_assigned_name(code: CodeType, offset: int) -> str:
-    """Return `x` if the call at this offset is that of `x = choose(...)`; "" if it is not assigned."""
-    # Find the store that follows the call. Loads may come in between, as that of `s` in `s.x = choose(...)`.
-    for instruction in get_instructions(code):
-        if instruction.offset > offset and instruction.opname.startswith("STORE_"):
-            name = instruction.argval
-            return str(name[0] if isinstance(name, tuple) else name)  # a superinstruction has two names
-        if instruction.offset > offset and not instruction.opname.startswith(("LOAD_", "COPY", "EXTENDED")):
-            break
-    return ""
+    return find_assigned_name(frame)

@@ -6,6 +6,7 @@ random number. That is *hidden state*.
     reachable.py         before the search, finds the mutable objects and caches that the methods can reach
     snapshots.py         copies and restores such an object
     randomness.py        detects the use of random numbers and clocks
+    profile_hooks.py     shows it a method's calls, also while a profiler runs
     surroundings.py      during the search, watches for both
     hidden_state.py      afterwards, repeats a sample of the footprints
     dict_order.py        repeats some runs with the keys of dicts in other orders, and with shared containers

@@ -16,13 +16,13 @@ from __future__ import annotations
 
 import gc
 import random
-import sys
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from datetime import date
 from types import BuiltinFunctionType, FrameType, ModuleType
 from typing import Any
 
+from dscheck.checker.rules.audits.profile_hooks import can_observe_calls, observe_calls
 from dscheck.common.errors import HiddenState
 
 _RANDOM_MODULES = ("random", "secrets", "uuid")
@@ -145,16 +145,18 @@ class _ProfileHook:
 def forbid_nondeterminism(label: str) -> Iterator[None]:
     """Raise `HiddenState` if the block draws a random number or reads a clock.
 
-    `label` names the method in the error. Nothing is checked while another profiler is active.
+    `label` names the method in the error.
     """
-    if sys.getprofile() is not None:  # a running profiler could not be restored afterwards
-        yield
-        return
     hook = _ProfileHook()
-    sys.setprofile(hook)
     try:
-        yield
+        with observe_calls(hook):
+            yield
     finally:
-        sys.setprofile(None)
         if hook.violation:
             raise HiddenState(f"{label} depends on something that is not in the state: it {hook.violation}")
+
+
+def list_assumptions() -> Iterator[str]:
+    """Yield what must be assumed of a model that names a source, if `forbid_nondeterminism` sees no calls."""
+    if not can_observe_calls():
+        yield "no method reads a clock or draws a random number (a debugger or profiler prevents the test)"

@@ -11,7 +11,7 @@
             LOG.append(time.time())    a clock, so `may_be_nondeterministic` is set
 
 The walk follows the attributes of the model, its nodes and their classes. From each function, it follows the
-globals that its bytecode names, its closure and its defaults. It does not enter the code of libraries,
+globals that its code names, its closure and its defaults. It does not enter the code of libraries,
 which are the standard library, installed packages, and dscheck itself apart from its catalogue of models.
 
 What only a function or a parameter of the model leads to is shared. The owned objects are walked first, so an
@@ -37,10 +37,9 @@ from random import SystemRandom
 from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any
 
+from dscheck.checker.notation.bytecode import list_bound_names, may_use_is
 from dscheck.checker.notation.code_names import (
     CallGraph,
-    bound_names,
-    codes_with,
     drop_free_prefix,
     find_setup_methods,
     used_names,
@@ -123,8 +122,8 @@ class Reachable:
     def _mutable_names(self) -> set[str]:
         names = set(re.findall(r"\w+", " ".join(self._changeable)))
         for code in self._codes:
-            names |= bound_names(code, "STORE_GLOBAL")
-            names |= bound_names(code, "STORE_ATTR") & self._shared_attributes
+            names |= list_bound_names(code, "global")
+            names |= list_bound_names(code, "attribute") & self._shared_attributes
         return names
 
     def _is_library(self, module: Any) -> bool:
@@ -190,7 +189,7 @@ class Reachable:
         if self._is_library(namespace.get("__name__")):
             yield from closure.items()  # a library's decorator keeps the user's function there
             return
-        names, imported = used_names(code), bound_names(code, "IMPORT_NAME")
+        names, imported = used_names(code), list_bound_names(code, "module")
         self._note_abilities(code, names, imported)
         self._calls.add(function, name, names)
         self._codes.append(code)
@@ -200,10 +199,10 @@ class Reachable:
             yield f"a default argument of {function.__qualname__}", default
         if vars(function).keys() - {"_dscheck_mark", "__wrapped__"}:  # it has attributes of the user's
             yield function.__qualname__, vars(function)
-        self._watch_globals(namespace, bound_names(code, "STORE_GLOBAL"))
+        self._watch_globals(namespace, list_bound_names(code, "global"))
         referents = {used: namespace[used] for used in names if used in namespace} | closure
-        referents |= {module: sys.modules.get(module) for module in imported}
-        for used, value in sorted(referents.items()):
+        modules = [(module, sys.modules.get(module)) for module in imported]
+        for used, value in sorted([*referents.items(), *modules], key=lambda named: named[0]):
             self.may_be_nondeterministic |= randomness.may_use_source(value, names)
             if isinstance(value, ModuleType):
                 self.may_inspect_frames |= _may_inspect_caller(value)
@@ -213,7 +212,7 @@ class Reachable:
 
     def _watch_closure(self, function: FunctionType) -> dict[str, Any]:
         code = function.__code__
-        rebound = bound_names(code, "STORE_DEREF") if code.co_freevars else ()
+        rebound = list_bound_names(code, "nonlocal") if code.co_freevars else ()
         values = {}
         for free, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
             with suppress(ValueError):  # not bound
@@ -224,8 +223,7 @@ class Reachable:
         return values
 
     def _note_abilities(self, code: CodeType, names: set[str], imported: set[str]) -> None:
-        has_is = any(codes_with(code, "IS_OP"))  # `if x is None` compiles to another opcode
-        self.may_compare_identity |= has_is or not names.isdisjoint(("id", "is_", "is_not"))
+        self.may_compare_identity |= may_use_is(code) or not names.isdisjoint(("id", "is_", "is_not"))
         self.may_inspect_frames |= not names.isdisjoint(_FRAME_ACCESSORS)
         # A module that is not loaded yet cannot be examined.
         self.may_inspect_frames |= any(module not in sys.modules for module in imported)

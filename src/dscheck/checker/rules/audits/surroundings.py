@@ -178,6 +178,9 @@ class Surroundings:
             _gate.inside.discard(thread)
         self.may_be_nondeterministic |= randomness.shared_state() != self._shared_random
 
+    def list_assumptions(self) -> list[str]:
+        return list(randomness.list_assumptions()) if self.may_be_nondeterministic else []
+
     def check_before_calls(self) -> None:
         """Reject a `before` that never read a variable, unless its code may read one in other states."""
         for code, has_read in self.before_reads.items():

@@ -8,12 +8,11 @@ that may reach one is left out here.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dis import get_instructions
 from inspect import isgeneratorfunction
-from itertools import pairwise
 from types import FunctionType
 from typing import TYPE_CHECKING, Final
 
+from dscheck.checker.notation.bytecode import returns_value
 from dscheck.checker.notation.code_names import used_names
 from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.model import Model
@@ -45,14 +44,8 @@ def list_helpers(cls: type, surroundings: Surroundings) -> Iterator[str]:
 
 def _may_pay(function: FunctionType) -> bool:
     """Return whether a function looks as if it only computed a result."""
-    returns = (
-        before.opname != "LOAD_CONST" or before.argval is not None
-        if this.opname == "RETURN_VALUE"
-        else this.opname == "RETURN_CONST" and this.argval is not None
-        for before, this in pairwise(get_instructions(function))
-    )
     return (
-        any(returns)
+        returns_value(function.__code__)
         and not isgeneratorfunction(function)
         and _EFFECTS.isdisjoint(used_names(function.__code__))
     )

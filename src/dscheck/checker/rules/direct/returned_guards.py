@@ -17,7 +17,6 @@ file has not been edited since it was loaded.
 from __future__ import annotations
 
 import ast
-import dis
 import warnings
 from collections.abc import Callable
 from copy import copy
@@ -26,6 +25,7 @@ from types import CodeType, FunctionType
 from typing import Any, Final
 
 from dscheck.checker.notation.actions import require
+from dscheck.checker.notation.bytecode import locate_strings
 from dscheck.checker.notation.source import SourceFile, first_line, read_source
 from dscheck.common.user_frames import nested_codes
 
@@ -64,11 +64,9 @@ def _rewrite(source: SourceFile, code: CodeType) -> CodeType | None:
     if rewritten is None or rewritten.co_freevars != code.co_freevars:
         return None
     # The offsets are known only after compiling, so each guard returns a unique string, replaced here.
-    guards = {
-        instruction.argval: FailedGuard(instruction.offset)
-        for instruction in dis.get_instructions(rewritten)
-        if type(instruction.argval) is str and instruction.argval.startswith(_PLACEHOLDER)
-    }
+    if (offsets := locate_strings(rewritten)) is None:
+        return None
+    guards = {text: FailedGuard(offset) for text, offset in offsets.items() if text.startswith(_PLACEHOLDER)}
     return rewritten.replace(
         co_consts=tuple(
             guards.get(constant, constant) if type(constant) is str else constant

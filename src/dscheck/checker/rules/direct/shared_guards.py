@@ -11,11 +11,12 @@ stopped.
 
 from __future__ import annotations
 
-import dis
 from collections import defaultdict
 from collections.abc import Callable
 from types import CodeType, FunctionType
 from typing import Any
+
+from dscheck.checker.notation.bytecode import list_unused_locals
 
 
 def group_by_guard(
@@ -35,19 +36,7 @@ def group_by_guard(
 
 def _find_unused(code: CodeType, offset: int) -> set[int]:
     """Return the positions, after `self`, of the arguments that a method has not used if it raises there."""
-    instructions = list(dis.get_instructions(code))
-    if any(instruction.opname == "PUSH_EXC_INFO" for instruction in instructions):
-        return set()  # it has `try` or `with`, whose control flow the jumps do not show
-    last = offset
-    # If the offset is in a loop, the instructions up to the loop's backward jump may have run too.
-    for instruction in instructions:
-        if instruction.opcode in dis.hasjrel and instruction.argval <= last < instruction.offset:
-            last = instruction.offset
-    used: set[str] = set()
-    for instruction in instructions:
-        is_access = instruction.opcode in (*dis.haslocal, *dis.hasfree) and instruction.opname != "MAKE_CELL"
-        if is_access and instruction.offset <= last:
-            names = instruction.argval  # since Python 3.13, one instruction can load two variables
-            used.update(names if isinstance(names, tuple) else [names])
-    parameters = code.co_varnames[1 : code.co_argcount]
-    return {position for position, name in enumerate(parameters) if name not in used}
+    unused = list_unused_locals(code, offset)
+    return {
+        position for position, name in enumerate(code.co_varnames[1 : code.co_argcount]) if name in unused
+    }

@@ -17,10 +17,11 @@ from operator import is_
 from types import CodeType, FrameType
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.notation.bytecode import find_target_span
 from dscheck.checker.notation.run import Collection, Loop, Place, current_run
 from dscheck.checker.rules.filters.conditions import Condition, Filter, identify
 from dscheck.checker.rules.filters.operands import UNKNOWN, Scope, is_plain
-from dscheck.checker.rules.filters.source import find_condition, find_target_span, list_local_names
+from dscheck.checker.rules.filters.source import find_condition, list_local_names
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout

@@ -17,20 +17,17 @@ The text is trusted only if it compiles to the code that is running.
 """
 
 from __future__ import annotations
-import __future__
 
 import ast
 import builtins
-import linecache
-import warnings
-from collections.abc import Callable, Iterable, Iterator
-from dis import get_instructions
-from functools import lru_cache
+from collections.abc import Callable, Iterable
 from inspect import CO_OPTIMIZED
 from types import CodeType, FrameType
 from typing import Final
 
+from dscheck.checker.notation.bytecode import Span
 from dscheck.checker.rules.filters.conditions import Condition
+from dscheck.common.syntax import Source, find_source
 from dscheck.common.user_frames import nested_codes
 
 _CONSUMERS: Final = ("any", "all", "sum", "min", "max", "next", "sorted", "list", "tuple", "set", "frozenset")
@@ -41,71 +38,24 @@ _INTROSPECTION: Final = frozenset(("locals", "vars", "eval", "exec", "dir"))
 _FUNCTIONS = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
 _Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 _Loop = ast.For | ast.comprehension
-_Span = tuple[int | None, ...]
-"""The first and last line, and the first and last column, of an expression."""
-
-
-class _Source:
-    def __init__(self, text: str, flags: int) -> None:
-        with warnings.catch_warnings(action="ignore"):  # they were shown when the model was loaded
-            tree = ast.parse(text)
-            self.codes = set(nested_codes(compile(tree, "", "exec", flags, dont_inherit=True)))
-        self.parents = {child: node for node in ast.walk(tree) for child in ast.iter_child_nodes(node)}
-        self.loops: dict[_Span, _Loop] = {
-            _span(node.target): node for node in self.parents if isinstance(node, _Loop)
-        }
-
-    def ancestors(self, node: ast.AST) -> Iterator[ast.AST]:
-        while node in self.parents:
-            node = self.parents[node]
-            yield node
-
-
-@lru_cache(maxsize=32)
-def _parse(text: str, flags: int) -> _Source | None:
-    try:
-        return _Source(text, flags)
-    except (SyntaxError, ValueError, RecursionError):
-        return None
-
-
-def _find_source(frame: FrameType) -> _Source | None:
-    """Return the parsed file of a frame; None if its text does not compile to the frame's code."""
-    code = frame.f_code
-    flags = code.co_flags & __future__.annotations.compiler_flag
-    for is_stale in (False, True):  # if the cached text does not match, read the file again
-        if is_stale:
-            linecache.checkcache(code.co_filename)
-        source = _parse("".join(linecache.getlines(code.co_filename, frame.f_globals)), flags)
-        if source is not None and code in source.codes:
-            return source
-    return None
-
-
-def find_target_span(frame: FrameType) -> _Span | None:
-    instructions = [
-        instruction for instruction in get_instructions(frame.f_code) if instruction.opname != "EXTENDED_ARG"
-    ]
-    # The running instruction must be FOR_ITER. The next one assigns the element to the target.
-    count = sum(instruction.offset <= frame.f_lasti for instruction in instructions)
-    if instructions[count - 1].opname != "FOR_ITER":
-        return None
-    return tuple(instructions[count].positions or ())
 
 
 def list_local_names(code: CodeType) -> frozenset[str]:
     return frozenset((*code.co_varnames, *code.co_cellvars, *code.co_freevars))
 
 
-def find_condition(frame: FrameType, span: _Span) -> Condition | None:
+def find_condition(frame: FrameType, span: Span) -> Condition | None:
     code = frame.f_code
     # The test's names must be simply local or global. That is not so in the body of a module or class, which
     # lacks CO_OPTIMIZED, or if one name is both a local variable and one of an enclosing function.
     if not code.co_flags & CO_OPTIMIZED or {*code.co_varnames} & {*code.co_freevars}:
         return None
-    source = _find_source(frame)
-    loop = source.loops.get(span) if source else None
-    if source is None or loop is None or not _is_simple_target(loop.target):
+    if (source := find_source(code, frame.f_globals)) is None:
+        return None
+    loop = next(
+        (node for node in source.parents if isinstance(node, _Loop) and _span(node.target) == span), None
+    )
+    if loop is None or not _is_simple_target(loop.target):
         return None
     shadowed = {name for inner in nested_codes(code) for name in list_local_names(inner)} | {*frame.f_globals}
 
@@ -124,7 +74,7 @@ def find_condition(frame: FrameType, span: _Span) -> Condition | None:
 
 
 def _list_comprehension_tests(
-    source: _Source, loop: ast.comprehension, frame: FrameType, is_builtin: Callable[[str], bool]
+    source: Source, loop: ast.comprehension, frame: FrameType, is_builtin: Callable[[str], bool]
 ) -> list[ast.expr]:
     whole = source.parents[loop]
     assert isinstance(whole, _Comprehension)
@@ -151,7 +101,7 @@ def _list_comprehension_tests(
     return [*loop.ifs, ast.UnaryOp(ast.Not(), whole.elt)] if consumer == "all" else loop.ifs
 
 
-def _is_called_by_parent(source: _Source, frame: FrameType, consumer: str) -> bool:
+def _is_called_by_parent(source: Source, frame: FrameType, consumer: str) -> bool:
     """Return whether a comprehension's elements really go to the built-in function `consumer`.
 
     `frame` is the comprehension's own frame, which does not show whether the function around it has a local
@@ -169,9 +119,7 @@ def _is_called_by_parent(source: _Source, frame: FrameType, consumer: str) -> bo
     )
 
 
-def _list_statement_tests(
-    source: _Source, loop: ast.For, is_builtin: Callable[[str], bool]
-) -> list[ast.expr]:
+def _list_statement_tests(source: Source, loop: ast.For, is_builtin: Callable[[str], bool]) -> list[ast.expr]:
     names = _list_names([loop.target])
     function = next(node for node in source.ancestors(loop) if isinstance(node, _FUNCTIONS))
     for node in ast.walk(function):
@@ -195,7 +143,7 @@ def _list_statement_tests(
                 return tests
 
 
-def _is_loop_local(source: _Source, name: ast.Name, loop: ast.For) -> bool:
+def _is_loop_local(source: Source, name: ast.Name, loop: ast.For) -> bool:
     """Return whether this use of a name cannot see a value that `loop` left behind.
 
     The nearest construct around the use that binds the name decides. For a `loop` with the target `m`:
@@ -222,7 +170,7 @@ def _is_loop_local(source: _Source, name: ast.Name, loop: ast.For) -> bool:
     return False
 
 
-def _is_captured(source: _Source, scope: ast.AST, names: set[str], is_builtin: Callable[[str], bool]) -> bool:
+def _is_captured(source: Source, scope: ast.AST, names: set[str], is_builtin: Callable[[str], bool]) -> bool:
     """Return whether something in `scope` may read the names after their iteration has ended.
 
     A nested function, class or generator that mentions a name may run later, as `lambda: m.term` does. Two
@@ -242,7 +190,7 @@ def _is_captured(source: _Source, scope: ast.AST, names: set[str], is_builtin: C
     return False
 
 
-def _find_consumer(source: _Source, generator: ast.expr, is_builtin: Callable[[str], bool]) -> str:
+def _find_consumer(source: Source, generator: ast.expr, is_builtin: Callable[[str], bool]) -> str:
     """Return the name of the built-in function that consumes the generator; empty if there is none.
 
     The generator must be the only positional argument, except for the default of `next`.
@@ -279,5 +227,5 @@ def _list_names(nodes: Iterable[ast.AST]) -> set[str]:
     return {name.id for node in nodes for name in ast.walk(node) if isinstance(name, ast.Name)}
 
 
-def _span(node: ast.expr) -> _Span:
+def _span(node: ast.expr) -> Span:
     return node.lineno, node.end_lineno, node.col_offset, node.end_col_offset

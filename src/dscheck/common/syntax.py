@@ -1,0 +1,98 @@
+"""The syntax of running code, from a file whose text compiles to that very code.
+
+A file may have been edited since it was imported. Its functions then have no source here.
+"""
+
+from __future__ import annotations
+import __future__
+
+import ast
+import inspect
+import linecache
+import warnings
+from collections.abc import Iterator
+from functools import lru_cache
+from types import CodeType, FrameType
+from typing import Any
+
+from dscheck.common.user_frames import nested_codes
+
+
+class Source:
+    def __init__(self, text: str, flags: int) -> None:
+        with warnings.catch_warnings(action="ignore"):  # they were shown when the file was loaded
+            tree = ast.parse(text)
+            self.codes = set(nested_codes(compile(tree, "", "exec", flags, dont_inherit=True)))
+        self.parents = {child: node for node in ast.walk(tree) for child in ast.iter_child_nodes(node)}
+        """The parent of each node, breadth first."""
+
+    def ancestors(self, node: ast.AST) -> Iterator[ast.AST]:
+        while node in self.parents:
+            node = self.parents[node]
+            yield node
+
+
+@lru_cache(maxsize=32)
+def _parse(text: str, flags: int) -> Source | None:
+    try:
+        return Source(text, flags)
+    except (SyntaxError, ValueError, RecursionError):
+        return None
+
+
+def find_source(code: CodeType, namespace: dict[str, Any] | None = None) -> Source | None:
+    """Return the parsed file of some code. The module's globals, `namespace`, can locate a zipped file."""
+    flags = code.co_flags & __future__.annotations.compiler_flag
+    for is_stale in (False, True):  # if the cached text does not match, read the file again
+        if is_stale:
+            linecache.checkcache(code.co_filename)
+        source = _parse("".join(linecache.getlines(code.co_filename, namespace)), flags)
+        if source is not None and code in source.codes:
+            return source
+    return None
+
+
+def has_rewritten_assertions(code: CodeType) -> bool:
+    """Return whether pytest has changed a function on import, so that it cannot be compared with its file."""
+    return any("@pytest_ar" in nested.co_names for nested in nested_codes(code))
+
+
+def _find_original(code: CodeType, namespace: dict[str, Any] | None = None) -> Source | None:
+    if has_rewritten_assertions(code):  # its other statements keep their positions
+        return _parse("".join(linecache.getlines(code.co_filename, namespace)), 0)
+    return find_source(code, namespace)
+
+
+def list_syntax(code: CodeType) -> list[ast.AST] | None:
+    """Return all nodes of a function; None without source. Lambdas that begin on one line count as one."""
+    if (source := _find_original(code)) is None:
+        return None
+    position = code.co_name, code.co_firstlineno
+    definitions = [node for node in source.parents if _locate_function(node) == position]
+    return [node for definition in definitions for node in ast.walk(definition)] or None
+
+
+def _locate_function(node: ast.AST) -> tuple[str, int] | None:
+    if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+        return node.name, min(part.lineno for part in (node, *node.decorator_list))
+    return ("<lambda>", node.lineno) if isinstance(node, ast.Lambda) else None
+
+
+def find_running_syntax(frame: FrameType) -> list[ast.AST] | None:
+    """Return the expression or statement that a frame is executing, and then its ancestors.
+
+    Return None without source, or if Python keeps no columns, as with `-X no_debug_ranges`.
+    """
+    source = _find_original(frame.f_code, frame.f_globals)
+    span = inspect.getframeinfo(frame, context=0).positions
+    if source is None or span is None or None in span:
+        return None
+    start, end = (span.lineno, span.col_offset), (span.end_lineno, span.end_col_offset)
+    enclosing = [
+        node
+        for node in source.parents
+        if isinstance(node, ast.expr | ast.stmt)
+        and (node.lineno, node.col_offset) <= start
+        and end <= (node.end_lineno, node.end_col_offset)
+    ]
+    return [enclosing[-1], *source.ancestors(enclosing[-1])] if enclosing else None
