@@ -132,6 +132,18 @@ def test_items_can_be_containers() -> None:
     assert log == [{"done": True}, [1, {2}]]
 
 
+def test_each_pop_from_a_long_list_of_containers_reaches_the_state() -> None:
+    def store(model: Any) -> None:
+        model.servers[0].log = [{"index": index} for index in range(140)]
+
+    def pop_twice(model: Any) -> None:
+        model.servers[0].log.pop()
+        model.servers[0].log.pop()
+
+    log = run_steps(Protocol(), store, pop_twice, lambda model: list(model.servers[0].log))
+    assert log == [{"index": index} for index in range(138)]
+
+
 def test_assigned_list_is_aliased_until_the_run_ends() -> None:
     items = [1]
     with run(MODEL) as before:

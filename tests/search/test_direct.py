@@ -602,3 +602,31 @@ def test_threads_may_search_one_model_at_once() -> None:
 def test_an_unknown_mode_is_refused() -> None:
     with pytest.raises(ValueError, match="direct=True: write"):
         explore(Pool(), direct=True)  # type: ignore[arg-type]
+
+
+class Numbered(Message):
+    number: int
+
+
+class Inbox(Node):
+    waiting: int = var(2)
+
+
+class CountsTheRest(Model):
+    def setup(self) -> None:
+        (inbox,) = self.make(Inbox, 1, "i")
+        inbox.send(inbox, Numbered(number=1))
+        inbox.send(inbox, Numbered(number=2))
+
+    @receive
+    def on_numbered(self, inbox: Inbox, m: Numbered) -> None:
+        inbox.waiting = len(self.in_flight(Numbered))
+
+    @always
+    def counts_exactly(self, inbox: Inbox) -> bool:
+        return inbox.waiting == len(self.in_flight(Numbered))
+
+
+def test_a_handler_that_sends_nothing_does_not_see_its_message_in_flight() -> None:
+    result = explore(CountsTheRest(), direct="on", deadlock=False)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, 4)
