@@ -19,6 +19,7 @@ from plain_python.comparison import MODES, Comparison
 VERDICTS = {
     "arrival_order": "violated",
     "chosen_entry": "violated",
+    "crash_resets_nested_dict": "holds",
     "declared_order": "holds",
     "entries_in_message": "holds",
     "entry_changed_in_place": "holds",

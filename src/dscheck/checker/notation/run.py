@@ -28,6 +28,7 @@ from dscheck._engine import Packed
 from dscheck.checker.notation.codec import Proxy, copy_value, pack
 from dscheck.checker.notation.held_objects import Bindings, Target
 from dscheck.checker.notation.introspection import Ranked
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.key_order import current_variation
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.values import SCALARS, format_value, in_order, is_value
@@ -401,6 +402,19 @@ _current: ContextVar[Run | None] = ContextVar("dscheck run", default=None)
 
 
 current_run: Callable[[], Run | None] = _current.get
+
+
+def represent_stored(orders: KeyOrders | None, place: Place, value: Any) -> Any:
+    """Return the value that stands for one of this place, whatever the order of the dicts in it."""
+    if orders is None:
+        return value
+    if type(value) is Packed:
+        return value if orders.precision.keeps_order(name_holder(place)) else orders.represent(value)
+    if type(value) is Items and value.has_packed:
+        return Items(tuple([represent_stored(orders, place, item) for item in value]))
+    if place.within is not None and type(value) is tuple:  # an entry of a dict
+        return (represent_stored(orders, place, value[0]), *value[1:])
+    return value
 
 
 def require_run(subject: object) -> Run:

@@ -14,10 +14,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from dscheck._engine import Packed, Rules
-from dscheck.checker.notation.items import Items
+from dscheck._engine import Rules
 from dscheck.checker.notation.key_order import KeyOrders
-from dscheck.checker.notation.run import Place, name_holder
+from dscheck.checker.notation.run import Place, represent_stored
 from dscheck.checker.notation.values import order
 from dscheck.checker.rules.filters.loops import Loops
 from dscheck.checker.rules.networks import create_network
@@ -71,17 +70,7 @@ class Encoding:
 
     def represent(self, place: Place, value: Any) -> Any:
         """Return the value that stands for one of this place, whatever the order of the dicts in it."""
-        if type(value) is Packed:
-            return (
-                value
-                if self.layout.precision.keeps_order(name_holder(place))
-                else self.key_orders.represent(value)
-            )
-        if type(value) is Items and value.has_packed:
-            return Items(tuple([self.represent(place, item) for item in value]))
-        if place.within is not None and type(value) is tuple:  # an entry of a dict
-            return (self.represent(place, value[0]), *value[1:])
-        return value
+        return represent_stored(self.key_orders, place, value)
 
     def view(self, state: State) -> StateView:
         return StateView(self, state)

@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from itertools import groupby
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from dscheck.checker.notation.run import Collection, Disabled, Place, Run
+from dscheck.checker.notation.run import Collection, Disabled, Place, Run, represent_stored
 from dscheck.checker.notation.variables import variables_of
 from dscheck.common.errors import ModelError
 
@@ -83,7 +83,7 @@ def crash(run: Run, layout: Layout, node: Node) -> None:
                 run.write(layout.member_place(collection, element), collection.absent)
     for place in layout.places:
         if is_reset(place):
-            run.write(place, layout.default(place))
+            run.write(place, represent_stored(run.key_orders, place, layout.default(place)))
 
 
 def restart(run: Run, layout: Layout, node: Node) -> None:
