@@ -156,7 +156,7 @@ def test_rejects_an_undefined_annotation() -> None:
         def act(self, s: Unknown) -> None: ...
 
     with raises_exactly(
-        "Wrong.act, parameter `s`: the annotation `Unknown` names `Unknown`, "
+        "Wrong.act, parameter `s`: the annotation names `Unknown`, "
         "which is undefined when the model is instantiated; "
         "define `Unknown` in the module, or import it outside of `if TYPE_CHECKING`"
     ):

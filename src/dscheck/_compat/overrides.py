@@ -16,6 +16,7 @@ from types import FunctionType, UnionType
 from typing import Any, Final, NamedTuple
 
 from dscheck._compat.bytecode import list_accesses
+from dscheck.common.annotations import read_signature
 
 _Kind = type | UnionType
 """The type that a member must have to count as an override."""
@@ -134,14 +135,12 @@ class _OverrideRule(NamedTuple):
         # A plain method needs an instance, so it cannot replace one that may be called on the class.
         if isinstance(self.original, classmethod) and isinstance(member, FunctionType):
             return False
-        parameters = inspect.signature(_unwrap(self.original)).parameters.values()
+        parameters = read_signature(_unwrap(self.original)).parameters.values()
         count = sum(parameter.kind is parameter.POSITIONAL_OR_KEYWORD for parameter in parameters)
         # `count` includes `self` or `cls`, which a static method or another callable does not receive.
         is_bound = isinstance(member, FunctionType | classmethod)
         try:
-            inspect.signature(getattr(member, "__func__", member)).bind(
-                *range(count if is_bound else count - 1)
-            )
+            read_signature(getattr(member, "__func__", member)).bind(*range(count if is_bound else count - 1))
         except (TypeError, ValueError):
             return False
         return True

@@ -4,6 +4,7 @@
     two-phase-commit:TransactionCommit     another model class of such a module
     TransactionCommit                      the same, if the catalogue has a class of that name
     ./mine.py, ./mine.py:Mine              the main model, or a named one, of a user's file
+    shop.model, shop.model:Shop            the same, by the file's dotted name
 
 The *main model* of a file is its only model that is not a mutant, or else the one that is named like the
 file. A *model name* is that of a catalogue module, such as `two_phase_commit`, as opposed to a class name.
@@ -29,7 +30,8 @@ from dscheck._compat.translation import map_class_names
 from dscheck.checker.notation.model import Model
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import join_with_or
-from dscheck.common.importing import import_file, import_shadowed_modules
+from dscheck.common.importing import find_top_folder, import_file, import_shadowed_modules
+from dscheck.common.packages import expand_dotted_name
 from dscheck.common.spelling import resolve_name, suggest
 
 _PACKAGE: Final = "dscheck.models"
@@ -120,6 +122,7 @@ def model_class(reference: str) -> type[Model]:
         UnknownModel: No catalogue model has that name.
         DscheckError: The file defines no such model.
     """
+    reference = expand_dotted_name(reference)
     if ".py" in reference:
         location, _, name = reference.partition(".py:")
         return load_class(Path(f"{location}.py" if ".py:" in reference else reference), name)
@@ -144,16 +147,17 @@ def find_reference(cls: type[Model]) -> Reference | None:
     """Return the arguments that load a class; None if it cannot reliably be loaded from its file.
 
     The result is None for a class that is defined in a function, a notebook, the running script, or a module
-    of a user's package.
+    of a user's package that the user has imported.
     """
     defining = sys.modules.get(cls.__module__)
     location = getattr(defining, "__file__", None) or ""
     if defining is None or not location.endswith(".py") or cls not in _find_models(defining).values():
         return None
     path = Path(os.path.abspath(location))
+    is_alone = cls.__module__ in (path.stem, f"{_MODULE_PREFIX}{path.stem}") and path.stem != "__main__"
     if cls.__module__.startswith(f"{_PACKAGE}.") and path.stem in names():
         location = path.stem
-    elif cls.__module__ in (path.stem, f"{_MODULE_PREFIX}{path.stem}") and path.stem != "__main__":
+    elif is_alone or find_top_folder(defining):
         location = str(path)
     else:
         return None
@@ -166,6 +170,8 @@ def find_reference(cls: type[Model]) -> Reference | None:
 
 def _suggest_reference(reference: str) -> str:
     file = Path(f"{reference}.py")
+    if re.fullmatch(r"\w+(\.\w+)+(:\w*)?", reference) and not os.path.exists(reference):
+        return "There is no such module in this folder, in ./src or among the installed packages"
     path = format_path(file)
     if file.is_file():
         return f"Did you mean {path}?"

@@ -19,11 +19,12 @@ from dscheck.checker.catalogue import UnknownModel, find, model_class
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import SELECTABLE
+from dscheck.common.packages import expand_dotted_name
 from dscheck.common.spelling import resolve_name, suggest
 
 
 def is_reference(text: str) -> bool:
-    return is_in_catalogue(text) or ".py" in text
+    return is_in_catalogue(text) or ".py" in expand_dotted_name(text)
 
 
 def is_in_catalogue(text: str) -> bool:

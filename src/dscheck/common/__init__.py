@@ -16,7 +16,10 @@
     option_names.py      spells an option in a message, as a flag or a keyword
     mappings.py          `@mapping`, and the types that a mapping returns
     lexicon/             the words by which a user's names and cells are recognised
+    annotations.py       reads the annotations of a user's code, and unwraps aliases
+    new_builtins.py      `frozendict` and `sentinel`, on every Python
     importing.py         imports a user's file
+    packages.py          finds its package, and the file of a dotted name
     files.py             atomic writes, backups and new folders
     stored.py            the versions of stored formats, and a checked reader
     limits.py            time and memory limits

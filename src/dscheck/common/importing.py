@@ -5,6 +5,9 @@ Whatever goes wrong becomes a DscheckError that names the user's line:
     mine.py, line 3: cannot be imported: NameError: name 'Nod' is not defined
 
 The file's folder stays on `sys.path`, so that the file can import its neighbours.
+
+A file is first imported by itself, as a script is, so no `__init__.py` runs. If that fails at an import of
+the file's own package, relative or absolute, the file is imported again as a module of that package.
 """
 
 from __future__ import annotations
@@ -15,15 +18,23 @@ import sys
 import traceback
 from contextlib import contextmanager, suppress
 from importlib import import_module
+from importlib.machinery import ModuleSpec
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.packages import (
+    add_to_path,
+    find_top_after,
+    find_top_for_functions,
+    format_module_name,
+    is_importable,
+)
 from dscheck.common.user_frames import last_frame_in
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Container, Iterator
     from types import ModuleType
 
 T = TypeVar("T")
@@ -33,6 +44,17 @@ _ON_DEMAND: Final = (
     "numbers pickle queue select selectors shutil socket string struct subprocess tempfile zlib"
 )
 """Standard modules that dscheck may first import after a user's file, to keep start-up fast."""
+
+
+class _Member(NamedTuple):
+    """A user's file that was imported as a module of its package."""
+
+    module: ModuleType
+    top: Path
+    source: bytes
+
+
+_members: Final[dict[Path, _Member]] = {}
 
 
 def import_shadowed_modules(folder: Path) -> None:
@@ -48,24 +70,117 @@ def import_shadowed_modules(folder: Path) -> None:
 
 
 def import_file(path: Path, name: str) -> ModuleType:
-    """Import a file as the module `name`. Raises DscheckError if it is missing or fails to import."""
+    """Import a file as the module `name`, or under its dotted name if it needs its package.
+
+    Raises DscheckError if it is missing or fails to import.
+    """
     if not path.is_file():
         raise DscheckError(f"there is no file {path}")
     import_shadowed_modules(path.resolve().parent)
-    spec = spec_from_file_location(name, path.resolve())
+    try:
+        with _without_stdin():
+            return _import_alone_or_in_package(path.resolve(), name)
+    except KeyboardInterrupt:
+        raise
+    except BaseException as error:  # SystemExit too: the file must not set dscheck's exit status
+        # The `__init__.py` of its package may have failed before the file has run.
+        files = (path, *(folder / "__init__.py" for folder in path.resolve().parents))
+        failed = next((file for file in files if last_frame_in(error, file)), path)
+        raise DscheckError(f"{_locate(error, failed)}: {_describe(error)}") from error
+
+
+def find_top_folder(module: ModuleType) -> Path | None:
+    """Return the top folder of the package that `import_file` gave a module; None if it needed none."""
+    return next((member.top for member in _members.values() if member.module is module), None)
+
+
+def _import_alone_or_in_package(file: Path, name: str) -> ModuleType:
+    top, tried = None, set()
+    if (member := _members.get(file)) and sys.modules.get(member.module.__name__) is member.module:
+        if member.source == file.read_bytes():  # other modules of the package may refer to its classes
+            return member.module
+        top = member.top
+        _forget_modules(top, kept=())
+    while True:
+        loaded, search_path = set(sys.modules), list(sys.path)
+        try:
+            return _import_alone(file, name) if top is None else _import_in_package(file, top)
+        except ImportError as error:
+            tried.add(top)
+            needed = find_top_after(error, file)
+            if needed is None or needed in tried:
+                raise
+        sys.path[:] = search_path
+        _forget_modules(top or file.parent, kept=loaded)
+        top = needed
+
+
+def _import_alone(file: Path, name: str) -> ModuleType:
+    spec = spec_from_file_location(name, file)
     assert spec is not None
     assert spec.loader is not None
     module = module_from_spec(spec)
     sys.modules[name] = module  # annotations and dataclasses are looked up there
-    sys.path.insert(0, str(path.resolve().parent))
-    try:
-        with _without_stdin():
-            spec.loader.exec_module(module)
-    except KeyboardInterrupt:
-        raise
-    except BaseException as error:  # SystemExit too: the file must not set dscheck's exit status
-        raise DscheckError(f"{_locate(error, path)}: {_describe(error)}") from error
+    sys.path.insert(0, str(file.parent))
+    spec.loader.exec_module(module)
+    if "." not in name and (top := find_top_for_functions(file)):
+        _join_package(module, file, top)
     return module
+
+
+def _join_package(module: ModuleType, file: Path, top: Path) -> None:
+    """Let the functions of a module import from its package, which is not imported until they do."""
+    add_to_path(top.parent)
+    if is_importable(top):
+        spec = spec_from_file_location(format_module_name(file, top, top.name), file)
+        assert spec is not None
+        module.__spec__, module.__package__ = spec, spec.parent
+        sys.modules.setdefault(spec.name, module)  # a second copy would have other classes
+        _members[file] = _Member(module, top, file.read_bytes())
+
+
+def _import_in_package(file: Path, top: Path) -> ModuleType:
+    import_shadowed_modules(top.parent)
+    add_to_path(top.parent)
+    add_to_path(file.parent)
+    package = top.name if is_importable(top) else _import_hidden_package(top)
+    module = import_module(format_module_name(file, top, package))
+    _members[file] = _Member(module, top, file.read_bytes())
+    return module
+
+
+def _import_hidden_package(top: Path) -> str:
+    """Import a folder whose name means another module, such as an installed copy. Return its name."""
+    name = top.name.replace(".", "_")
+    while name in sys.modules or name in sys.stdlib_module_names:
+        if str(top) in getattr(sys.modules.get(name), "__path__", ()):
+            return name
+        name = f"dscheck_package_{name}"
+    start = top / "__init__.py"
+    spec = spec_from_file_location(name, start) if start.is_file() else ModuleSpec(name, None)
+    assert spec is not None
+    spec.submodule_search_locations = [str(top)]
+    sys.modules[name] = package = module_from_spec(spec)
+    try:
+        if spec.loader and start.is_file():
+            spec.loader.exec_module(package)
+    except BaseException:
+        del sys.modules[name]
+        raise
+    return name
+
+
+def _forget_modules(folder: Path, kept: Container[str]) -> None:
+    """Remove the modules that were imported from a folder, or as its members, from `sys.modules`."""
+    forgotten = []
+    for name, module in list(sys.modules.items()):
+        attributes = {} if name in kept else getattr(module, "__dict__", {})
+        for place in filter(None, attributes.get("__path__") or [attributes.get("__file__")]):
+            # A library in a subfolder, as in a virtual environment, lies deeper than its name says.
+            if folder in (Path(place), *Path(place).parents[: name.count(".") + 1]):
+                forgotten.append(name)
+    for name in forgotten:
+        sys.modules.pop(name, None)
 
 
 def load_subclass(path: Path, name: str, base: type[T]) -> type[T]:
@@ -108,12 +223,15 @@ def errors_located_in(path: Path) -> Iterator[None]:
 
 
 def sibling_modules(cls: type) -> dict[ModuleType, Path]:
-    """Return the module of a class and the modules imported from the same folder, each with its file."""
+    """Return the module of a class and those imported from its folder or package, each with its file."""
     files = {
         name: getattr(module, "__dict__", {}).get("__file__") for name, module in list(sys.modules.items())
     }
     if not (class_file := files.get(cls.__module__)):  # defined at a prompt
         return {}
+    if top := find_top_folder(sys.modules[cls.__module__]):
+        paths = {sys.modules[name]: Path(file) for name, file in files.items() if file}
+        return {module: path for module, path in paths.items() if top in path.parents}
     home = Path(class_file).parent
     near = {name: Path(file) for name, file in files.items() if file and file.startswith(str(home))}
     return {

@@ -29,7 +29,7 @@ from tempfile import TemporaryDirectory
 from typing import Generic, TypeVar, cast
 
 from dscheck.common.cluster import ClusterError
-from dscheck.common.importing import sibling_modules
+from dscheck.common.importing import find_top_folder, sibling_modules
 from dscheck.common.parent import exit_with_parent
 
 Job = TypeVar("Job")
@@ -213,24 +213,30 @@ class Sources:
     file: Path
     """The file that defines the class, on the user's machine."""
     contents: dict[str, bytes]
-    """The modules in that file's folder, and those imported from its subfolders, by relative path."""
+    """The modules in that file's folder and its enclosing packages, and those imported from subfolders."""
+    root: Path
+    """The folder to which their paths are relative: that of the file, or the one that holds its package."""
 
     @classmethod
     def read(cls, user_class: type) -> Sources:
-        file = Path(sys.modules[user_class.__module__].__file__ or "")
-        candidates = {*file.parent.glob("*.py"), *sibling_modules(user_class).values()}
+        module = sys.modules[user_class.__module__]
+        file, top = Path(module.__file__ or ""), find_top_folder(module)
+        root = top.parent if top else file.parent
+        folders = [folder for folder in file.parents if folder.is_relative_to(top or root)]
+        candidates = {path for folder in folders for path in folder.glob("*.py")}
+        candidates.update(sibling_modules(user_class).values())
         paths = sorted(path for path in candidates if path.is_file())
-        return cls(file, {path.relative_to(file.parent).as_posix(): path.read_bytes() for path in paths})
+        return cls(file, {path.relative_to(root).as_posix(): path.read_bytes() for path in paths}, root)
 
     @contextmanager
-    def unpack(self) -> Iterator[Path]:
-        """Write the modules to a temporary folder, and yield the copy of `file`."""
+    def unpack(self) -> Iterator[tuple[Path, Path]]:
+        """Write the modules to a temporary folder, and yield the copies of `root` and `file`."""
         with TemporaryDirectory(prefix="dscheck-") as scratch:
             folder = Path(scratch).resolve()
             for name, content in self.contents.items():
                 (folder / name).parent.mkdir(parents=True, exist_ok=True)
                 (folder / name).write_bytes(content)
-            yield folder / self.file.name
+            yield folder, folder / self.file.relative_to(self.root)
 
 
 def require_importable(cls: type) -> None:
@@ -248,9 +254,13 @@ def temporary_imports(folder: Path) -> Iterator[None]:
     try:
         yield
     finally:
-        sys.path[:] = path
+        # A namespace package computes its `__path__` from `sys.path` and its parent, so those go last.
+        imported = []
         for name, module in list(sys.modules.items()):
             locations = [vars(module).get("__file__"), *vars(module).get("__path__", ())]
             if any(str(location).startswith(str(folder)) for location in locations):
-                del sys.modules[name]
+                imported.append(name)
+        for name in imported:
+            del sys.modules[name]
+        sys.path[:] = path
         sys.modules.update(modules)

@@ -24,6 +24,7 @@ from typing import Any, Final, TypeVar, overload
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.importing import import_file
+from dscheck.common.packages import expand_dotted_name
 from dscheck.common.spelling import suggest
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -223,7 +224,8 @@ def get_options(function: object) -> MappingOptions | None:
 
 
 def split_reference(reference: str | os.PathLike[str]) -> tuple[Path, str]:
-    location, _, name = os.fspath(reference).partition(".py:")
+    reference = expand_dotted_name(os.fspath(reference))
+    location, _, name = reference.partition(".py:")
     return Path(f"{location}.py" if name else reference), name
 
 

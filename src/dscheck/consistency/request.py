@@ -9,6 +9,7 @@ from typing import Annotated, Any
 from dscheck.common.account import Account, check_strictness
 from dscheck.common.cluster import Cluster
 from dscheck.common.options import Option
+from dscheck.common.packages import expand_dotted_name
 from dscheck.common.shared_options import ALLOW_VACUOUS, CLUSTER, CONSISTENCY, DISK, MEMORY, STRICT, TIME
 from dscheck.histories.reading import Source
 from dscheck.specifications.specification import Specification
@@ -56,6 +57,8 @@ class Request:
 
     def __post_init__(self) -> None:
         check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)
+        if isinstance(self.model, str):
+            object.__setattr__(self, "model", expand_dotted_name(self.model))
 
     @property
     def is_partitioned(self) -> bool:

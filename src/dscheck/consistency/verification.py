@@ -14,6 +14,7 @@ from typing import Any, Final
 from dscheck._compat import aliases
 from dscheck.common.account import Account
 from dscheck.common.formatting import join_with_and
+from dscheck.common.new_builtins import DICT_TYPES
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.text import render_lines
 from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted, Report
@@ -394,7 +395,7 @@ def build_unread(paths: Iterable[Path], cause: str, consistency: Sequence[str]) 
 
 def _encode_json(value: Any) -> Any:
     """Convert a value for JSON: maps with non-string keys become lists of pairs, and sets become lists."""
-    if isinstance(value, dict):
+    if isinstance(value, DICT_TYPES):
         if all(isinstance(key, str) for key in value):
             return {key: _encode_json(entry) for key, entry in value.items()}
         return [[_encode_json(key), _encode_json(entry)] for key, entry in value.items()]

@@ -35,6 +35,7 @@ import numpy.typing as npt
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import with_article
+from dscheck.common.new_builtins import DICT_TYPES
 
 TEXT, BYTES, BOOL, FLOAT, INTEGER, DECIMAL, RATIO = range(7)
 """The kinds of atoms, numbered as in the engine."""
@@ -152,7 +153,7 @@ class Values:
             return self._intern_compound(LIST, tuple(self.code(item) for item in value))
         if isinstance(value, set | frozenset):
             return self._intern_compound(SET, tuple(sorted(self.code(item) for item in value)))
-        if isinstance(value, dict):
+        if isinstance(value, DICT_TYPES):
             pairs = sorted((self.code(key), self.code(entry)) for key, entry in value.items())
             return self._intern_compound(MAP, tuple(code for pair in pairs for code in pair))
         if isinstance(value, Fraction) and value.denominator == 1:

@@ -18,11 +18,12 @@ from typing import Any
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.importing import load_subclass
+from dscheck.common.packages import expand_dotted_name
 from dscheck.common.spelling import suggest
 
 
 def parse_file_path(name: str) -> Path:
-    return Path(f"{name.rpartition('.py')[0]}.py")
+    return Path(f"{expand_dotted_name(name).rpartition('.py')[0]}.py")
 
 
 def format_source(cls: type, built_in: Mapping[str, str], package: str) -> str:
@@ -45,6 +46,7 @@ def load_class(name: str, built_in: Mapping[str, str], package: str, base: str) 
         module, _, class_name = qualified_name.rpartition(".")
         return getattr(import_module(f"{package}.{module}"), class_name)
 
+    name = expand_dotted_name(name)
     if ".py" in name:
         path = parse_file_path(name)
         user_class = load_subclass(path, name.rpartition(".py")[2].lstrip(":"), load(base))

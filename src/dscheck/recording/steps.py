@@ -17,6 +17,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any, Final, TypeVar
 
 from dscheck.common.account import Doubt
+from dscheck.common.annotations import read_signature
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.option_names import format_option
@@ -48,7 +49,7 @@ def step(method: _Method) -> _Method:
     if not inspect.isfunction(method) or any(is_kind(method) for is_kind in lazy_kinds):
         raise DscheckError(f"a step must be a plain method, without `async` or `yield`: {advice}")
     try:
-        inspect.signature(method).bind(None, 0)
+        read_signature(method).bind(None, 0)
     except TypeError:
         raise DscheckError(f"a step gets the index of a node: {advice}") from None
     setattr(method, _MARK, True)

@@ -15,6 +15,7 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError, user_code
 from dscheck.common.importing import load_subclass
+from dscheck.common.packages import expand_dotted_name
 from dscheck.specifications.append_list import AppendList
 from dscheck.specifications.bank import Bank
 from dscheck.specifications.counter import Counter
@@ -118,6 +119,7 @@ def by_name(reference: str, **options: Any) -> Specification:
     Raises:
         DscheckError: The name or an option is unknown, or the file cannot be imported.
     """
+    reference = expand_dotted_name(reference)
     if ".py" in reference:
         # `./mine.py:Mine:size=3` has the path `./mine`, the name `Mine`, and the settings `size=3`.
         path, _, rest = reference.partition(".py")

@@ -13,17 +13,20 @@ from dataclasses import fields, is_dataclass
 from typing import Any, Final
 
 from dscheck._engine import have_same_key
+from dscheck.common.new_builtins import FrozenDict
 
-_CONTAINERS: Final = (tuple, frozenset, dict)
+_CONTAINERS: Final = (tuple, frozenset, dict, FrozenDict)
 
 
 def same(a: Any, b: Any) -> bool:
-    """Return whether two values have the same type and are equal. All NaNs are equal."""
-    if type(a) is not type(b):
-        return False
-    if isinstance(a, _CONTAINERS):
-        return have_same_key(a, b, typed_key)
-    return bool(a == b or (a != a and b != b))
+    """Return whether two values have the same type and are equal. All NaNs are equal.
+
+    A frozendict counts as a dict: a history has only dicts, and a specification's state cannot.
+    """
+    if isinstance(a, _CONTAINERS) and isinstance(b, _CONTAINERS):
+        # The engine is faster, but takes those two as different types.
+        return have_same_key(a, b, typed_key) or (a == b and typed_key(a) == typed_key(b))
+    return type(a) is type(b) and bool(a == b or (a != a and b != b))
 
 
 def typed_key(value: Any) -> Hashable:
@@ -35,7 +38,7 @@ def typed_key(value: Any) -> Hashable:
         return (int, value)
     if cls is frozenset:
         return (frozenset, frozenset(map(typed_key, value)))
-    if cls is dict:
+    if cls is dict or cls is FrozenDict:
         return (dict, frozenset((typed_key(key), typed_key(item)) for key, item in value.items()))
     if isinstance(value, tuple):
         return (cls, *map(typed_key, value))

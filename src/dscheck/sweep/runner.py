@@ -138,14 +138,14 @@ def _run_on_worker(job: Job) -> dict[str, Any]:
     """Run a job on a machine that has none of the user's files."""
     model, *flags = job.arguments
     # The runner divides the machine among as many searches as it has cores, so this one gets one core.
-    with job.sources.unpack() as file, closing(LocalRunner(default_workers())) as runner:
-        # A model is a name from the catalogue, or a path, which must become that of the unpacked file.
-        if ".py" in model:
-            class_suffix = model.rpartition(".py")[2]  # such as ":Mine"
-            model = f"{file}{class_suffix}"
+    with job.sources.unpack() as (root, file), closing(LocalRunner(default_workers())) as runner:
+        # A model is a name from the catalogue, or a path or dotted name, which must become the unpacked file.
+        if "." in model:
+            _, colon, class_name = model.rpartition(".")[2].partition(":")
+            model = f"{file}{colon}{class_name}"
         result = runner.run(replace(job, arguments=[model, *flags]))
     # A replay of the trace needs the paths of the user's machine.
-    text = json.dumps(result).replace(_escape_json(file.parent), _escape_json(job.sources.file.parent))
+    text = json.dumps(result).replace(_escape_json(root), _escape_json(job.sources.root))
     return dict(json.loads(text))
 
 

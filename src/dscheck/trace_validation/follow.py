@@ -16,7 +16,6 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from functools import partial
-from inspect import signature
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -27,6 +26,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.search.outcome import find_former_names
 from dscheck.checker.search.request import resolve_model
 from dscheck.common.account import check_strictness
+from dscheck.common.annotations import read_signature
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Progress, enforce_limits
 from dscheck.common.mappings import MappingOptions, get_options
@@ -201,7 +201,7 @@ def _select_mapping(
     # The only string that `_check_options` allows is "none".
     function = None if isinstance(mapping, str) else mapping or find_mapping(type(model))
     methods = [*model.declared("action"), *model.declared("receive")]
-    parameters = {method.name: list(signature(method.function).parameters)[1:] for method in methods}
+    parameters = {method.name: list(read_signature(method.function).parameters)[1:] for method in methods}
     options = options._replace(step_parameters=parameters)
     if function is None:
         return None, options

@@ -74,7 +74,7 @@ def check_on_cluster(trial: Trial, tasks: Iterable[Task], cluster: Cluster) -> R
 def _check_shard(shard: _Shard) -> list[Mutant | None]:
     if shard.sources is None:
         return _check_tasks(getattr(import_module(shard.module), shard.name), shard)
-    with shard.sources.unpack() as file, temporary_imports(file.parent):
+    with shard.sources.unpack() as (root, file), temporary_imports(root):
         return _check_tasks(load_class(file, shard.name), shard)
 
 

@@ -19,6 +19,7 @@ from typing import Any, Final
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
+from dscheck.common.new_builtins import FrozenDict
 from dscheck.common.user_frames import is_dscheck, is_user_code, nested_codes
 from dscheck.specifications.specification import Specification
 
@@ -123,7 +124,7 @@ class StepCode:
                     self.cached.append(value)
             case type():
                 self._add_class(value)
-            case dict():
+            case dict() | FrozenDict():
                 parts = list(value.values())
             case tuple() | list():
                 parts = list(value)

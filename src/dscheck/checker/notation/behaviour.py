@@ -22,13 +22,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from inspect import Parameter, isfunction, signature
+from inspect import Parameter, isfunction
 from itertools import product
-from types import UnionType
-from typing import TYPE_CHECKING, Any, NamedTuple, Union, get_args, get_origin
+from typing import TYPE_CHECKING, Any, NamedTuple, get_args, get_origin
 
 from dscheck._compat.translation import Translator
-from dscheck.checker.notation.annotations import resolve
+from dscheck.checker.notation.annotations import bind_type_variables, require_known, resolve
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.members import with_subclasses
 from dscheck.checker.notation.messages import Message
@@ -36,6 +35,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.quantifiers import enumerate_range, is_plain_data, suggest_finite_type
 from dscheck.checker.notation.views import VIEW
+from dscheck.common.annotations import list_alternatives, read_signature, strip_arguments, unwrap
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import to_snake_case, with_article
 
@@ -136,7 +136,7 @@ class Behaviour:
 
     def _resolve_annotations(self, declared: Declared) -> dict[str, Any]:
         """Resolve the annotations of the parameters after `self`, except a refinement's abstract model."""
-        parameters = list(signature(declared.function).parameters.values())[1:]
+        parameters = list(read_signature(declared.function).parameters.values())[1:]
         if declared.kind == "refines":
             if not parameters:
                 raise ModelError(
@@ -152,10 +152,10 @@ class Behaviour:
         If a subclass overrides `timeout(self, s: Server)` with `timeout(self, node)`, `node` inherits the
         annotation at the same position in the nearest base class that has one.
         """
-        index = list(signature(declared.function).parameters).index(parameter.name)
+        index = list(read_signature(declared.function).parameters).index(parameter.name)
         for base in self._model.__mro__[self._model.__mro__.index(declared.owner) :]:
             method = vars(base).get(declared.name)
-            parameters = list(signature(method).parameters.values()) if isfunction(method) else []
+            parameters = list(read_signature(method).parameters.values()) if isfunction(method) else []
             if index < len(parameters) and parameters[index].annotation is not Parameter.empty:
                 # After `safe = Base.safe` in a subclass, both classes have the same function. Its annotations
                 # were written in Base's module, so the origin is the most basic class that has the function.
@@ -175,10 +175,12 @@ class Behaviour:
                 f"{declared}: the parameter `{parameter.name}` has no annotation to give its range; "
                 f"{self._suggest_annotation(declared, parameter.name)}"
             )
-        return resolve(annotation, owner, _describe_parameter(declared, parameter.name), self._model)
+        context = _describe_parameter(declared, parameter.name)
+        resolved = resolve(annotation, owner, context, self._model, vars(owner).get(declared.name))
+        return bind_type_variables(resolved, owner, self._model, self._layout.domains)
 
     def _suggest_annotation(self, declared: Declared, name: str) -> str:
-        *_, last = signature(declared.function).parameters
+        *_, last = read_signature(declared.function).parameters
         if declared.kind == "receive" and name == last:
             return f"write the class of the messages that it receives, such as `{name}: Vote`"
         example = type(self._layout.nodes[0]).__name__ if self._layout.nodes else "Server"
@@ -186,7 +188,7 @@ class Behaviour:
 
     def _parameter_range(self, declared: Declared, name: str, annotation: Any) -> ParameterRange:
         context = _describe_parameter(declared, name)
-        if isinstance(annotation, type) and issubclass(annotation, Message):
+        if _are_subclasses((_class_of(unwrap(annotation)),), Message):
             if declared.kind == VIEW:
                 raise ModelError(f"{context} is a message, so it must be the only parameter of the view")
             raise ModelError(f"{context} is a message; write `@receive` instead of `@{declared.kind}`")
@@ -194,6 +196,7 @@ class Behaviour:
         # `follow` takes an action's arguments from a log, and need not list them. So their type need not be
         # finite, if a state can hold its values.
         if members is None and not (declared.kind == "action" and is_plain_data(annotation, self._layout)):
+            require_known(annotation, context)
             raise ModelError(f"{context}: {suggest_finite_type(annotation)}")
         return ParameterRange(name, annotation, members)
 
@@ -205,9 +208,11 @@ class Behaviour:
         """
         is_batch = len(annotations) == 2 and _is_variadic_tuple(annotations[1])
         if is_batch:
-            annotations[1] = get_args(annotations[1])[0]
+            annotations[1] = get_args(unwrap(annotations[1]))[0]
         nodes, messages = map(_classes, annotations) if len(annotations) == 2 else ((), ())
         if not (_are_subclasses(nodes, Node) and _are_subclasses(messages, Message)):
+            for annotation in annotations:
+                require_known(annotation, str(declared))
             raise ModelError(
                 f"{declared}: a handler has two parameters, the node that receives and the message; "
                 f"write `def {declared.name}(self, s: Server, m: Vote) -> None`, or "
@@ -243,6 +248,7 @@ def _describe_parameter(declared: Declared, parameter: str) -> str:
 
 
 def _is_variadic_tuple(annotation: Any) -> bool:
+    annotation = unwrap(annotation)
     return get_origin(annotation) is tuple and get_args(annotation)[1:] == (...,)
 
 
@@ -251,8 +257,12 @@ def _classes(annotation: Any) -> tuple[type[Any], ...]:
 
     Any other part becomes `object`, so that `_are_subclasses` rejects it.
     """
-    parts = get_args(annotation) if get_origin(annotation) in (Union, UnionType) else (annotation,)
-    return tuple(part if isinstance(part, type) else object for part in parts)
+    return tuple(dict.fromkeys(map(_class_of, list_alternatives(annotation))))
+
+
+def _class_of(annotation: Any) -> type[Any]:
+    cls = strip_arguments(annotation)
+    return cls if isinstance(cls, type) else object
 
 
 def _are_subclasses(classes: tuple[type, ...], base: type) -> bool:

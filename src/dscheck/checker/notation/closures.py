@@ -13,9 +13,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable
 from contextlib import suppress
-from inspect import signature
 from types import CellType, FunctionType, MethodType
 from typing import Any
+
+from dscheck.common.annotations import read_signature
 
 
 def list_captured(function: object) -> dict[str, Any]:
@@ -85,7 +86,7 @@ def needs_arguments(function: Callable[..., Any]) -> bool:
 def can_call(function: Callable[..., Any], *args: object) -> bool:
     """Return whether these arguments fit a function's signature."""
     try:
-        signature(function).bind(*args)
+        read_signature(function).bind(*args)
     except TypeError:
         return False
     except ValueError:  # a built-in function without a signature

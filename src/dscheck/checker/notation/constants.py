@@ -11,17 +11,18 @@ attribute change, and would reuse outdated results. So in an action:
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Mapping
+from contextlib import suppress
 from copy import deepcopy
-from inspect import get_annotations
-from types import MappingProxyType
+from types import MappingProxyType, NoneType
 from typing import TYPE_CHECKING, Any, ClassVar, NoReturn
 
-from dscheck.checker.notation.annotations import is_optional
+from dscheck.checker.notation.annotations import resolve_variable
 from dscheck.checker.notation.codec import hide_dict
 from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.parameters import Param
 from dscheck.checker.notation.values import NotAValue
 from dscheck.checker.notation.variables import Variable, variables_of
+from dscheck.common.annotations import list_alternatives, read_annotations
 from dscheck.common.errors import ModelError
 
 
@@ -29,7 +30,7 @@ def check_names(cls: type, base: type) -> None:
     """Reject a declaration in `cls` that would hide a member of `base`, which is Model or Node."""
     for name, value in vars(cls).items():
         declares = isinstance(value, (Variable, Param)) or mark_of(value)
-        if declares and (hasattr(base, name) or name in get_annotations(base)):
+        if declares and (hasattr(base, name) or name in read_annotations(base)):
             raise ModelError(
                 f"{cls.__name__}.{name}: `{name}` is reserved by {base.__name__}; choose another name"
             )
@@ -74,11 +75,22 @@ def _check_assignment(owner: object, name: str, in_setup: bool) -> None:
 
 def freeze_class_constants(cls: type) -> None:
     for name, value in list(vars(cls).items()):
-        if isinstance(value, Variable) and is_optional(cls, name):
-            setattr(cls, name, value.allow_none())
         constant = value if name.startswith("__") else freeze(value, f"{cls.__name__}.{name}")
         if constant is not value:
             setattr(cls, name, constant)
+
+
+def allow_none_if_annotated(cls: type, model: type) -> None:
+    """Redeclare each container variable of a class whose annotation includes None, so that it can hold None.
+
+    This waits until the model is instantiated, because an annotation may name an alias that is defined later.
+    """
+    for name, variable in variables_of(cls).items():
+        owner = next(base for base in cls.__mro__ if name in vars(base))
+        if issubclass(owner, VariableOwner) and not variable.holds_value:
+            with suppress(ModelError):  # the layout reports an invalid annotation
+                if NoneType in list_alternatives(resolve_variable(owner, name, model, {})):
+                    setattr(owner, name, variable.allow_none())
 
 
 def freeze_attributes(owner: object, kept: Container[str]) -> None:

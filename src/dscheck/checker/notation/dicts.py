@@ -30,6 +30,7 @@ from dscheck.checker.notation.run import Collection, Place, current_run, require
 from dscheck.checker.notation.values import format_value
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import with_article
+from dscheck.common.new_builtins import DICT_TYPES
 
 
 class BorrowedDict(UnwrappedContainer):
@@ -87,7 +88,7 @@ class TrackedDict(Proxy):
         if (isinstance(value, Proxy) and value.is_table) or value.__class__ is not cls:
             advice = (
                 f"write {cls.__name__}(...) around it"
-                if isinstance(value, dict)
+                if isinstance(value, DICT_TYPES)
                 else "to empty it, call clear(); to allow None, annotate it with `| None`"
             )
             raise ModelError(
@@ -192,6 +193,7 @@ class TrackedDict(Proxy):
     __ne__, __gt__, __ge__ = map(_operator, ("__ne__", "__gt__", "__ge__"))
     __add__, __sub__, __and__ = map(_operator, ("__add__", "__sub__", "__and__"))
     __iadd__, __isub__, __iand__ = map(_operator, ("__iadd__", "__isub__", "__iand__"))
+    __xor__, __ixor__ = map(_operator, ("__xor__", "__ixor__"))
     __hash__ = None  # type: ignore[assignment]
 
     def __pos__(self) -> Any:

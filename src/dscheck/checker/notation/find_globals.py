@@ -25,6 +25,7 @@ from dscheck.checker.notation.code_names import (
 )
 from dscheck.checker.notation.type_calls import TypeSubstitutes
 from dscheck.checker.notation.values import SCALARS
+from dscheck.common.annotations import list_attributes
 from dscheck.common.user_frames import is_user_code
 
 _LOOKUPS: Final = frozenset(("getattr", "attrgetter", "vars", "__dict__"))
@@ -102,7 +103,7 @@ class NamedObjects:
     def _visit_class(self, cls: type) -> None:
         for base in cls.__bases__:
             self._add_code(base)
-        for name, member in list(vars(cls).items()):
+        for name, member in list_attributes(cls):
             self.type_substitutes.add_member(cls, name, member)
             is_in_setup = any(member is method for method in self._setup_methods.get(name, ()))
             if not is_in_setup and (not name.startswith("__") or type(member) is FunctionType):

@@ -27,6 +27,7 @@ from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.run import current_run
 from dscheck.common.errors import ModelError
+from dscheck.common.new_builtins import FrozenDict
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
@@ -51,6 +52,7 @@ class Global:
     snapshot: Heap = field(init=False)
 
     def __post_init__(self) -> None:
+        self.value = _open_frozendict(self.value)
         self.snapshot = _take_snapshot(self.containers)
 
 
@@ -183,11 +185,17 @@ def _list_named_parts(kept: Global, others: Iterable[Global]) -> list[Any]:
 
 def _list_distinct(value: object) -> list[Any]:
     """Return the containers of an object; none if a state cannot hold it."""
+    value = _open_frozendict(value)
     if issubclass(cls := type(value), _COMPOUND) or is_dataclass(cls):
         with suppress(InvalidValue, ModelError):
             containers = {id(container): container for container in list_containers(value)}
             return list(containers.values()) if len(containers) <= _MAX_CONTAINERS else []
     return []
+
+
+def _open_frozendict(value: object) -> object:
+    """Return a tuple for a frozendict: the codec finds no containers in that, but a state can share them."""
+    return tuple(map(_open_frozendict, value.values())) if isinstance(value, FrozenDict) else value
 
 
 def _take_snapshot(containers: list[Any]) -> Heap:

@@ -40,6 +40,7 @@ from types import (
 from typing import Any, Self
 
 from dscheck._engine import Packed, freeze
+from dscheck.common.new_builtins import FrozenDict, Sentinel
 
 
 class ComparedByIdentity:
@@ -100,6 +101,7 @@ _IDENTITY_CLASSES = (
     BuiltinFunctionType,
     EllipsisType,
     NotImplementedType,
+    Sentinel,
 )
 """Classes with one instance for each value."""
 _ZONE_INFO = "zoneinfo.ZoneInfo"
@@ -108,6 +110,7 @@ _ZONE_INFO = "zoneinfo.ZoneInfo"
 _BUILTIN_READERS: dict[type, Callable[[Any], Hashable]] = {
     tuple: lambda value: tuple(tuple.__iter__(value)),
     frozenset: lambda value: frozenset(frozenset.__iter__(value)),
+    FrozenDict: lambda value: tuple(FrozenDict.items(value)),  # a model can observe their order
     int: int.__int__,
     str: str.__str__,
     bytes: lambda value: bytes.__getitem__(value, slice(None)),
@@ -138,6 +141,8 @@ _LIBRARY_READERS: dict[str, Callable[[Any], Hashable]] = {
         lambda moment: (repr(moment.replace(tzinfo=None)), moment.tzinfo),
     ),
     "re.Pattern": lambda pattern: (pattern.pattern, pattern.flags),
+    # `Box[int](1)` stores `Box[int]` in the new object.
+    "typing._GenericAlias": lambda alias: (alias.__origin__, repr(alias)),
 }
 """Readers for immutable library classes whose attributes do not show their content."""
 
@@ -211,7 +216,7 @@ def inspect_type(cls: Any) -> TypeInfo:
 
 
 def is_rebuilt(value: object) -> bool:
-    """Return whether `rebuild` takes a value apart: a tuple, a frozenset, or a record of attributes."""
+    """Return whether `rebuild` takes a value apart: a tuple, frozenset, frozendict or record."""
     cls: Any = type(value)
     return _is_rebuilt_class(cls)
 
@@ -226,7 +231,7 @@ def _is_rebuilt_class(cls: Any) -> bool:
     # This attribute marks a `NotAValue`.
     if hasattr(cls, "_invalid_reason"):
         return False
-    return issubclass(cls, tuple | frozenset) or (
+    return issubclass(cls, tuple | frozenset | FrozenDict) or (
         info.content is None and bool(info.slots or info.dict_descriptor)
     )
 
@@ -255,7 +260,7 @@ def rebuild(value: Any, replace: Callable[[Any], Any], *, copies_all: bool = Fal
         return replace(value)
     # `new` has the items, followed by the attributes. The copy is made without the class's own `__new__`,
     # `__init__` and `__setattr__`, which may take other arguments, or forbid assignment.
-    base: Any = next(base for base in (tuple, frozenset, object) if issubclass(cls, base))
+    base: Any = next(base for base in (tuple, frozenset, FrozenDict, object) if issubclass(cls, base))
     copied = base.__new__(cls, new[: len(items)]) if info.content else base.__new__(cls)
     for name, part in zip(attributes, new[len(items) :], strict=True):
         object.__setattr__(copied, name, part)

@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast, get_args
 
 from dscheck._engine import Sharing
 from dscheck.checker.notation import values
-from dscheck.checker.notation.annotations import annotation_of, resolve
+from dscheck.checker.notation.annotations import require_known, resolve_variable
 from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.global_objects import Globals
 from dscheck.checker.notation.held_objects import Target
@@ -43,6 +43,7 @@ from dscheck.checker.notation.variables import (
     Variable,
     variables_of,
 )
+from dscheck.common.annotations import unwrap
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
@@ -296,7 +297,7 @@ class Layout:
         keys = self._table_keys(owner, name)
         self._keys[owner, name] = declared = tuple(variable.declared) or keys
         # For `dict[Server, set[int]]`, each entry is a `set[int]`, whose arguments are `(int,)`.
-        entry_arguments = get_args(arguments[1]) if len(arguments) > 1 else ()
+        entry_arguments = _list_limits(arguments[1]) if len(arguments) > 1 else ()
         places: list[Place] = []
         for key in keys:
             places += self._add_places(self._add(owner, name, key), variable.entry(key), entry_arguments)
@@ -349,10 +350,13 @@ class Layout:
         list_keys = universe if declared_keys else enumerate_range
         keys = list_keys(arguments[0], self) if arguments else None
         if keys is None and not declared_keys:
+            cls = type(owner)
+            annotation = arguments[0] if arguments else self._resolve_type(owner, name)
+            require_known(annotation, f"{cls.__name__}.{name}")
             advice = (
                 suggest_finite_type(arguments[0]) if arguments else f"write `{name}: dict[Server, int] = ...`"
             )
-            raise ModelError(f"{type(owner).__name__}.{name}: the keys of the table are unknown; {advice}")
+            raise ModelError(f"{cls.__name__}.{name}: the keys of the table are unknown; {advice}")
         if (
             keys is not None
             and declared_keys
@@ -366,12 +370,12 @@ class Layout:
         return keys or declared_keys
 
     def _type_arguments(self, owner: Model | Node, name: str) -> tuple[Any, ...]:
-        cls = type(owner)
-        annotated = annotation_of(cls, name)
-        if annotated is None:
-            return ()
-        annotation, declaring_class = annotated
-        return get_args(resolve(annotation, declaring_class, f"{cls.__name__}.{name}", type(self.model)))
+        annotation, variable = self._resolve_type(owner, name), getattr(type(owner), name)
+        needs_keys = isinstance(variable, TableVariable) and not variable.declared
+        return get_args(unwrap(annotation)) if needs_keys else _list_limits(annotation)
+
+    def _resolve_type(self, owner: Model | Node, name: str) -> Any:
+        return resolve_variable(type(owner), name, type(self.model), self.domains)
 
     # -- missing places
 
@@ -417,6 +421,14 @@ def _check_initial(context: str, initial: Iterable[Any], elements: Sequence[Any]
             raise ModelError(
                 f"{context}: the annotation does not allow the member {member!r}; write one of {allowed}"
             )
+
+
+def _list_limits(annotation: Any) -> tuple[Any, ...]:
+    """Return the type arguments that limit a set's elements, or a table's listed keys.
+
+    Behind an alias there are none, because released models may rely on adding other elements.
+    """
+    return get_args(annotation) if unwrap(annotation) is annotation else ()
 
 
 def _variable_of(target: Place | Collection) -> Variable:

@@ -44,6 +44,7 @@ from dscheck.checker.notation.source import (
     list_functions,
     read_source,
 )
+from dscheck.common.annotations import read_annotations
 
 
 class LostMark(NamedTuple):
@@ -126,7 +127,7 @@ def _wraps(member: Any, function: FunctionType, depth: int = 5) -> bool:
 
 
 def _outline(function: FunctionType) -> tuple[Mark | None, object, CodeType]:
-    return mark_of(function), function.__annotations__, _strip_lines(unwrap(function).__code__)
+    return mark_of(function), read_annotations(function), _strip_lines(unwrap(function).__code__)
 
 
 def _strip_lines(code: CodeType) -> CodeType:

@@ -14,7 +14,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, fields
 from functools import cached_property
-from inspect import get_annotations
 from typing import Any, ClassVar, dataclass_transform
 
 from dscheck._engine import Packed, VariableBase
@@ -23,6 +22,7 @@ from dscheck.checker.notation.codec import pack
 from dscheck.checker.notation.members import with_subclasses
 from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.values import CachedKey, format_value
+from dscheck.common.annotations import read_annotations
 from dscheck.common.errors import ModelError
 
 
@@ -48,10 +48,11 @@ class Message(_Record, CachedKey):
 
     def __init_subclass__(cls, *, anonymous: bool | None = None) -> None:
         """Make the subclass a frozen dataclass. If `anonymous` is not given, it is inherited."""
+        super().__init_subclass__()
         capture_local_names(cls)  # for annotations that name a class defined inside a function
         if anonymous is not None:
             cls._is_anonymous = anonymous
-        if reserved := {"src", "dst", "_key", "_packed"} & {*get_annotations(cls), *vars(cls)}:
+        if reserved := {"src", "dst", "_key", "_packed"} & {*read_annotations(cls), *vars(cls)}:
             name = min(reserved)
             raise ModelError(f"{cls.__name__}.{name}: `{name}` is reserved by Message; choose another name")
         for name, value in vars(cls).items():

@@ -17,7 +17,12 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal, SupportsIndex, TypeVar
 from dscheck._compat.restored_names import restore_names
 from dscheck.checker.notation.annotations import capture_local_names
 from dscheck.checker.notation.behaviour import Behaviour
-from dscheck.checker.notation.constants import VariableOwner, check_names, freeze_class_constants
+from dscheck.checker.notation.constants import (
+    VariableOwner,
+    allow_none_if_annotated,
+    check_names,
+    freeze_class_constants,
+)
 from dscheck.checker.notation.lost_marks import find_lost_marks
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.messages import Message
@@ -38,6 +43,7 @@ from dscheck.checker.notation.revisions import (
 from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.setup import set_up
 from dscheck.checker.notation.variables import variables_of
+from dscheck.common.annotations import strip_arguments
 from dscheck.common.errors import ModelError
 from dscheck.common.resources import collect_garbage_rarely
 
@@ -87,6 +93,7 @@ class Model(VariableOwner):
     _behaviour: Behaviour
 
     def __init_subclass__(cls) -> None:
+        super().__init_subclass__()
         capture_local_names(cls)  # annotations may name the locals of an enclosing function
         check_names(cls, Model)
         freeze_class_constants(cls)  # a mutable constant would be state that the search cannot see
@@ -166,6 +173,7 @@ class Model(VariableOwner):
         Raises:
             ModelError: An argument is invalid, a name is taken, or `setup` is not running.
         """
+        kind = strip_arguments(kind)
         if not (isinstance(kind, type) and issubclass(kind, Node)):
             raise ModelError(
                 f"make({kind!r}, ...): {kind!r} is not a class of nodes; write `class Server(Node)`"
@@ -207,6 +215,7 @@ class Model(VariableOwner):
     def all(self, kind: type[N]) -> list[N]:
         """Return the nodes of the class `kind` and its subclasses, in order of creation."""
         nodes = self.layout.nodes if self._setup_run is None else self._setup_run.nodes
+        kind = strip_arguments(kind)
         return [node for node in nodes if isinstance(node, kind)]
 
     def pairs(self, kind: type[N]) -> list[tuple[N, N]]:
@@ -229,6 +238,7 @@ class Model(VariableOwner):
         """
         if kind is None:  # `kind=Vote` gives the class; after a positional class it is a field
             kind = cast("type[Msg]", wanted.pop("kind", None))
+        kind = strip_arguments(kind)
         if not (isinstance(kind, type) and issubclass(kind, Message)):
             raise ModelError(
                 f"in_flight({kind!r}): {kind!r} is not a class of messages; write one, such as "
@@ -261,6 +271,7 @@ def _initialize(model: Model, cls: type[Model], params: Mapping[str, Any]) -> No
     object.__setattr__(model, "__class__", cls)
     values = resolve_parameters(cls, params)
     _check_budgets(cls)
+    allow_none_if_annotated(cls, cls)
     # A parameter becomes an ordinary attribute. A budget does not, because it is a variable.
     plain = {name: value for name, value in values.items() if isinstance(getattr(cls, name), Param)}
     vars(model).update(plain, params=values)

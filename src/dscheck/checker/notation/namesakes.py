@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from enum import Enum, auto
 from functools import partialmethod
-from inspect import getattr_static, isfunction, signature
+from inspect import getattr_static, isfunction
 from typing import Any
 
 from dscheck._compat.catalogue import (
@@ -27,6 +27,7 @@ from dscheck.checker.notation.member_code import iter_names
 from dscheck.checker.notation.revisions import (
     is_user_class,
 )
+from dscheck.common.annotations import read_signature
 
 
 class _Namesake(Enum):
@@ -106,7 +107,7 @@ def _can_replace(own: Any, original: Any) -> bool:
         arguments -= 1
     function = own if isfunction(own) else own.__func__
     try:
-        signature(function).bind(*range(arguments))
+        read_signature(function).bind(*range(arguments))
     except TypeError:
         return False
     return True

@@ -37,6 +37,7 @@ class Node(NodeBase, Ranked, VariableOwner):
     _model: Model
 
     def __init_subclass__(cls) -> None:
+        super().__init_subclass__()
         capture_local_names(cls)  # for annotations that name a class defined inside a function
         check_names(cls, Node)  # a variable must not hide a member such as `send`
         freeze_class_constants(cls)  # a mutable constant would be state that the search does not see

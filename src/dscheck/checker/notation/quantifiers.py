@@ -18,38 +18,37 @@ from a log, so the type must be plain data (`is_plain_data`).
 from __future__ import annotations
 
 from collections import Counter, OrderedDict, deque
-from collections.abc import Hashable
+from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from enum import Enum, Flag
 from itertools import combinations, product
 from types import NoneType, UnionType
 from typing import (
     TYPE_CHECKING,
-    Annotated,
     Any,
     Final,
     Literal,
-    NewType,
     Union,
     get_args,
     get_origin,
-    get_type_hints,
 )
 
 from dscheck.checker.notation import values
 from dscheck.checker.notation.nodes import Node
+from dscheck.common.annotations import list_layers, read_types, strip_arguments, unwrap
+from dscheck.common.new_builtins import FrozenDict, Sentinel
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
 
-DICTS: Final = (dict, OrderedDict, Counter)
+DICTS: Final = (dict, OrderedDict, Counter, FrozenDict)
 CONTAINERS: Final = (tuple, list, deque, set, frozenset, *DICTS)
 
 _MAX_POWERSET_ELEMENTS = 12
 """The size of the largest set whose subsets a parameter may range over."""
 
 
-def enumerate_range(annotation: Any, layout: Layout) -> tuple[Any, ...] | None:
+def enumerate_range(annotation: Any, layout: Layout, outer: tuple[Any, ...] = ()) -> tuple[Any, ...] | None:
     """List the values of a parameter or table key: a universe, a `range`, or subsets or tuples of these.
 
     Return None if they cannot be listed.
@@ -60,10 +59,13 @@ def enumerate_range(annotation: Any, layout: Layout) -> tuple[Any, ...] | None:
     """
     if (members := universe(annotation, layout)) is not None:
         return members
+    annotation = unwrap(annotation)
     if isinstance(annotation, range):
         return tuple(annotation)
+    if annotation in outer:
+        return None
     origin = get_origin(annotation)
-    parts = [enumerate_range(argument, layout) for argument in get_args(annotation)]
+    parts = [enumerate_range(argument, layout, (*outer, annotation)) for argument in get_args(annotation)]
     listed = [part for part in parts if part is not None]
     if not parts or len(listed) < len(parts):
         return None
@@ -73,24 +75,24 @@ def enumerate_range(annotation: Any, layout: Layout) -> tuple[Any, ...] | None:
     return tuple(product(*listed)) if origin is tuple else None
 
 
-def universe(annotation: Any, layout: Layout) -> tuple[Any, ...] | None:
+def universe(annotation: Any, layout: Layout, outer: tuple[Any, ...] = ()) -> tuple[Any, ...] | None:
     """Return every value of a type, in an order that is the same in every process; None if it is not finite.
 
-    Ranges and sets give None too; see `enumerate_range`.
+    Ranges and sets give None too; see `enumerate_range`. `outer` has the types of which this one is a part,
+    since an alias can be recursive.
     """
-    if not isinstance(annotation, Hashable):
-        return None
-    if annotation in layout.domains:
-        return layout.domains[annotation]
+    layers = list_layers(annotation)
+    for layer in layers:
+        with suppress(KeyError, TypeError):  # an annotation need not be hashable
+            return layout.domains[layer]
+    annotation = layers[-1]
+    if isinstance(annotation, Sentinel):  # it is its own type, like None
+        return (annotation,)
     if isinstance(annotation, type):
         return _class_universe(annotation, layout)
-    if get_origin(annotation) is not None:
-        return _generic_universe(annotation, layout)
-    if isinstance(annotation, NewType):
-        return universe(annotation.__supertype__, layout)
-    if hasattr(annotation, "__value__"):  # `type Ballot = ...`, from Python 3.12 on
-        return universe(annotation.__value__, layout)
-    return None
+    if get_origin(annotation) is None or annotation in outer:
+        return None
+    return _generic_universe(annotation, layout, outer)
 
 
 def _class_universe(cls: type, layout: Layout) -> tuple[Any, ...] | None:
@@ -104,13 +106,13 @@ def _class_universe(cls: type, layout: Layout) -> tuple[Any, ...] | None:
     return {bool: (False, True), NoneType: (None,)}.get(cls)
 
 
-def _generic_universe(annotation: Any, layout: Layout) -> tuple[Any, ...] | None:
+def _generic_universe(annotation: Any, layout: Layout, outer: tuple[Any, ...]) -> tuple[Any, ...] | None:
     origin, arguments = get_origin(annotation), get_args(annotation)
     if origin is Literal:
         return arguments
-    if origin is Annotated:
-        return universe(arguments[0], layout)
-    parts = [universe(argument, layout) for argument in arguments]
+    if isinstance(origin, type) and issubclass(origin, Node):  # such as `Store[int]`
+        return _class_universe(origin, layout)
+    parts = [universe(argument, layout, (*outer, annotation)) for argument in arguments]
     finite_parts = [part for part in parts if part is not None]
     if len(finite_parts) < len(parts):
         return None
@@ -119,42 +121,33 @@ def _generic_universe(annotation: Any, layout: Layout) -> tuple[Any, ...] | None
     return tuple(product(*finite_parts)) if origin is tuple and arguments else None
 
 
-def unwrap(annotation: Any) -> Any:
-    """Return the type behind a NewType, an Annotated or an alias."""
-    if isinstance(annotation, NewType):
-        return unwrap(annotation.__supertype__)
-    if get_origin(annotation) is Annotated:
-        return unwrap(get_args(annotation)[0])
-    return unwrap(annotation.__value__) if hasattr(annotation, "__value__") else annotation
-
-
 def is_plain_data(annotation: Any, layout: Layout, outer: tuple[Any, ...] = ()) -> bool:
     """Return whether a log can give the values of a type: whether it is finite, or a state can hold them.
 
-    `outer` has the records whose fields are being examined.
+    `outer` has the types whose parts are being examined.
     """
-    if isinstance(annotation, range) or universe(annotation, layout) is not None:
+    if universe(annotation, layout) is not None:
         return True
     annotation = unwrap(annotation)
-    if (get_origin(annotation) or annotation) in (Union, UnionType, *CONTAINERS):
+    if isinstance(annotation, range) or annotation in outer:
+        return True
+    cls, outer = get_origin(annotation) or annotation, (*outer, annotation)
+    if cls in (Union, UnionType, *CONTAINERS):
         return all(
             part in (..., Any, object) or is_plain_data(part, layout, outer) for part in get_args(annotation)
         )
-    if not isinstance(annotation, type):
+    if not isinstance(cls, type):
         return False
-    if is_dataclass(annotation) or hasattr(annotation, "_fields"):
-        parts = () if annotation in outer else list_field_types(annotation).values()
-        return all(part is Any or is_plain_data(part, layout, (*outer, annotation)) for part in parts)
-    return annotation in (int, float, str, bytes) or values.is_valid_class(annotation)
+    if is_dataclass(cls) or hasattr(cls, "_fields"):
+        parts = list_field_types(annotation).values()
+        return all(part is Any or is_plain_data(part, layout, outer) for part in parts)
+    return annotation in (int, float, str, bytes) or (cls is annotation and values.is_valid_class(cls))
 
 
-def list_field_types(cls: type) -> dict[str, Any]:
+def list_field_types(record: Any) -> dict[str, Any]:
     """Return the type of each field of a dataclass or NamedTuple; `Any` where it is not known."""
-    names = [field.name for field in fields(cls) if field.init] if is_dataclass(cls) else cls._fields  # type: ignore[attr-defined]
-    try:
-        types = get_type_hints(cls)
-    except NameError:
-        types = {}
+    cls, types = strip_arguments(record), read_types(record)
+    names = [field.name for field in fields(cls) if field.init] if is_dataclass(cls) else cls._fields
     return {name: types.get(name, Any) for name in names}
 
 

@@ -17,7 +17,7 @@ from itertools import compress
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from dscheck.checker.notation import values
-from dscheck.checker.notation.constants import freeze_attributes
+from dscheck.checker.notation.constants import allow_none_if_annotated, freeze_attributes
 from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.held_objects import CHANGED
 from dscheck.checker.notation.layout import DraftLayout, InitialState, Layout
@@ -230,6 +230,7 @@ class SetupRun(Run):
         # the draft's object at this position, and uses `fresh` only to reset that object's attributes.
         fresh = kind._create(self._model, name, self._position)
         if self._position == len(self._created):
+            allow_none_if_annotated(kind, type(self._model))
             self._created.append(fresh)
         node = self._created[self._position]
         self.check_same("a node", (node.name, type(node).__name__), (name, kind.__name__))

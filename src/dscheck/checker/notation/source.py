@@ -16,6 +16,8 @@ from inspect import isfunction, unwrap
 from pathlib import Path
 from types import CodeType, FunctionType
 
+from dscheck.common.annotations import list_attributes
+
 Scope = ast.Module | ast.ClassDef | ast.FunctionDef
 
 
@@ -110,7 +112,7 @@ def _parse(name: str, text: str) -> SourceFile | None:
 def list_functions(cls: type) -> list[FunctionType]:
     """Return the undecorated functions in the namespace of a class, with those of its properties."""
     functions = []
-    for member in vars(cls).values():
+    for _, member in list_attributes(cls):
         function = member.fget if isinstance(member, property) else member
         if isinstance(function, FunctionType | staticmethod | classmethod):
             functions.append(unwrap(function))  # type: ignore[arg-type]

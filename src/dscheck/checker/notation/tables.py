@@ -37,6 +37,7 @@ from dscheck.checker.notation.held_objects import BorrowedContainer, Target
 from dscheck.checker.notation.run import Place, Run, current_run, name_holder, require_run
 from dscheck.checker.notation.values import NotAValue
 from dscheck.common.errors import ModelError
+from dscheck.common.new_builtins import DICT_TYPES
 
 T = TypeVar("T")
 
@@ -298,7 +299,7 @@ class TrackedTable(Proxy, MutableMapping[Any, Any]):
         return dict(self) | (other if isinstance(other, dict) else {**other})
 
     def __ror__(self, other: Any) -> Any:
-        return (other if issubclass(type(other), dict) else {**other}) | dict(self)
+        return (other if issubclass(type(other), DICT_TYPES) else {**other}) | dict(self)
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Mapping):

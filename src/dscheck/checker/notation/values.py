@@ -35,6 +35,7 @@ from dscheck._engine import InvalidValue, Packed, freeze
 from dscheck.checker.notation.introspection import Ranked, inspect_type
 from dscheck.common.errors import ControlFlow, ModelError
 from dscheck.common.formatting import with_article
+from dscheck.common.new_builtins import DICT_TYPES, FrozenDict, Sentinel
 from dscheck.common.text import escape_unprintable
 
 SCALARS: Final = frozenset((type(None), bool, int, str, bytes))
@@ -128,12 +129,14 @@ def _order_within_type(value: Any) -> Any:
         return order(value.thaw())
     if cls is tuple or issubclass(cls, list | deque):
         return tuple(map(order, value))
-    if issubclass(cls, dict):
+    if issubclass(cls, DICT_TYPES):
         return sorted(map(order, value.items())), tuple(map(order, value))
     if cls is frozenset or issubclass(cls, set):
         return len(value), sorted(map(order, value))
     if _is_record(value):
         return tuple(order(getattr(value, field.name)) for field in fields(value))
+    if cls is Sentinel:
+        return str(value.__module__), value.__name__
     if cls.__eq__ is object.__eq__ or inspect_type(cls).is_opaque:  # a model, a class, a function
         return getattr(value, "__qualname__", "") or _safe_repr(value)
     return tuple((name, order(part)) for name, part in inspect_type(cls).parts(value))
@@ -188,7 +191,7 @@ def _format(value: Any) -> str:
         return f"{{{', '.join(map(_format, in_order(value)))}}}"
     if issubclass(cls, list | deque):
         return f"[{', '.join(map(_format, value))}]"
-    if issubclass(cls, dict):
+    if issubclass(cls, DICT_TYPES):
         return f"{{{', '.join(f'{_format(name)}: {_format(entry)}' for name, entry in value.items())}}}"
     if isinstance(value, Enum) and not isinstance(value, Flag):
         return f"{cls.__name__}.{value.name}"
@@ -279,7 +282,7 @@ def _find_class_problem(cls: Any) -> str | None:
     if issubclass(cls, Iterator):
         return f"{description}, which can be iterated only once; write tuple(...)"
     problem = _MUTABLE if cls.__hash__ is None else _OPAQUE
-    if issubclass(cls, Mapping):
+    if issubclass(cls, Mapping) and not issubclass(cls, FrozenDict):
         return f"{description}, {problem}; write {'tuple(d.items())' if cls is dict else 'dict(...)'}"
     if issubclass(cls, Set) and not issubclass(cls, frozenset):
         return f"{description}, {problem}; write frozenset(...)"

@@ -21,6 +21,7 @@ from dscheck.checker.traces.explain import Explainer, explain
 from dscheck.checker.traces.finding import Bindings, Reason
 from dscheck.checker.traces.operands import MAX_LISTED_VALUES, UNEXPLAINED
 from dscheck.checker.traces.scope import Scope
+from dscheck.common.annotations import read_signature
 
 _VARIABLE_OR_STRING = re.compile(r"""(?<![\w.])\w+\b(?!=[^=])|"[^"]*"|'[^']*'""")
 """A name that is no attribute and no keyword argument. Strings match as a whole, so their words do not."""
@@ -51,7 +52,7 @@ def list_condition_values(function: Callable[[], Any], *, value: bool) -> Bindin
 
 
 def _list_captured_and_defaults(function: Callable[[], Any]) -> dict[str, Any]:
-    parameters = inspect.signature(function).parameters if inspect.isfunction(function) else {}
+    parameters = read_signature(function).parameters if inspect.isfunction(function) else {}
     return list_captured(function) | {name: parameter.default for name, parameter in parameters.items()}
 
 

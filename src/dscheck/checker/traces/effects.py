@@ -18,7 +18,8 @@ _CHANGING_CALLS: Final = frozenset(
     "add append appendleft clear difference_update discard extend extendleft insert intersection_update "  # noqa: SIM905
     "move_to_end pop popitem popleft remove reverse rotate setdefault sort subtract "
     "symmetric_difference_update update heapify heappop heappush heappushpop heapreplace insort insort_left "
-    "insort_right setattr delattr choose send broadcast invoke respond".split()
+    "insort_right heapify_max heappop_max heappush_max heappushpop_max heapreplace_max setattr delattr "
+    "choose send broadcast invoke respond".split()
 )
 _CONSTRUCTORS: Final = frozenset({"list", "set", "dict", "sorted", "deque", "Counter", "defaultdict"})
 

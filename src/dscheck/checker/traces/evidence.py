@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import traceback
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -18,6 +17,7 @@ from dscheck.checker.traces.from_engine import format_variables
 from dscheck.checker.traces.operands import MAX_LISTED_VALUES
 from dscheck.checker.traces.stopped_steps import explain_raised, explain_raising, list_disabled_steps
 from dscheck.checker.traces.trace import Step
+from dscheck.common.annotations import read_signature
 from dscheck.common.user_frames import frames_of, is_user_code, last_user_frame
 
 if TYPE_CHECKING:
@@ -98,7 +98,7 @@ def explain_step(system: System, tree: int, before: State, after: State) -> Find
 
 
 def format_arguments(instance: Instance) -> Bindings:
-    _, *parameters = inspect.signature(instance.source).parameters
+    _, *parameters = read_signature(instance.source).parameters
     return tuple(zip(parameters, map(format_value, instance.args), strict=True))
 
 

@@ -18,13 +18,14 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, is_dataclass
 from enum import Enum, Flag
 from functools import lru_cache
-from inspect import signature
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import MAX_DEPTH, format_value, in_order
+from dscheck.common.annotations import read_signature
+from dscheck.common.new_builtins import DICT_TYPES
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.run import Collection, Place
@@ -91,7 +92,7 @@ def _encode(value: Any, depth: int) -> Any:
     if (parts := list_fields(value)) is not None:
         record = {name: _encode(part, depth + 1) for name, part in parts.items()}
         return {"tag": type(value).__name__, "value": record}
-    if isinstance(value, dict):
+    if isinstance(value, DICT_TYPES):
         return {"#map": [[_encode(part, depth + 1) for part in pair] for pair in value.items()]}
     if isinstance(value, Items | list | deque):
         return [_encode(item, depth + 1) for item in value]
@@ -126,4 +127,4 @@ def name_arguments(kind: str, name: str, method: Callable[..., Any], args: Seque
 
 @lru_cache(maxsize=256)
 def _list_parameters(method: Callable[..., Any]) -> Sequence[str]:
-    return list(signature(method).parameters)[1:]
+    return list(read_signature(method).parameters)[1:]

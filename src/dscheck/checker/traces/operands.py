@@ -24,6 +24,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.traces.scope import Scope
 from dscheck.common.errors import ControlFlow
+from dscheck.common.new_builtins import DICT_TYPES
 
 MAX_LISTED_VALUES: Final = 12
 _MAX_LISTED_ENTRIES: Final = 8
@@ -247,11 +248,11 @@ def format_operand(value: Any) -> str:
     if isinstance(value, InFlight):
         is_large = len(value) > _MAX_LISTED_ENTRIES
         return f"{len(value)} messages" if is_large else format_value(frozenset(value))
-    return format_value(dict(value) if isinstance(value, dict) else value)
+    return format_value(dict(value) if isinstance(value, DICT_TYPES) else value)
 
 
 def _is_large_dict(value: object) -> bool:
-    return isinstance(value, dict) and len(value) > _MAX_LISTED_ENTRIES
+    return isinstance(value, DICT_TYPES) and len(value) > _MAX_LISTED_ENTRIES
 
 
 def _is_literal(node: ast.expr) -> bool:

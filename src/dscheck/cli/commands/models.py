@@ -17,6 +17,7 @@ from dscheck.cli.loading import is_in_catalogue, load
 from dscheck.cli.model_search import search_models
 from dscheck.cli.options import completion
 from dscheck.cli.output.console import show
+from dscheck.common.annotations import read_signature
 from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
 from dscheck.common.text import Line
@@ -121,7 +122,7 @@ def _format_rows(margin: str, rows: list[tuple[str, str]]) -> Iterator[Line]:
 
 
 def _describe_method(declared: Declared) -> tuple[str, str]:
-    _, *parameters = inspect.signature(declared.function).parameters
+    _, *parameters = read_signature(declared.function).parameters
     text = inspect.getdoc(declared.function) or ""
     return f"{declared.name}({', '.join(parameters)})", text.partition("\n\n")[0].replace("\n", " ")
 

@@ -27,6 +27,7 @@ from dscheck.common import shared_options
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.options import from_arguments
+from dscheck.common.packages import expand_dotted_name
 from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
 from dscheck.common.resources import default_memory_to_check
@@ -121,7 +122,8 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
     The format and the data type are detected. The report lists the satisfied and the violated levels, and
     shows the operations that witness each violation.
     """
-    model = options["model"]  # the data type: a name, or the user's file with a specification
+    # The data type: a name, or the user's file with a specification.
+    model = options["model"] = options["model"] and expand_dotted_name(options["model"])
     specification_files = [Path(f"{model.partition('.py')[0]}.py")] if model and ".py" in model else []
     output_files = _outputs.pop_files(options, inputs=[*paths, *specification_files])
     request = _build_request(options)

@@ -39,6 +39,7 @@ class Cluster:
 
     def __init_subclass__(cls) -> None:
         """Make the names that methods had in earlier releases work for a subclass too."""
+        super().__init_subclass__()
         overrides.link_methods(cls, _FORMER_METHOD_NAMES)
 
     def __init__(self, cores: int) -> None:

@@ -20,11 +20,11 @@ A function is *standard* if its name is that of a built-in read, write or access
 
 from __future__ import annotations
 
-import inspect
 import json
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from dscheck.common.annotations import read_signature
 from dscheck.histories.capture.log_file import snapshot_json
 from dscheck.histories.capture.watched_calls import KEY, Option, WatchedCall
 from dscheck.histories.formats.encoding import from_json
@@ -71,7 +71,7 @@ class Parameters:
 
     def __init__(self, function: Callable[..., Any], name: str, ignored: Collection[str] = ()) -> None:
         try:
-            parameters = list(inspect.signature(function).parameters.values())
+            parameters = list(read_signature(function).parameters.values())
         except ValueError:  # written in C, and without a signature
             parameters = []
         takes_value = may_mean(name, _stores_argument)

@@ -15,6 +15,7 @@ from itertools import islice
 from operator import attrgetter
 from typing import Any, Final
 
+from dscheck.common.annotations import read_signature
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.mappings import (
@@ -89,7 +90,7 @@ def _bind_notes(function: Callable[..., Any]) -> Callable[[Any], Any]:
 
     A second parameter gets one dict for all records.
     """
-    parameters = inspect.signature(function).parameters.values()
+    parameters = read_signature(function).parameters.values()
     variadic = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
     required = [
         parameter.name

@@ -181,8 +181,8 @@ def _run_batch(batch: _Batch) -> list[Summary]:
     with ExitStack() as stack, use_formatter(batch.formatter):
         setup = replace(batch.setup, program=stack.enter_context(batch.files.unpack()))
         if batch.sources:
-            file = stack.enter_context(batch.sources.unpack())
-            stack.enter_context(temporary_imports(file.parent))
+            root, file = stack.enter_context(batch.sources.unpack())
+            stack.enter_context(temporary_imports(root))
             setup = replace(setup, workload=WorkloadFactory(f"{file}:{setup.workload.source}"))
         runner = stack.enter_context(open_runner(setup))
         # That machine cannot simulate time, so its runs would not be the same as elsewhere.

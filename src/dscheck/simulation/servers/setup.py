@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
+from dscheck.common.packages import expand_dotted_name
 from dscheck.common.report.tree import Fact
 from dscheck.consistency.level_result import INTERRUPT_REASON
 from dscheck.consistency.levels import split_levels
@@ -256,7 +257,7 @@ class ServerSetup(Setup):
 
 def locate_source(source: str) -> str:
     """Return the name of a system or workload, with an absolute path if it is a user's file."""
-    file, extension, rest = source.rpartition(".py")
+    file, extension, rest = expand_dotted_name(source).rpartition(".py")
     return f"{os.path.abspath(file + extension)}{rest}" if extension else source
 
 

@@ -29,6 +29,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.packages import expand_dotted_name
 from dscheck.recording.clients import format_error
 from dscheck.recording.lookup import load_class, parse_file_path
 from dscheck.recording.workloads import load_workload_class
@@ -123,6 +124,7 @@ class WorkloadFactory:
 def find_workload(workload: str | type[Workload]) -> WorkloadFactory:
     """Return the factory for a name, `file.py:Class` or a class. Raises DscheckError if there is none."""
     if isinstance(workload, str):
+        workload = expand_dotted_name(workload)
         if ".py" in workload:
             workload = f"{parse_file_path(workload).absolute()}{workload.rpartition('.py')[2]}"
     elif not (isinstance(workload, type) and issubclass(workload, Workload)):

@@ -21,6 +21,7 @@ from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.values import format_value, in_order
 from dscheck.checker.traces.itf_values import get_name, list_fields
+from dscheck.common.new_builtins import DICT_TYPES
 
 TYPE_FIELD: Final = "@type"
 """The field with the class of a message. No field of a Python class can have this name."""
@@ -41,7 +42,7 @@ def to_json(value: Any) -> Any:
 
 
 def _list_parts(value: Any) -> Mapping[str, Any] | None:
-    if isinstance(value, dict):
+    if isinstance(value, DICT_TYPES):
         return {_format_key(key): entry for key, entry in value.items()}
     fields = list_fields(value)
     return {TYPE_FIELD: type(value).__name__, **fields} if fields and isinstance(value, Message) else fields

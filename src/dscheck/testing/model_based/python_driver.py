@@ -15,7 +15,7 @@ from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager, nullcontext, suppress
 from functools import partial
-from inspect import Parameter, getattr_static, isawaitable, iscoroutinefunction, signature
+from inspect import Parameter, getattr_static, isawaitable, iscoroutinefunction
 from traceback import format_exception_only
 from typing import Any, Final
 
@@ -26,7 +26,9 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.traces.itf_values import list_fields
+from dscheck.common.annotations import read_signature
 from dscheck.common.errors import DscheckError
+from dscheck.common.new_builtins import FrozenDict
 from dscheck.testing.model_based.driver import DIFFERS, Driver, DriverError
 from dscheck.testing.model_based.walker import FAULTS, Call, Guard, ModelWalker, StateKey, to_plain
 
@@ -90,7 +92,7 @@ class PythonDriver(Driver):
     def _validate(self, model: Model) -> None:
         for declared in (*model.declared("action"), *model.declared("receive")):
             if not callable(getattr(self._adapter, self._name_in_adapter(declared.name), None)):
-                _, *parameters = signature(declared.function).parameters
+                _, *parameters = read_signature(declared.function).parameters
                 raise DscheckError(
                     f"{self.name} has no method for {declared}: write "
                     f"`def {declared.name}({', '.join(['self', *parameters])})`, which performs that step "
@@ -152,6 +154,8 @@ def _name_nodes(value: Any) -> Any:
     value = unpack(value)
     if isinstance(value, Node):
         return value.name
+    if type(value) is FrozenDict:  # it may be in a set
+        return FrozenDict(map(_name_nodes, value.items()))
     if isinstance(value, dict):
         return {_name_nodes(key): _name_nodes(entry) for key, entry in value.items()}
     for classes, plain in ((tuple, tuple), (frozenset | set, frozenset), (list | deque | Items, list)):
@@ -164,7 +168,7 @@ def _name_nodes(value: Any) -> Any:
 def _needs_initial(create: Callable[..., Any]) -> bool:
     """Return whether the adapter requires a parameter `initial`. An optional one may mean something else."""
     try:
-        parameter = signature(create).parameters.get(_INITIAL)
+        parameter = read_signature(create).parameters.get(_INITIAL)
     except (TypeError, ValueError):
         return False
     is_named = parameter and parameter.kind in (Parameter.POSITIONAL_OR_KEYWORD, Parameter.KEYWORD_ONLY)

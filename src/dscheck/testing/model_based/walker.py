@@ -27,6 +27,7 @@ from dscheck.checker.rules.slot import trim_state
 from dscheck.checker.rules.system import System
 from dscheck.checker.traces.from_engine import build_trace, read_variables
 from dscheck.common.errors import ModelError
+from dscheck.common.new_builtins import FrozenDict
 from dscheck.testing.model_based.path_cache import PathCache
 
 if TYPE_CHECKING:
@@ -257,6 +258,8 @@ def to_plain(value: Any) -> Any:
         return frozenset(map(to_plain, value))
     if isinstance(value, dict):
         return {to_plain(key): to_plain(entry) for key, entry in value.items()}
+    if type(value) is FrozenDict:
+        return FrozenDict(map(to_plain, value.items()))
     if isinstance(value, Items | list | deque):
         return list(map(to_plain, value))
     if isinstance(value, set):

@@ -18,12 +18,12 @@ import traceback
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from inspect import signature
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.revisions import find_needed_revision
+from dscheck.common.annotations import read_signature
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.limits import raise_if_out_of_memory
@@ -99,7 +99,7 @@ def bind_mapping(mapping: Callable[..., Any], model: Model) -> Callable[[Any], A
     keep data from one record to the next, and starts empty.
     """
     required_count = sum(
-        parameter.default is parameter.empty for parameter in signature(mapping).parameters.values()
+        parameter.default is parameter.empty for parameter in read_signature(mapping).parameters.values()
     )
     if required_count not in (1, 2, 3):
         raise LogError("a mapping takes the model, a record, and optionally a dict for its notes")

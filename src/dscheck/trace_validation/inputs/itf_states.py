@@ -20,12 +20,12 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from enum import Enum
-from inspect import signature
 from itertools import count, takewhile
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.traces.itf import ACTION, IN_FLIGHT, PICKS
+from dscheck.common.annotations import read_signature
 from dscheck.histories.errors import HistoryError
 from dscheck.trace_validation.readings import LogError, Reading, Start
 from dscheck.trace_validation.semantics.matching import describe, matches
@@ -292,7 +292,7 @@ class ItfMapping:
 
     def _find_message_parameter(self, step: str) -> str | None:
         if handler := self._steps.handlers.get(step):
-            return list(signature(handler.function).parameters)[-1]
+            return list(read_signature(handler.function).parameters)[-1]
         return "message" if step in MESSAGE_FAULTS else None
 
 

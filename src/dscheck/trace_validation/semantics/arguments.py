@@ -26,7 +26,8 @@ from typing import TYPE_CHECKING, Any, Final, Union, get_args, get_origin
 
 from dscheck.checker.notation.codec import pack
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.quantifiers import CONTAINERS, DICTS, list_field_types, universe, unwrap
+from dscheck.checker.notation.quantifiers import CONTAINERS, DICTS, list_field_types, universe
+from dscheck.common.annotations import strip_arguments, unwrap
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.semantics.matching import ATOMS, NUMBER, PARSE_ERRORS, describe, matches
 
@@ -107,11 +108,11 @@ def _read_value(annotation: Any, logged: Any, layout: Layout) -> list[Any]:
         return [logged]
     if logged is ... or callable(logged):
         return []
-    if isinstance(annotation, range):
-        return [number for number in _read_int(logged) if number in annotation]
     if (members := universe(annotation, layout)) is not None:
         return [member for member in members if matches(member, logged)]
     annotation = unwrap(annotation)
+    if isinstance(annotation, range):
+        return [number for number in _read_int(logged) if number in annotation]
     if get_origin(annotation) in (Union, UnionType):
         values = [value for part in get_args(annotation) for value in _read_value(part, logged, layout)]
         # Prefer a value that needs no conversion: for `int | str`, "41" stays a string.
@@ -124,12 +125,14 @@ def _read_value(annotation: Any, logged: Any, layout: Layout) -> list[Any]:
         return [logged] if type(logged) is str else []
     if annotation in (int, float):
         return _read_int(logged) if annotation is int else _read_float(logged)
-    return [logged] if isinstance(logged, annotation) else _read_object(annotation, logged, layout)
+    is_instance = isinstance(logged, strip_arguments(annotation))
+    return [logged] if is_instance else _read_object(annotation, logged, layout)
 
 
-def _read_object(cls: Any, logged: Any, layout: Layout) -> list[Any]:
+def _read_object(annotation: Any, logged: Any, layout: Layout) -> list[Any]:
+    cls = strip_arguments(annotation)
     if is_dataclass(cls) or hasattr(cls, "_fields"):
-        types = list_field_types(cls)
+        types = list_field_types(annotation)
         if not isinstance(logged, Mapping) or not logged.keys() <= types.keys():
             return []
         values = product(*(_read_value(types[name], value, layout) for name, value in logged.items()))

@@ -36,6 +36,7 @@ from dscheck.checker.notation.codec import pack, unpack
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import format_value, key, sort_entries
 from dscheck.common.formatting import shorten
+from dscheck.common.new_builtins import DICT_TYPES
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.semantics.large_values import Entries, LongItems, is_literal
 
@@ -137,7 +138,7 @@ def _matches_set_text(members: Set[Any], text: str) -> bool:
 def _matches_mapping(actual: Any, logged: Mapping[Any, Any]) -> bool:
     if isinstance(actual, TableEntries):
         return all(matches(get_item(actual, name), value) for name, value in logged.items())
-    if isinstance(actual, dict):
+    if isinstance(actual, DICT_TYPES):
         return find_different_entry(actual, logged) is None
     return (is_dataclass(actual) or hasattr(actual, "_fields")) and find_difference(actual, logged) is None
 
@@ -227,7 +228,7 @@ def get_item(container: Any, logged: Any) -> Any:
     For the nested path `x[a][b]`, the caller passes all that is between the outer brackets, `a][b`. If that
     is no key itself, it is split here. A `defaultdict` or `Counter` has a default for a missing key.
     """
-    if isinstance(container, dict):
+    if isinstance(container, DICT_TYPES):
         has_literal_keys = not isinstance(container, TableEntries) and all(map(is_literal, container))
         if (name := _find_key(container, logged, has_literal_keys=has_literal_keys)) is not MISSING:
             return container[name]
@@ -235,7 +236,7 @@ def get_item(container: Any, logged: Any) -> Any:
         first, _, rest = logged.partition("][")
         inner = get_item(container, first)
         return MISSING if inner is MISSING else get_item(inner, rest)
-    if isinstance(container, dict):
+    if isinstance(container, DICT_TYPES):
         if isinstance(container, defaultdict) and container.default_factory is not None:
             return container.default_factory()
         return 0 if isinstance(container, Counter) else MISSING

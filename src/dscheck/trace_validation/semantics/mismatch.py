@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, Any, Final
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.run import Collection, Disabled, Place
 from dscheck.checker.traces.explain import explain_guard
+from dscheck.common.new_builtins import DICT_TYPES
 from dscheck.common.user_frames import is_dscheck
 from dscheck.trace_validation.semantics.execution import Execution, NoSuchOption
 from dscheck.trace_validation.semantics.matching import (
@@ -102,7 +103,11 @@ def explain_fact(accessor: Accessor, actual: Any, logged: Any, when: str) -> tup
     `actual` is the model's value. `when` begins the sentence, as in "after timeout(s1), ", and may be empty.
     """
     name, keys = accessor.text, [] if accessor.key is None else [parse_key(accessor.key)]
-    while isinstance(actual, dict) and not isinstance(actual, TableEntries) and isinstance(logged, Mapping):
+    while (
+        isinstance(actual, DICT_TYPES)
+        and not isinstance(actual, TableEntries)
+        and isinstance(logged, Mapping)
+    ):
         difference = find_different_entry(actual, logged)
         assert difference is not None
         key, actual, logged = difference

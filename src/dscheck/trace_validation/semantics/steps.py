@@ -17,7 +17,6 @@ import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import fields
 from functools import cached_property, partial
-from inspect import signature
 from itertools import product
 from math import prod
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -27,6 +26,7 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.rules import faults
 from dscheck.checker.rules.instances import Instance, action_step, batch_steps
+from dscheck.common.annotations import read_signature
 from dscheck.common.spelling import suggest
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.semantics.arguments import Parameter, parse_label
@@ -158,7 +158,8 @@ class Steps:
         self.fixed = dict(self._list_families())
         # A handler's parameters are `self`, the node and the message, of which only the node is an argument.
         self._parameter_names = {
-            name: list(signature(handler.function).parameters)[1:2] for name, handler in self.handlers.items()
+            name: list(read_signature(handler.function).parameters)[1:2]
+            for name, handler in self.handlers.items()
         }
         for name, family in self.fixed.items():
             self._parameter_names.setdefault(name, [parameter.name for parameter in family.parameters])

@@ -51,6 +51,8 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.variables import Variable, variables_of
 from dscheck.checker.rules.audits import randomness, snapshots
 from dscheck.checker.rules.audits.snapshots import Mutable
+from dscheck.common.annotations import list_attributes
+from dscheck.common.new_builtins import FrozenDict
 
 _Named = tuple[str, Any]
 """An object, with the name by which messages refer to it."""
@@ -268,8 +270,9 @@ class Reachable:
             yield from (
                 (f"{name}[...]", part) for part in dict.values(value) if type(part) not in _IMMUTABLE_LEAVES
             )
-        elif issubclass(cls, list | deque | set | tuple | frozenset):
-            yield from ((f"{name}[...]", part) for part in value if type(part) not in _IMMUTABLE_LEAVES)
+        elif issubclass(cls, list | deque | set | tuple | frozenset | FrozenDict):
+            parts = FrozenDict.values(value) if issubclass(cls, FrozenDict) else value
+            yield from ((f"{name}[...]", part) for part in parts if type(part) not in _IMMUTABLE_LEAVES)
         elif mutable := snapshots.watch_opaque(name, value, is_owned):
             self.mutables.append(mutable)
             self._changeable.append(name)
@@ -308,7 +311,7 @@ class Reachable:
         skipped = {*_INTERNAL, *self._setup_only} if is_model else _GENERATED
         members = {
             name: member
-            for name, member in vars(cls).items()
+            for name, member in list_attributes(cls)
             if name not in skipped and (not name.startswith("__") or isinstance(member, FunctionType))
         }
         if issubclass(cls, Enum):

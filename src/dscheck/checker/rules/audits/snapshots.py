@@ -100,7 +100,8 @@ def watch_attributes(name: str, value: Any, is_owned: bool, only_grows: bool) ->
 
     def read() -> dict[str, Any]:
         snapshot: dict[str, Any] = getattr(value, "__dict__", {}).copy()
-        for lazy in ("__slotnames__", "__annotations__"):  # Python itself adds these on demand
+        # Python itself adds these on demand.
+        for lazy in ("__slotnames__", "__annotations__", "__annotations_cache__", "__annotate_func__"):
             snapshot.pop(lazy, None)
         if slots:
             snapshot |= {slot: getattr(value, slot) for slot in slots if hasattr(value, slot)}

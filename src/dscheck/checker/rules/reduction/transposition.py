@@ -26,6 +26,7 @@ from dscheck.checker.notation.values import key, order
 from dscheck.checker.rules.networks import Queue
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import with_article
+from dscheck.common.new_builtins import FrozenDict
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -89,6 +90,8 @@ class Transposition:
             return tuple(map(self.map_value, value))
         if cls is frozenset:
             return frozenset(map(self.map_value, value))
+        if cls is FrozenDict:
+            return FrozenDict(map(self.map_value, value.items()))
         if cls is Packed:
             return freeze(value.thaw_with(self.map_value), keeps_sharing=True)
         if isinstance(value, Message) and value._packed is not None:

@@ -30,10 +30,10 @@ from dscheck.checker.search.lint.finite_types import (
     find_annotation,
     find_item_type,
     format_annotation,
-    list_alternatives,
     list_fields,
 )
 from dscheck.checker.search.lint.methods import UNKNOWN, Method, list_classes, quote
+from dscheck.common.annotations import list_alternatives
 from dscheck.common.spelling import similar_names
 
 if TYPE_CHECKING:

@@ -20,13 +20,14 @@ import re
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import fields, is_dataclass
 from enum import Enum
-from types import NoneType, UnionType
-from typing import Annotated, Any, Final, Literal, NewType, Union, get_args, get_origin
+from types import NoneType
+from typing import Any, Final, Literal, get_args, get_origin
 
 from dscheck.checker.notation.annotations import annotation_of, resolve
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.nodes import Node
+from dscheck.common.annotations import list_alternatives, unwrap
 
 Test = Callable[[Any], bool]
 _MAX_DEPTH: Final = 20
@@ -47,29 +48,9 @@ def evaluate(annotation: Any, owner: type, model: type) -> Any:
         return Any
 
 
-def strip_aliases(annotation: Any) -> Any:
-    """Return the type behind NewType, Annotated and `type` statements."""
-    for _ in range(_MAX_DEPTH):
-        if isinstance(annotation, NewType):
-            annotation = annotation.__supertype__
-        elif get_origin(annotation) is Annotated:
-            annotation = get_args(annotation)[0]
-        elif type(annotation).__name__ == "TypeAliasType":
-            annotation = annotation.__value__
-        else:
-            break
-    return annotation
-
-
-def list_alternatives(annotation: Any) -> list[Any]:
-    annotation = strip_aliases(annotation)
-    is_union = get_origin(annotation) in (Union, UnionType)
-    return list(map(strip_aliases, get_args(annotation))) if is_union else [annotation]
-
-
 def find_item_type(annotation: Any) -> Any:
     """Return the type of the items of a set, a list or a `tuple[T, ...]`, or of the keys of a dict."""
-    annotation = strip_aliases(annotation)
+    annotation = unwrap(annotation)
     origin, arguments = get_origin(annotation), get_args(annotation)
     if not (arguments and isinstance(origin, type) and issubclass(origin, Collection)):
         return Any
@@ -78,7 +59,7 @@ def find_item_type(annotation: Any) -> Any:
 
 def find_entry_type(annotation: Any) -> Any:
     """Return the type of `x[...]`, for a dict or a sequence."""
-    annotation = strip_aliases(annotation)
+    annotation = unwrap(annotation)
     origin, arguments = get_origin(annotation), get_args(annotation)
     if isinstance(origin, type) and issubclass(origin, Mapping):
         return arguments[1] if len(arguments) == 2 else Any

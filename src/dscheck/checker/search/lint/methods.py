@@ -31,8 +31,8 @@ from dscheck.checker.search.lint.finite_types import (
     find_annotation,
     find_entry_type,
     find_item_type,
-    list_alternatives,
 )
+from dscheck.common.annotations import list_alternatives, read_annotations
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -193,7 +193,7 @@ class Method:
                 # Several classes of nodes may inherit the method, but a model has only one class.
                 return self.owner if issubclass(self.owner, Node) else self.cls
             case ast.arg(arg=name) if binding in self.node.args.args:
-                return evaluate(self.function.__annotations__.get(name, Any), self.owner, type(self.model))
+                return evaluate(read_annotations(self.function).get(name, Any), self.owner, type(self.model))
         return Any
 
     @cached_property

@@ -17,6 +17,7 @@ from inspect import getattr_static, isfunction
 
 from dscheck.checker.notation.properties import LIVENESS, SAFETY
 from dscheck.checker.search.lint.methods import Method, list_classes, quote
+from dscheck.common.annotations import read_annotations
 
 
 def check_conditions(method: Method) -> Iterator[str]:
@@ -148,7 +149,7 @@ def is_method(method: Method, node: ast.expr) -> bool:
 
 def _is_field_name(method: Method, name: str) -> bool:
     classes = (value for value in method.function.__globals__.values() if isinstance(value, type))
-    return any(name in vars(cls).get("__annotations__", ()) for cls in classes)
+    return any(name in read_annotations(cls) for cls in classes)
 
 
 def _is_called(method: Method, function: ast.expr) -> bool:

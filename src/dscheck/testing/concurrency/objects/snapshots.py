@@ -41,6 +41,7 @@ from uuid import UUID
 from weakref import ReferenceType
 
 from dscheck.common.lexicon.members import ID_WORDS
+from dscheck.common.new_builtins import DICT_TYPES
 from dscheck.testing.concurrency.objects.introspection import (
     get_attributes,
     is_among,
@@ -260,8 +261,8 @@ class ResultReader:
     def _read_parts(self, value: Any, label: str) -> Any:
         cls, read = type(value), partial(self._read_data, label=label)
         items: Any = None
-        if issubclass(cls, dict):
-            items = frozenset(self._read_entry(label, *entry) for entry in dict.items(value))
+        if mapping := next((base for base in DICT_TYPES if issubclass(cls, base)), None):
+            items = frozenset(self._read_entry(label, *entry) for entry in mapping.items(value))
         elif issubclass(cls, BaseException):
             items = read(value.args)
         elif base := next((base for base in _COLLECTIONS if issubclass(cls, base)), None):

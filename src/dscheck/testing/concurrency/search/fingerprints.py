@@ -48,6 +48,7 @@ from types import (
 )
 from typing import Any, Final, NamedTuple
 
+from dscheck.common.new_builtins import DICT_TYPES
 from dscheck.testing.concurrency.objects.introspection import (
     TEST_TOOLS,
     cache_by_class,
@@ -82,7 +83,9 @@ _ATOMS: Final = frozenset(
     }
 )
 _CONTAINERS: Final = (list, tuple, deque, set, frozenset, bytearray)
-_TRANSPARENT: Final = frozenset({object, dict, OrderedDict, defaultdict, *_CONTAINERS})
+_TRANSPARENT: Final[frozenset[type]] = frozenset(
+    {object, *DICT_TYPES, OrderedDict, defaultdict, *_CONTAINERS}
+)
 """The classes written in C whose whole state can be read."""
 _STATELESS_MODULES: Final = frozenset(
     """
@@ -283,8 +286,8 @@ class _Walk:
         cls: Any = type(value)
         if not _is_transparent(cls):
             self.hidden.add(self._name)
-        if issubclass(cls, dict):
-            pairs = OrderedDict.items(value) if issubclass(cls, OrderedDict) else dict.items(value)
+        if mapping := next((base for base in (OrderedDict, *DICT_TYPES) if issubclass(cls, base)), None):
+            pairs = mapping.items(value)
             return [len(pairs), *chain.from_iterable(self._abridge(list(pairs)))]
         base: Any = next((base for base in _CONTAINERS if issubclass(cls, base)), None)
         items = list(base.__iter__(value)) if base else []

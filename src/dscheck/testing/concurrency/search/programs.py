@@ -27,19 +27,20 @@ from collections.abc import (
     Mapping,
     Sequence,
 )
-from contextlib import suppress
 from dataclasses import is_dataclass
 from enum import Enum
 from functools import partial
 from itertools import product
-from types import NoneType, SimpleNamespace, UnionType
-from typing import Any, Final, TypeVar, Union, get_args, get_origin, get_type_hints
+from types import NoneType, UnionType
+from typing import Any, Final, TypeVar, Union, get_args, get_origin
 
 from hypothesis import HealthCheck, Phase, Verbosity, given, reject, settings
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
+from dscheck.common.annotations import list_alternatives, read_signature, read_types, strip_arguments, unwrap
 from dscheck.common.errors import ControlFlow
+from dscheck.common.new_builtins import FrozenDict
 from dscheck.testing.concurrency.objects.members import Member
 from dscheck.testing.concurrency.objects.operations import LAST, Keywords, MethodCall
 
@@ -324,7 +325,7 @@ def _build_call_strategies(
 
 def _list_parameters(function: Any) -> list[inspect.Parameter]:
     """Return the parameters of a bound method. Some decorators' wrappers still show its `self`."""
-    parameters = list(inspect.signature(_find_original(function)).parameters.values())
+    parameters = list(read_signature(_find_original(function)).parameters.values())
     return parameters[1:] if parameters and parameters[0].name == "self" else parameters
 
 
@@ -335,7 +336,7 @@ def _find_original(function: Any) -> Any:
     Any other function is returned as it is.
     """
     for _ in range(_MAX_NESTING):
-        parameters = inspect.signature(function).parameters.values()
+        parameters = read_signature(function).parameters.values()
         kinds = [parameter.kind for parameter in parameters if parameter.name != "self"]
         cells = [cell.cell_contents for cell in getattr(function, "__closure__", None) or ()]
         inner = [value for value in cells if inspect.isfunction(value)]
@@ -349,6 +350,7 @@ def _build_value_strategy(
     annotation: Any, choose_source: _ChooseSource = lambda _: None, depth: int = 0
 ) -> SearchStrategy[Any]:
     """Return a strategy for a few values of a type."""
+    annotation = unwrap(annotation)
     bound = annotation.__bound__ if isinstance(annotation, TypeVar) else None
     if Callable in (bound, get_origin(bound)):
         annotation = bound
@@ -367,7 +369,7 @@ def _build_value_strategy(
         return st.one_of(
             *(
                 st.none() if member is NoneType else _build_value_strategy(member, choose_source, depth)
-                for member in get_args(annotation)
+                for member in list_alternatives(annotation)
             )
         )
     if (source := choose_source(annotation)) is not None:
@@ -402,18 +404,19 @@ def _build_compound_strategy(annotation: Any, depth: int) -> SearchStrategy[Any]
         return st.lists(build(first), min_size=1, max_size=2).map(
             origin if origin in (set, frozenset) else list
         )
-    if origin in (dict, Mapping):
-        return st.dictionaries(build(first), build(second), min_size=1, max_size=2)
+    if origin in (dict, Mapping, FrozenDict):
+        dicts = st.dictionaries(build(first), build(second), min_size=1, max_size=2)
+        return dicts.map(FrozenDict) if origin is FrozenDict else dicts
     # `model_fields` identifies a Pydantic model. Only the fields without a default get values.
-    if is_dataclass(annotation) or hasattr(annotation, "model_fields"):
-        hints, parameters = _get_hints(annotation), inspect.signature(annotation).parameters.values()
+    if is_dataclass(origin) or hasattr(origin, "model_fields"):
+        hints, parameters = _get_hints(annotation), read_signature(origin).parameters.values()
         required = (
             parameter.name
             for parameter in parameters
             if parameter.default is parameter.empty and parameter.name in hints
         )
         fields = st.fixed_dictionaries({name: build(hints[name]) for name in required})
-        return fields.map(partial(_construct, annotation))
+        return fields.map(partial(_construct, origin))
     return st.from_type(annotation)
 
 
@@ -429,9 +432,11 @@ def _find_result_type(function: Any) -> Any:
 
     For a union or a generic type, such as `Connection | None`, it is the only type argument other than None.
     """
-    result = _get_hints(function).get("return")
+    result = unwrap(_get_hints(function).get("return"))
     types = (
-        [member for member in get_args(result) if member is not NoneType] if get_origin(result) else [result]
+        [unwrap(member) for member in get_args(result) if member is not NoneType]
+        if get_origin(result)
+        else [result]
     )
     primitives = (*_SMALL_DOMAINS, bool, None, NoneType, Any)
     return (
@@ -441,14 +446,8 @@ def _find_result_type(function: Any) -> Any:
 
 def _get_hints(function: Any) -> dict[str, Any]:
     """Return the annotations that can be evaluated. Others may use names imported only for type checking."""
-    with suppress(Exception):
-        function = function if isinstance(function, type) else inspect.unwrap(_find_original(function))
-        return get_type_hints(function)
-    hints: dict[str, Any] = {}
-    with suppress(Exception):
-        for name, annotation in function.__annotations__.items():
-            with suppress(Exception):
-                hints |= get_type_hints(
-                    SimpleNamespace(__annotations__={name: annotation}), function.__globals__
-                )
-    return hints
+    try:
+        is_class = isinstance(strip_arguments(function), type)
+        return read_types(function if is_class else inspect.unwrap(_find_original(function)))
+    except Exception:  # not every callable has a signature and annotations
+        return {}

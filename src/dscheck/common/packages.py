@@ -1,0 +1,129 @@
+"""Finds the package that a user's file belongs to, and the file that a dotted name stands for.
+
+In `src/shop/orders/model.py`, both `from ..limits import STOCK` and `from shop.limits import STOCK` need the
+file to be the module `shop.orders.model`. Its *top folder* is then `src/shop`. No folder needs an
+`__init__.py`, since the imports show how far up the package reaches.
+"""
+
+from __future__ import annotations
+
+import ast
+import os
+import re
+import sys
+import traceback
+import warnings
+from collections.abc import Iterator
+from contextlib import suppress
+from importlib.util import find_spec
+from pathlib import Path
+
+_Import = ast.Import | ast.ImportFrom
+
+
+def expand_dotted_name(reference: str) -> str:
+    """Return `./shop/model.py:Shop` for `shop.model:Shop`, and any other reference as it is.
+
+    The module is looked for in the working directory, in its folder `src`, and among the installed packages.
+    Nothing is imported.
+    """
+    name, colon, rest = reference.partition(":")
+    if not re.fullmatch(r"\w+(\.\w+)+", name) or name.endswith(".py") or os.path.exists(name):
+        return reference
+    top, *parts = name.split(".")
+    for folder in (f"./{top}", f"./src/{top}", *list_package_folders(top)):
+        for ending in (".py", "/__init__.py"):
+            if os.path.isfile(file := "/".join([folder, *parts]) + ending):
+                return f"{file}{colon}{rest}"
+    return reference
+
+
+def list_package_folders(name: str) -> list[str]:
+    """Return the folders of the top-level package that `import name` would give."""
+    with suppress(ValueError):  # a loaded module without a spec
+        return list(getattr(find_spec(name), "submodule_search_locations", None) or ())
+    return []
+
+
+def is_importable(top: Path) -> bool:
+    """Return whether importing the name of a folder gives that folder, and not another module."""
+    return top.name.isidentifier() and top in map(Path, map(os.path.realpath, list_package_folders(top.name)))
+
+
+def add_to_path(folder: Path) -> None:
+    """Put a folder last on `sys.path`, where it hides nothing."""
+    if str(folder) not in sys.path:
+        sys.path.append(str(folder))
+
+
+def format_module_name(file: Path, top: Path, package: str) -> str:
+    """Return the dotted name of a file, if its top folder is imported as `package`."""
+    parts = file.relative_to(top).with_suffix("").parts
+    return ".".join([package, *parts]).removesuffix(".__init__")
+
+
+def find_top_after(error: ImportError, file: Path) -> Path | None:
+    """Return the top folder with which a failed import may work; None if the error has another cause."""
+    frame = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.filename[:1] != "<"][-1]
+    importer = Path(frame.filename)
+    for node in ast.walk(_parse(importer)):
+        if isinstance(node, _Import) and node.lineno == frame.lineno:
+            return _find_top(node, importer, file)
+    return None
+
+
+def find_top_for_functions(file: Path) -> Path | None:
+    """Return the top folder without which an import in one of a file's functions would fail, if any."""
+    tops = []
+    for function in ast.walk(_parse(file)):
+        if isinstance(function, ast.FunctionDef | ast.AsyncFunctionDef):
+            for node in _list_required_imports(function):
+                if (top := _find_top(node, file, file)) and (_level_of(node) or not is_importable(top)):
+                    tops.append(top)
+    return min(tops, default=None)
+
+
+def _list_required_imports(parent: ast.AST) -> Iterator[_Import]:
+    """Yield the imports in a block, except those whose failure it handles."""
+    for node in ast.iter_child_nodes(parent):
+        if isinstance(node, _Import):
+            yield node
+        elif not (isinstance(node, ast.Try) and any(map(_handles_import_error, node.handlers))):
+            yield from _list_required_imports(node)
+
+
+def _handles_import_error(handler: ast.ExceptHandler) -> bool:
+    names = {node.id for node in ast.walk(handler.type or ast.Pass()) if isinstance(node, ast.Name)}
+    return not names.isdisjoint(("ImportError", "ModuleNotFoundError"))
+
+
+def _level_of(statement: _Import) -> int:
+    return statement.level if isinstance(statement, ast.ImportFrom) else 0
+
+
+def _find_top(statement: _Import, importer: Path, file: Path) -> Path | None:
+    """Return the top folder of `file` that an import in `importer` calls for, if any."""
+    folders = file.parents[:-1]
+    if level := _level_of(statement):
+        top = importer.parents[min(level, len(importer.parents)) - 1]
+        while top.parent in folders and (top.parent / "__init__.py").is_file():
+            top = top.parent
+        return top if top in folders else None
+    prefix = f"{statement.module}." if isinstance(statement, ast.ImportFrom) else ""
+    names = [f"{prefix}{alias.name}" for alias in statement.names]
+    return next((folder for folder in folders if any(_provides(folder, name) for name in names)), None)
+
+
+def _provides(folder: Path, name: str) -> bool:
+    """Return whether a dotted name is in a folder, which may also just be named after a missing library."""
+    package, member, *_ = *name.split("."), "__init__"
+    entries = ("__init__.py", f"{member}.py", member)
+    return package == folder.name and any((folder / entry).exists() for entry in entries)
+
+
+def _parse(file: Path) -> ast.Module:
+    try:
+        with warnings.catch_warnings(action="ignore"):  # the import has shown them
+            return ast.parse(file.read_bytes())
+    except (OSError, SyntaxError, ValueError, RecursionError):
+        return ast.Module([], [])

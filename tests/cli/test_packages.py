@@ -1,0 +1,197 @@
+"""A user's file may belong to a package, and a file that needs no package is imported without it."""
+
+from __future__ import annotations
+
+import json
+import re
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from command import dscheck
+from dscheck.cli.loading import load
+from dscheck.common.jobs import Sources, temporary_imports
+from dscheck.common.mappings import load_mapping
+from dscheck.recording import load_workload_class, resolve_system
+from dscheck.simulation.workloads import find_workload
+
+MODEL = """
+from dscheck import Model, action, always, require, var
+{imports}
+
+class Shop(Model):
+    sold: int = var(0)
+
+    @action
+    def sell(self) -> None:
+        {local}
+        require(self.sold <= STOCK)
+        self.sold += 1
+
+    @always
+    def never_oversold(self) -> bool:
+        return self.sold <= 1
+"""
+PACKAGE = {"shop/__init__.py": "", "shop/limits.py": "STOCK = 1"}
+RELATIVE, ABSOLUTE = "from .limits import STOCK", "from shop.limits import STOCK"
+
+Write = Callable[[dict[str, str]], None]
+
+
+def model(imports: str, local: str = "") -> str:
+    return MODEL.format(imports=imports, local=local)
+
+
+@pytest.fixture
+def write(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Write]:
+    def write(files: dict[str, str]) -> None:
+        for name, text in files.items():
+            (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+            (tmp_path / name).write_text(text, "utf-8")
+
+    monkeypatch.chdir(tmp_path)
+    with temporary_imports(tmp_path):
+        yield write
+
+
+def assert_violated(*arguments: object) -> None:
+    result = dscheck(*arguments)
+    assert (result.exit_code, "never_oversold" in result.output) == (1, True), result.output
+
+
+LAYOUTS = {
+    "relative": ("shop/model.py", RELATIVE, PACKAGE),
+    "absolute": ("shop/model.py", ABSOLUTE, PACKAGE),
+    "named like its package": ("shop/shop.py", ABSOLUTE, PACKAGE),
+    "imported by its package": (
+        "shop/model.py",
+        RELATIVE,
+        {**PACKAGE, "shop/__init__.py": "from .model import Shop"},
+    ),
+    "subpackage": ("shop/specs/model.py", "from ..limits import STOCK", PACKAGE),
+    "namespace": (
+        "shop/specs/model.py",
+        "from .near import STOCK",
+        {"shop/specs/near.py": "from ..limits import STOCK", "shop/limits.py": "STOCK = 1"},
+    ),
+    "src": (
+        "src/shop/model.py",
+        "from .near import STOCK",
+        {"src/__init__.py": "", "src/shop/near.py": ABSOLUTE, "src/shop/limits.py": "STOCK = 1"},
+    ),
+    "through a neighbour": ("shop/model.py", "from near import STOCK", {**PACKAGE, "shop/near.py": ABSOLUTE}),
+    "named like a library": (
+        "json/model.py",
+        RELATIVE,
+        {"json/__init__.py": "", "json/limits.py": "STOCK = 1"},
+    ),
+}
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_a_model_imports_from_its_package(write: Write, layout: str) -> None:
+    file, imports, others = LAYOUTS[layout]
+    write({**others, file: model(imports)})
+    cls = load(f"./{file}")
+    assert sys.modules[cls.__module__].STOCK == 1
+    assert load(file.removeprefix("src/").removesuffix(".py").replace("/", ".") + ":Shop") is cls
+
+
+@pytest.mark.parametrize("local", [RELATIVE, ABSOLUTE])
+def test_a_method_imports_from_the_package(write: Write, local: str) -> None:
+    write(
+        {**PACKAGE, "shop/model.py": model("", local), "shop/limits.py": "from .model import Shop\nSTOCK = 1"}
+    )
+    assert_violated("explore", "shop.model")
+    assert sys.modules["shop.limits"].Shop is load("shop.model")
+
+
+@pytest.mark.parametrize(
+    "imports",
+    ["from limits import STOCK", f"try:\n    {RELATIVE}\nexcept ImportError:\n    from limits import STOCK"],
+)
+def test_a_file_that_needs_no_package_is_imported_alone(write: Write, imports: str) -> None:
+    write({**PACKAGE, "shop/__init__.py": "raise SystemExit", "shop/alone.py": model(imports)})
+    assert load("./shop/alone.py").__module__ == "alone"
+
+
+def test_an_edited_file_is_imported_again(write: Write) -> None:
+    write({**PACKAGE, "shop/model.py": model(RELATIVE)})
+    assert load("shop.model").__name__ == "Shop"
+    write({"shop/model.py": model(RELATIVE).replace("Shop", "Market")})
+    assert load("shop.model").__name__ == "Market"
+
+
+@pytest.mark.parametrize(
+    ("files", "message"),
+    [
+        ({"shop/model.py": model("from .missing import STOCK")}, "line 3: .* No module named 'shop.missing'"),
+        ({"shop/model.py": model("import shop")}, "line 3: .* No module named 'shop'"),
+        (
+            {"shop/model.py": model(RELATIVE), "shop/__init__.py": "\n1 / 0"},
+            r"__init__.py, line 2: .*ZeroDivision",
+        ),
+        ({}, "no such module in this folder"),
+    ],
+)
+def test_a_failed_import_is_reported_with_its_place(
+    write: Write, files: dict[str, str], message: str
+) -> None:
+    write(files)
+    result = dscheck("explore", "shop.model")
+    assert result.exit_code in (2, 4)
+    assert re.search(message, " ".join(result.output.split())), result.output
+
+
+def test_another_machine_gets_the_package(write: Write, tmp_path: Path) -> None:
+    write({**PACKAGE, "shop/specs/model.py": model("from ..limits import STOCK")})
+    with temporary_imports(tmp_path):
+        sources = Sources.read(load("shop.specs.model"))
+    with sources.unpack() as (root, file), temporary_imports(root):
+        assert_violated("explore", file)
+        assert Path(sys.modules["shop.limits"].__file__ or "").is_relative_to(root)
+
+
+OTHERS = f"""
+from dscheck.specifications import REFUSED, Specification
+from dscheck.recording import load_workload_class, resolve_system
+{RELATIVE}
+
+class Stock(Specification):
+    name, functions = "stock", ("count",)
+
+    def initial(self):
+        return STOCK
+
+    def step(self, state, call):
+        return state if call.returned(state) else REFUSED
+
+class Buying(load_workload_class("cas")):
+    def act(self, client): ...
+
+class Till(resolve_system("sqlite")[0]): ...
+
+def read(record): ...
+"""
+
+
+@pytest.mark.parametrize("file", ["./shop/parts.py", "shop.parts"])
+def test_types_mappings_systems_and_workloads_can_be_in_a_package(write: Write, file: str) -> None:
+    history = [{"process": 0, "type": kind, "f": "count", "value": 2} for kind in ("invoke", "ok")]
+    write({**PACKAGE, "shop/parts.py": OTHERS, "run.jsonl": "\n".join(map(json.dumps, history))})
+    assert dscheck("verify", "run.jsonl", "--model", f"{file}:Stock").exit_code == 1
+    assert load_mapping(f"{file}:read").__name__ == "read"
+    assert resolve_system(file)[0].__name__ == "Till"
+    assert load_workload_class(file) is find_workload(file).workload_class
+
+
+@pytest.mark.slow
+def test_a_search_of_a_package_is_resumed_and_replayed(write: Write, tmp_path: Path) -> None:
+    write({**PACKAGE, "shop/model.py": model(RELATIVE)})
+    with temporary_imports(tmp_path):
+        assert dscheck("explore", "shop.model", "--checkpoint", "saved", "--states", 1).exit_code == 3
+    with temporary_imports(tmp_path):
+        assert_violated("explore", "./shop/model.py", "--checkpoint", "saved", "--json", "result.json")
+    assert_violated("replay", "result.json")
