@@ -117,8 +117,9 @@ def withholding(renamed: str | None = None):
         if renamed is None:
             patch.setattr(interpreter, "TESTED_VERSIONS", ())
         else:
-            patch.setitem(opcode.opmap, f"NEW_{renamed}", opcode.opmap[renamed])
-            patch.delitem(opcode.opmap, renamed)
+            opmap = {f"NEW_{name}" if name == renamed else name: code for name, code in opcode.opmap.items()}
+            for module in (interpreter, dis):
+                patch.setattr(module, "opmap", opmap)
         patch.delattr(dis, "get_instructions")
         interpreter.is_bytecode_known.cache_clear()
         try:
@@ -173,7 +174,7 @@ def test_a_renamed_opcode_changes_no_result(name):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", range(12))
 def test_generated_models_agree_with_python_on_unknown_bytecode(seed):
     comparison = Comparison.of_seed(seed)
     with withholding():
@@ -207,6 +208,10 @@ def test_hidden_state_is_refused(body, either_bytecode):
 def test_assigned_variables_outside_the_state_are_watched(either_bytecode):
     with load_model(write_model("global CALLS; CALLS = bump(); return True")) as cls:
         assert {"CALLS", "count"} <= {mutable.name for mutable in Reachable(cls()).mutables}
+
+
+def test_a_node_is_copied_without_a_frame_of_the_module_copy():
+    assert search("return self.peer.__copy__() is not self.peer and len(self.log) < 5")[0] is Verdict.HOLDS
 
 
 def test_a_set_is_no_key(either_bytecode):

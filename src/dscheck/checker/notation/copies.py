@@ -107,6 +107,8 @@ def _is_requested_by_model() -> bool:
     """
     # Find the outermost call in the module `copy`. Its first argument is the whole object to copy.
     frame = sys._getframe(3)  # above `copy_node` and the node's special method
+    if frame.f_globals.get("__name__") not in _COPYING_MODULES:  # a direct call, or one from C
+        return _is_user_file(frame.f_code.co_filename)
     while frame.f_back is not None and frame.f_back.f_globals.get("__name__") in _COPYING_MODULES:
         frame = frame.f_back
     if frame.f_back is None or not _is_user_file(frame.f_back.f_code.co_filename):
