@@ -298,3 +298,23 @@ def test_warns_of_an_element_left_after_a_failed_dequeue() -> None:
     result = verify(builder.build(), model="unordered-queue")
     assert result.verdict is Verdict.HOLDS
     assert "1 was never removed, although a dequeue failed later" in result.warnings[0]
+
+
+@pytest.mark.parametrize(
+    ("pops", "is_warned"),
+    [
+        ([("y", None, FAIL)], False),
+        ([("x", None, FAIL), ("y", None, INFO)], True),
+        ([("x", None, FAIL), ("y", 1, OK)], True),
+        ([("x", 1, OK), ("x", None, FAIL)], False),
+    ],
+)
+def test_only_the_removals_on_its_key_decide_the_warning(pops: list[Any], is_warned: bool) -> None:
+    builder = Builder()
+    builder.respond(builder.invoke(0, "push", 1, key="x"))
+    if ("y", 1, OK) in pops:
+        builder.respond(builder.invoke(0, "push", 1, key="y"))
+    for key, result, outcome in pops:
+        builder.respond(builder.invoke(1, "pop", key=key), result, outcome=outcome)
+    warnings = verify(builder.build(), model="stack").warnings
+    assert any("1 was never removed" in warning for warning in warnings) == is_warned

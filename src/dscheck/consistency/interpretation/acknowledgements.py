@@ -251,7 +251,7 @@ def is_falsifiable(history: History, specification: Specification) -> bool:
 
 
 def warn_of_untaken_element(history: History, specification: Specification) -> tuple[str, ...]:
-    """Return a warning if an element was never removed although a later removal failed.
+    """Return a warning if an element was never removed although a later removal on its key failed.
 
     The client may have recorded an empty result as a failure, which the checker ignores.
     """
@@ -261,14 +261,25 @@ def warn_of_untaken_element(history: History, specification: Specification) -> t
     takes = history.calls(take)
     failed = takes & (history.outcome == FAIL)
     # A removal with an unknown outcome (INFO) may have taken the element.
-    if not failed.any() or (takes & (history.outcome == INFO)).any():
+    failed &= ~np.isin(history.key, history.key[takes & (history.outcome == INFO)])
+    if not failed.any():
         return ()
-    latest = history.invoked[failed].max()
-    puts = np.flatnonzero(history.calls(put) & (history.outcome == OK) & (history.returned < latest))
-    untaken = puts[~np.isin(history.argument[puts], history.result[takes & (history.outcome == OK)])]
-    if not len(untaken):
+    # The rows are in the order of their invocations, so each key keeps its latest.
+    latest = dict(zip(history.key[failed].tolist(), history.invoked[failed].tolist(), strict=True))
+    succeeded = (history.outcome == OK) & np.isin(history.key, history.key[failed])
+    removals, puts = takes & succeeded, history.calls(put) & succeeded
+    taken = set(zip(history.key[removals].tolist(), history.result[removals].tolist(), strict=True))
+    keys, codes, ends = (
+        column[puts].tolist() for column in (history.key, history.argument, history.returned)
+    )
+    untaken = (
+        code
+        for key, code, end in zip(keys, codes, ends, strict=True)
+        if end < latest[key] and (key, code) not in taken
+    )
+    if (first := next(untaken, None)) is None:
         return ()
-    element = format_value(history.values.value(int(history.argument[untaken[0]])))
+    element = format_value(history.values.value(first))
     return (
         f"{element} was never removed, although a {take} failed later: if that found nothing, record it as "
         "ok with the result null",
