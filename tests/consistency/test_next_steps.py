@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import ast
+import pickle
 from types import SimpleNamespace
 from unittest.mock import patch
 
@@ -10,11 +10,17 @@ import pytest
 
 from consistency.test_reports import build_sequential
 from dscheck import Verdict, verify
-from dscheck.consistency.level_result import TIME_LIMIT_REASON, LevelResult
+from dscheck.consistency.level_result import (
+    TIME_LIMIT_REASON,
+    LevelResult,
+    mark_unchecked,
+    with_remark,
+    with_undecided_reasons,
+)
 from dscheck.consistency.linearizability.sequential import HistorySearch
-from dscheck.consistency.reports.next_steps import REMEDIES, find_remedy
+from dscheck.consistency.reasons import Reason, Remedy
+from dscheck.consistency.reports.next_steps import list_next_steps
 from dscheck.consistency.verification import build_aborted
-from source_tree import PACKAGE, parse_file
 
 NOT_DRAINED = (("p", "enqueue", 7, None), ("p", "enqueue", 8, None), ("c", "dequeue", None, 7))
 
@@ -42,26 +48,33 @@ def test_a_limit_before_the_check_has_a_next_step() -> None:
     assert "next      verify the history with a larger time" in str(result)
 
 
+def test_the_reason_of_a_level_omits_its_size() -> None:
+    size = "pram: holds; 3 reads; 2 writes"
+    result = LevelResult(
+        level="x", verdict=Verdict.UNDECIDED, covered=size, algorithm="", warnings=("a warning",)
+    )
+    assert result.undecided_reason == "a warning"
+    for explained in (with_remark(result, "no order"), with_undecided_reasons(result, ["no order"])):
+        assert (explained.size, explained.undecided_reason) == (size, "no order")
+
+
+def test_a_name_in_the_history_does_not_choose_the_remedy() -> None:
+    calls = (("p", "enqueue", 7, None), ("p", "enqueue", "time limit", None), ("c", "dequeue", None, 7))
+    result = verify(build_sequential(*calls), consistency=["at-least-once"])
+    assert "time limit" in result.sentence()
+    assert "\n  next      stop the producers" in str(result)
+
+
 @pytest.mark.parametrize(
-    ("covered", "warnings"),
+    ("reasons", "expected"),
     [
-        ("3 reads; no order", ()),
-        ("3 reads; undecided because no order", ("a warning",)),
-        ("pram: holds; together: undecided; 3 reads; no order", ()),
-        ("3 reads", ("no order",)),
+        (["too many words; no timestamps"], ["request another level"]),
+        ([Reason("a", Remedy.NONE)], []),
+        (["a", Reason("b", Remedy.SMALLER_RUN), Reason("c", Remedy.DRAIN)], ["stop the producers"]),
+        ([Reason("a", Remedy.DRAIN), TIME_LIMIT_REASON], ["verify the history with a larger time"]),
     ],
 )
-def test_the_reason_of_a_level_omits_its_size(covered: str, warnings: tuple[str, ...]) -> None:
-    result = LevelResult(
-        level="x", verdict=Verdict.UNDECIDED, covered=covered, algorithm="", warnings=warnings
-    )
-    assert result.undecided_reason == "no order"
-
-
-@pytest.mark.slow
-def test_each_phrase_occurs_in_a_checker_and_finds_a_remedy() -> None:
-    files = [file for file in (PACKAGE / "consistency").rglob("*.py") if file.name != "next_steps.py"]
-    nodes = (node for file in [*files, PACKAGE / "common/limits.py"] for node in ast.walk(parse_file(file)))
-    texts = "\n".join(str(node.value) for node in nodes if isinstance(node, ast.Constant))
-    phrases = [phrase for group in REMEDIES for phrase in group]
-    assert [phrase for phrase in phrases if phrase not in texts or not find_remedy(phrase)] == []
+def test_the_earliest_declared_remedy_is_given(reasons: list[str], expected: list[str]) -> None:
+    result = with_undecided_reasons(mark_unchecked("x", ""), reasons)
+    steps = list_next_steps([pickle.loads(pickle.dumps(result))])  # as from a worker of `--disk`
+    assert [step.text[: len(start)] for step, start in zip(steps, expected, strict=True)] == expected

@@ -19,7 +19,7 @@ warnings and further omissions into doubts.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from itertools import groupby
 from typing import Any, Final
@@ -57,6 +57,8 @@ class Guess:
     """The option with which the user can replace the guess, such as `--columns`."""
     is_renaming: bool = field(default=False, compare=False, repr=False)
     """Whether `name` is a function of dscheck, and `value` is its name in the input. It is not stored."""
+    status: str = field(default="", compare=False, repr=False)
+    """The word of the input, if the guess is what a status means. It is not stored."""
 
     @classmethod
     def of_renaming(cls, recorded: str, function: str, override: str = "") -> Guess:
@@ -85,7 +87,15 @@ class Omission:
     """Whether it is left out on purpose: the user chose so, or it needs no check, like the records of
     faults in a Jepsen history. With `Account.strict`, every other omission is a doubt."""
     unit: str = field(default="", compare=False, repr=False)
-    """The singular noun, if `what` is only a count of these, so that counts add up.  It is not stored."""
+    """The singular noun, if `what` begins with a count of these, so that counts add up.  It is not stored."""
+    qualifier: str = field(default="", compare=False, repr=False)
+    """The rest of `what` after that count, such as " of qsize". It is not stored."""
+    field_names: tuple[str, ...] = field(default=(), compare=False, repr=False)
+    """The names, if the part consists of whole fields of the input. They are not stored."""
+
+    def with_count(self, count: int) -> Omission:
+        what = plural(count, self.unit) + self.qualifier if self.unit else self.what
+        return replace(self, what=what, count=count)
 
     def __str__(self) -> str:
         return f"{self.what} ({self.reason})"
@@ -222,13 +232,16 @@ class Account:
         options = dict.fromkeys(_format_override(guess.override) for guess in self.guesses if guess.override)
         return f"{text} (override with {', '.join(options)})" if options else text
 
-    def doubt_rows(self, verdict: Verdict | None = None) -> Iterator[tuple[str, str]]:
+    def doubt_rows(
+        self, verdict: Verdict | None = None, *, without: Container[Doubt] = ()
+    ) -> Iterator[tuple[str, str]]:
         """Yield a title and a text for each doubt, with its remedy, and then how to accept the doubts.
 
         That advice is left out if the run's `verdict` is violated or invalid, which no option changes.
+        `without` has the doubts that the report has already given.
         """
         title = "accepted" if self.allow_vacuous else "doubt"
-        yield from ((title, str(doubt)) for doubt in self.doubts)
+        yield from ((title, str(doubt)) for doubt in self.doubts if doubt not in without)
         if self.doubts and not self.allow_vacuous and verdict not in (Verdict.VIOLATED, Verdict.INVALID):
             yield "", self.advice
 
@@ -249,10 +262,12 @@ class Account:
         """Return plain data; docs/reference/json.md#account describes it."""
         data = {name: list(part) if isinstance(part, tuple) else part for name, part in asdict(self).items()}
         for guess in data["guesses"]:
-            del guess["is_renaming"]
+            del guess["is_renaming"], guess["status"]
         for omission in data["left_out"]:
-            del omission["unit"]
-        return data | {"untested": [{"reason": one.reason, "remedy": one.remedy} for one in self.untested]}
+            del omission["unit"], omission["qualifier"], omission["field_names"]
+            omission["remedy"] = str(omission["remedy"])  # it may be of a subclass
+        untested = [{"reason": str(one.reason), "remedy": str(one.remedy)} for one in self.untested]
+        return data | {"untested": untested}
 
     @classmethod
     def from_json(cls, data: Any) -> Account:

@@ -4,6 +4,7 @@ In reading order:
 
     verify, request       the entry point with its chain of stages, and its options
     verification          the result, with one `LevelResult` (in level_result) for each level
+    reasons               why a level is undecided, with the remedy
     levels, definitions/  the names of the levels, and what they imply
     interpretation/       decides what the operations mean: data type, keys, initial values and results
     data_types/           what is special about checking each type

@@ -12,28 +12,30 @@ or renames.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sized
+from collections.abc import Iterable, Mapping, Sequence, Sized
 from dataclasses import asdict, dataclass, field, replace
-from itertools import dropwhile
 from typing import Any, Final
 
 from dscheck._compat import aliases
 from dscheck.common.account import Account
+from dscheck.common.formatting import plural
 from dscheck.common.limits import STOP_REASONS
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.reasons import Reason, Remedy, reword
 
 TIME_LIMIT_REASON: Final = STOP_REASONS["time"]
 MEMORY_LIMIT_REASON: Final = STOP_REASONS["memory"]
 INTERRUPT_REASON: Final = STOP_REASONS["interrupted"]
-TRUNCATED_REASON: Final = "the rest of the history is missing"
-MISSING_PARTS_REASON: Final = "parts of the history are missing, and may explain the apparent violation"
+TRUNCATED_REASON: Final = Reason("the rest of the history is missing", Remedy.COMPLETE_FILES)
+MISSING_PARTS_REASON: Final = Reason(
+    "parts of the history are missing, and may explain the apparent violation", Remedy.COMPLETE_FILES
+)
 ABORT_EXCEPTIONS: Final = (KeyboardInterrupt, MemoryError)
 """The exceptions that abort a check. Results obtained before them remain valid."""
 UNREQUESTED_SECONDS: Final = 2.0
 """After a violation, unrequested levels get this time, or as much as the check has taken so far."""
 NOT_FALSIFIABLE: Final = "nothing in this history could violate the level"
 """Why a level was not tested, if its checker gives no `untested_reason`."""
-_UNDECIDED_BECAUSE: Final = "undecided because "
 _NO_ACCOUNT: Final = Account()
 
 
@@ -104,7 +106,11 @@ class LevelResult:
     """A level, guarantee or bound: linearizable, serializable, monotonic-reads, 2-atomic, ..."""
     verdict: Verdict
     covered: str
-    """How much was checked, such as "12 keys, 4,000 operations"; then, after "; ", why that is not enough."""
+    """How much was checked, such as "12 keys, 4,000 operations"; then the `remarks`, each after "; "."""
+    size: str = ""
+    """The part of `covered` before the `remarks`. By default that is all of it. It is not in JSON."""
+    remarks: tuple[str, ...] = ()
+    """Mostly, why the check was not enough. `with_remark` adds one. In JSON they are only in `covered`."""
     algorithm: str
     """The algorithm used, with its citation."""
     anomalies: tuple[Anomaly, ...] = ()
@@ -134,25 +140,30 @@ class LevelResult:
 
     The verdict is then undecided, and this text says what is ambiguous.
     """
+    question_remedy: str = ""
+    """How the user can settle the `question`, if that is known."""
+
+    def __post_init__(self) -> None:
+        if not self.remarks:
+            object.__setattr__(self, "size", self.covered)
 
     @property
     def undecided_reason(self) -> str:
         """Why the level is undecided; empty if it is not.
 
-        That is the question, or the rest of `covered` after the size, or else the warnings.
+        That is the question, or the remarks, or else the warnings.
         """
         if self.verdict is not Verdict.UNDECIDED:
             return ""
-        # A level that combines others lists their verdicts before the size.
-        verdicts = tuple(f": {verdict}" for verdict in Verdict)
-        _, *remarks = dropwhile(lambda part: part.endswith(verdicts), self.covered.split("; "))
-        reason = "; ".join(remarks).removeprefix(_UNDECIDED_BECAUSE) or " and ".join(self.warnings)
+        reason = "; ".join(self.remarks) or " and ".join(self.warnings)
         return self.question or reason or "the history has too little information"
 
     def to_json(self) -> dict[str, Any]:
         """Return the result as plain data. The JSON schema calls the level `promise`."""
         data = {**asdict(self), "verdict": str(self.verdict), "measures": dict(self.measures)}
-        del data["untested_reason"], data["out_of_memory"], data["account"], data["question"]
+        del data["size"], data["remarks"], data["untested_reason"], data["out_of_memory"]
+        del data["account"], data["question"], data["question_remedy"]
+        data["warnings"] = tuple(map(str, self.warnings))  # some are of the subclass `Reason`
         return {"promise": data.pop("level"), **data}
 
 
@@ -174,7 +185,7 @@ class Finding:
     @property
     def reason(self) -> str:
         if self.stop:
-            return f"stopped by the {self.stop} limit"
+            return reword(f"stopped by the {self.stop} limit", STOP_REASONS[self.stop])
         return self.inconclusive or ""
 
 
@@ -194,19 +205,39 @@ def merge_accounts(account: Account, results: Iterable[LevelResult]) -> Account:
     return account
 
 
+def with_remark(result: LevelResult, *remarks: str) -> LevelResult:
+    """Append those of the remarks that are not empty to what the result has covered."""
+    added = tuple(filter(None, remarks))
+    if not added:
+        return result
+    return replace(result, covered="; ".join((result.covered, *added)), remarks=(*result.remarks, *added))
+
+
+def with_coverage(result: LevelResult, source: LevelResult) -> LevelResult:
+    return replace(result, covered=source.covered, size=source.size, remarks=source.remarks)
+
+
+def with_undecided_reasons(result: LevelResult, reasons: Sequence[str]) -> LevelResult:
+    """If the result is undecided, add the remark "undecided because A and B"."""
+    if result.verdict is not Verdict.UNDECIDED or not reasons:
+        return result
+    remark = reword(" and ".join(dict.fromkeys(reasons)), *reasons)
+    covered = f"{result.covered}; undecided because {remark}"
+    return replace(result, covered=covered, remarks=(*result.remarks, remark))
+
+
 def undecided_if_violated(result: LevelResult, reason: str) -> LevelResult:
     """Downgrade a violation to undecided, because something outside the history may explain it."""
     if result.verdict is not Verdict.VIOLATED:
         return result
-    covered = f"{result.covered}; {reason}"
-    return replace(result, verdict=Verdict.UNDECIDED, covered=covered, anomalies=(), implied_by=None)
+    return with_remark(replace(result, verdict=Verdict.UNDECIDED, anomalies=(), implied_by=None), reason)
 
 
 def undecided_if_holds(result: LevelResult, reason: str) -> LevelResult:
     """Downgrade "holds" to undecided, because the check was incomplete."""
     if result.verdict is not Verdict.HOLDS:
         return result
-    return replace(result, verdict=Verdict.UNDECIDED, covered=f"{result.covered}; {reason}", implied_by=None)
+    return with_remark(replace(result, verdict=Verdict.UNDECIDED, implied_by=None), reason)
 
 
 def mark_untested(result: LevelResult, reason: str) -> LevelResult:
@@ -216,18 +247,24 @@ def mark_untested(result: LevelResult, reason: str) -> LevelResult:
 
 
 def mark_unchecked(level: str, reason: str, *, algorithm: str = "none") -> LevelResult:
-    return LevelResult(
+    result = LevelResult(
         level=level,
         verdict=Verdict.UNDECIDED,
-        covered=f"nothing; {reason}",
+        covered="nothing",
         algorithm=algorithm,
         interrupted=reason == INTERRUPT_REASON,
         out_of_memory=reason == MEMORY_LIMIT_REASON,
     )
+    return with_remark(result, reason)
 
 
 def with_detail(anomaly: Anomaly, sentence: str) -> Anomaly:
     return replace(anomaly, witness=replace(anomaly.witness, details=(*anomaly.witness.details, sentence)))
+
+
+def format_extent(key_count: int, operation_count: int) -> str:
+    operations = plural(operation_count, "operation")
+    return operations if key_count == 1 else f"{plural(key_count, 'key')}, {operations}"
 
 
 def format_untested(level: str, reason: str) -> str:
@@ -238,8 +275,3 @@ def format_untested(level: str, reason: str) -> str:
 def describe_abort(error: KeyboardInterrupt | MemoryError) -> str:
     """Return why a check was aborted. A KeyboardInterrupt with a message names a limit, not Ctrl-C."""
     return MEMORY_LIMIT_REASON if isinstance(error, MemoryError) else str(error) or INTERRUPT_REASON
-
-
-def append_undecided_reasons(covered: str, undecided_reasons: Iterable[str]) -> str:
-    reasons = " and ".join(dict.fromkeys(undecided_reasons))
-    return f"{covered}; {_UNDECIDED_BECAUSE}{reasons}" if reasons else covered

@@ -167,7 +167,11 @@ def _question_violation(
     if account.allow_vacuous:
         return replace(result, warnings=(*result.warnings, f"the violation may be due to {cause}{remedies}"))
     question = f"the apparent violation may be due to {cause}"
-    return replace(undecided_if_violated(result, question + remedies), question=question)
+    return replace(
+        undecided_if_violated(result, question + remedies),
+        question=question,
+        question_remedy="; ".join(distinct_remedies),
+    )
 
 
 def _choose_witnesses(first: LevelResult, second: LevelResult) -> LevelResult:

@@ -31,6 +31,7 @@ from dscheck.consistency.level_result import (
     undecided_if_holds,
 )
 from dscheck.consistency.levels import MEASURING_LEVELS, list_implied, resolve
+from dscheck.consistency.reasons import Remedy, choose_remedy, reword
 from dscheck.consistency.reports import level_table
 from dscheck.consistency.reports.anomaly_groups import (
     AnomalyGroup,
@@ -39,7 +40,7 @@ from dscheck.consistency.reports.anomaly_groups import (
     select_further,
 )
 from dscheck.consistency.reports.evidence import describe_nearby_events, format_all_anomalies, format_evidence
-from dscheck.consistency.reports.next_steps import find_remedy, list_next_steps
+from dscheck.consistency.reports.next_steps import format_remedy, list_next_steps
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import shorten_words
@@ -202,22 +203,31 @@ class Verification(Outcome):
         return (result for result in self.level_results if result.verdict is verdict)
 
     def sentence(self) -> str:
-        name = self.history.name
+        return f"{self.history.name} {self._predicate}"
+
+    @property
+    def _predicate(self) -> str:
+        """The `sentence` without the history's name."""
         if self.abort_reason:
-            return f"{name} is undecided: {self.abort_reason}"
+            return f"is undecided: {self.abort_reason}"
         if self.verdict is Verdict.HOLDS:
-            return self.account.qualify(f"{name} is {join_with_and(self.requested_levels)}")
+            return self.account.qualify(f"is {join_with_and(self.requested_levels)}")
         if self.verdict is Verdict.VIOLATED:
             violated = [result.level for result in self._requested if result.verdict is Verdict.VIOLATED]
             # A later entry of `requested_levels` may have come from `_add_violations_of_run`, and need not be
             # an adjective that fits "is not". And with several levels, "is not A and B" would be ambiguous.
             verb = "is not" if violated == [self.requested_levels[0]] else "violates"
-            return f"{name} {verb} {join_with_and(violated)}"
-        if self.account.obstacle and not self._question:
-            return f"{name} is undecided: {self.account.obstacle}"
+            return f"{verb} {join_with_and(violated)}"
+        if self._is_blocked_by_account:
+            return f"is undecided: {self.account.obstacle}"
         levels = [result.level for result in self._undecided]
         scope = "" if len(levels) == len(self._requested) else f" for {join_with_and(levels)}"
-        return f"{name} is undecided{scope}: {shorten_words(self._explain_undecided())}"
+        return f"is undecided{scope}: {shorten_words(self._explain_undecided())}"
+
+    @property
+    def _is_blocked_by_account(self) -> bool:
+        """Whether the account's obstacle is the main reason for being undecided."""
+        return self.verdict is Verdict.UNDECIDED and bool(self.account.obstacle) and not self._question
 
     def _explain_undecided(self) -> str:
         reasons = (result.undecided_reason for result in self._undecided)
@@ -229,8 +239,9 @@ class Verification(Outcome):
         Without `verbose`, it has one witness, and one line on the levels that were not requested.
         """
         if self.abort_reason:
-            remedy = find_remedy(self.abort_cause)
-            return Report(self.sentence(), self.verdict, [Facts([Fact("next", remedy)] if remedy else [])])
+            remedy = choose_remedy([self.abort_cause])
+            steps = [] if remedy is Remedy.OTHER_LEVEL else [Fact("next", format_remedy(remedy))]
+            return Report(self.sentence(), self.verdict, [Facts(steps)])
         # With an obstacle, and without an anomaly or an ambiguity, all levels are undecided for the same
         # reason. Their table would then add nothing.
         is_of_levels = len(self.requested_levels) > 1 and any(one.level for one in self.account.untested)
@@ -280,7 +291,7 @@ class Verification(Outcome):
         """Return the account's facts. Of an omission that the headline names, only the remedy is new."""
         account = self.account
         first = next((omission for omission in account.left_out if omission.may_hide_violation), None)
-        if first is None or not first.remedy or not self.sentence().endswith(str(first)):
+        if first is None or not first.remedy or not self._is_blocked_by_account:
             return account.facts(self.verdict)
         others = tuple(omission for omission in account.left_out if omission is not first)
         facts = [Fact(title, text, "note") for title, text in replace(account, left_out=others).rows()]
@@ -382,7 +393,7 @@ def build_aborted(history: History, cause: str, when: str, consistency: Sequence
         history=history,
         datatype="unknown",
         requested_levels=requested,
-        level_results=tuple(mark_unchecked(level, reason) for level in requested),
+        level_results=tuple(mark_unchecked(level, reword(reason, cause)) for level in requested),
         abort_reason=reason,
         abort_cause=cause,
     )

@@ -13,6 +13,7 @@
     vocabulary           the options by which a user explains the words of a log
     faults, retries      pair fault records into intervals; merge the attempts of a retried call
     accounting           records guesses and omissions in the history's account
+    remedies             the kinds of remedy that later stages distinguish
     alternatives         attaches alternative readings; `stored_readings` turns them into plain data
     unused_columns/      finds ignored data that may matter
     not_found            detects errors that may mean "not found"

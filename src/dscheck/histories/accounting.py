@@ -39,18 +39,28 @@ def with_account(
 
 
 def count_omission(
-    count: int, unit: str, reason: str, *, remedy: str = "", may_hide: bool = False, ignored: bool = False
+    count: int,
+    unit: str,
+    reason: str,
+    *,
+    qualifier: str = "",
+    remedy: str = "",
+    may_hide: bool = False,
+    ignored: bool = False,
 ) -> Omission:
     """Return the omission of `count` things.
 
     Args:
         unit: a singular noun, such as "line".
+        qualifier: what follows the noun, such as " of qsize".
         remedy: what the user can do to have them checked.
         may_hide: whether they may hide a violation, which makes the omission a doubt.
         ignored: whether they are left out on purpose, because the user chose so or because they contain
             nothing to check.
     """
-    return Omission(plural(count, unit), count, reason, remedy, may_hide, ignored, unit)
+    return Omission(
+        plural(count, unit) + qualifier, count, reason, remedy, may_hide, ignored, unit, qualifier
+    )
 
 
 def name_omission(
@@ -59,7 +69,8 @@ def name_omission(
     labels = [name or '""' for name in names]
     noun = f"{kind}s" if len(labels) > 1 else kind
     what = f"{noun} {shorten_input(', '.join(labels))}"
-    return Omission(what, len(labels), reason, remedy, ignored=ignored)
+    field_names = tuple(labels) if kind == "field" else ()
+    return Omission(what, len(labels), reason, remedy, ignored=ignored, field_names=field_names)
 
 
 def guess_initial_value(history: History) -> list[Guess]:

@@ -24,13 +24,13 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.account import Omission
-from dscheck.common.formatting import plural
 from dscheck.common.lexicon.errors import PERHAPS_MISSING, SERVER_MISSING
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.alternatives import Mask, with_alternatives, with_doubts
 from dscheck.histories.capture.watched_calls import WatchedCall, with_watched
 from dscheck.histories.history import FAIL, NEVER, OK, Alternative, History
+from dscheck.histories.remedies import StatusRemedy
 from dscheck.histories.values import Codes
 from dscheck.specifications.meanings import may_mean, select_names
 
@@ -133,7 +133,7 @@ def _suggest_remedy(errors: Sequence[str]) -> str:
     if not are_specific or len(words) > _MAX_DECLARED:
         return _REMEDY
     absent = format_option("outcomes", ",".join(f"{word}=absent" for word in words))
-    return f"if it does, use {absent}; if not, write fail in place of absent"
+    return StatusRemedy(f"if it does, use {absent}; if not, write fail in place of absent")
 
 
 def is_plain_read(function: str) -> bool:
@@ -167,12 +167,8 @@ def with_raised_reading(history: History, rows: Sequence[int]) -> History:
         return history
     counts = Counter(history.watched[row].error for row in rows)
     omissions = tuple(
-        Omission(
-            f"{plural(count, 'read')} that raised {name}",
-            count,
-            _REASON,
-            _RAISED_REMEDY,
-            may_hide_violation=True,
+        count_omission(
+            count, "read", _REASON, qualifier=f" that raised {name}", remedy=_RAISED_REMEDY, may_hide=True
         )
         for name, count in counts.items()
     )

@@ -9,7 +9,6 @@ Doubts and alternative readings are compared too, since the copy must get the sa
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
@@ -30,6 +29,7 @@ from dscheck.histories.not_found import (
     without_not_found,
 )
 from dscheck.histories.reading import format_module, formats
+from dscheck.histories.remedies import ColumnRemedy
 
 _FORMAT_BY_SUFFIX: Final = {
     ".csv": "csv",
@@ -37,8 +37,6 @@ _FORMAT_BY_SUFFIX: Final = {
     ".jsonl": "jsonl",
     ".edn": "jepsen-edn",
 }
-_READING_OPTION: Final = re.compile(r"--(ignore|columns) |\b(ignore|columns)=")
-"""Matches advice that names an option for reading a table, which the converted file does not take."""
 _DURABILITY: Final = "the hints by which `verify` finds a recorded run's lost writes at weak levels"
 _CONVERT_AGAIN: Final = "convert the original file again, and "
 
@@ -137,8 +135,7 @@ def _with_advice_to_convert_again(history: History) -> History:
     """Reword advice such as "use --ignore host", which applies only to the original file."""
 
     def reword(remedy: str) -> str:
-        is_reworded = remedy.startswith(_CONVERT_AGAIN) or not _READING_OPTION.search(remedy)
-        return remedy if is_reworded else f"{_CONVERT_AGAIN}{remedy}"
+        return f"{_CONVERT_AGAIN}{remedy}" if isinstance(remedy, ColumnRemedy) else remedy
 
     def reword_doubt(omission: Omission) -> Omission:
         return replace(omission, remedy=reword(omission.remedy)) if omission.may_hide_violation else omission

@@ -96,18 +96,14 @@ def conclude_check(run: Run, verification: Verification | None) -> RunCheck:
         doubt = Doubt.of_vacuity(reason, "simulate for longer, or at a higher rate")
         verification = replace(verification, account=verification.account + Account(untested=(doubt,)))
     if verification.verdict is Verdict.HOLDS:
-        return RunCheck(verification.verdict, _format_phrase(verification), verification)
+        return RunCheck(verification.verdict, verification._predicate, verification)
     return _build_undecided(run, verification, _explain_undecided(verification))
-
-
-def _format_phrase(verification: Verification) -> str:
-    return verification.sentence().removeprefix(f"{verification.history.name} ")
 
 
 def _build_violated(verification: Verification) -> RunCheck:
     violated = list(verification.filter_by_verdict(Verdict.VIOLATED))
     names = {anomaly.name for result in violated for anomaly in result.anomalies}
-    phrase = _format_phrase(verification)
+    phrase = verification._predicate
     requested = verification.requested_levels
     failed = tuple(result.level for result in violated if result.level in requested)
     # A data type may have plainer words than "is not linearizable", as `unique-ids` has.

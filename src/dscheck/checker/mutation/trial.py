@@ -33,6 +33,7 @@ from dscheck.checker.search.explore import explore
 from dscheck.checker.search.lint.mistakes import skip_mistakes
 from dscheck.checker.search.omissions import list_advisory
 from dscheck.checker.search.reduction.symmetry import NotSymmetric
+from dscheck.checker.search.reports.headline import explain_undecided
 from dscheck.checker.search.result import Result
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import plural
@@ -175,7 +176,7 @@ class Trial:
 
     def _explain_undecided(self, result: Result) -> str:
         if result.stop not in ("states", "time", "memory"):
-            return result.sentence().partition("undecided: ")[2]
+            return explain_undecided(result)
         growing = result.growing
         if not growing and result.graph is not None and self.original.graph is not None:
             growing = find_outgrown(result.graph.system, self.original.graph.system)

@@ -58,7 +58,7 @@ def find_failed(model: Model, request: Request, finding: Finding | None) -> str 
     """Return the advisory property that a subclass violates, or the new one that raises on it."""
     if finding is None or request.selected is not None:
         return None
-    name = finding.name.partition("(")[0]  # the finding of an exception includes the arguments
+    name = finding.raising_method or finding.name
     return name if may_fail(model, name, has_raised=finding.kind == "fault") else None
 
 

@@ -45,7 +45,7 @@ def build_finding(system: System, path: Sequence[EngineStep], engine_finding: En
     if kind == "fault":
         occurrence = system.rerun(tree, state, picks)
         if (raised := occurrence.exception) is None:
-            return Finding(kind, instance.label())
+            return Finding(kind, instance.label(), raising_method=instance.name)
         finding = _explain_exception(instance, raised, explain_raising(system, tree, state, picks, raised))
         step = Step(occurrence.label, chosen=tuple(map(format_value, occurrence.chosen)))
         return replace(finding, raising_step=step) if instance.kind in STEPS else finding
@@ -68,7 +68,15 @@ def _explain_deadlock(system: System, state: State) -> Finding:
 def _explain_exception(instance: Instance, raised: BaseException, reasons: tuple[Reason, ...]) -> Finding:
     frame = last_user_frame(raised)
     location = Location(frame.filename, frame.lineno) if frame and frame.lineno else None
-    return Finding("fault", instance.label(), (), reasons, describe_failure(raised), location=location)
+    return Finding(
+        "fault",
+        instance.label(),
+        (),
+        reasons,
+        describe_failure(raised),
+        location=location,
+        raising_method=instance.name,
+    )
 
 
 def describe_violation(instance: Instance, reasons: tuple[Reason, ...] = ()) -> Finding:

@@ -131,6 +131,8 @@ class Finding:
     """For a deadlock, or a lasso that ends in one: every action, and the handler of every waiting message."""
     raising_step: Step | None = field(default=None, compare=False)
     """The step that raised, which is not in the trace; None if a property raised. JSON does not keep it."""
+    raising_method: str = field(default="", compare=False, repr=False)
+    """For an exception, `name` without the arguments. JSON does not keep it."""
 
     @property
     def arguments_text(self) -> str:

@@ -7,7 +7,6 @@ a table may have been misread, and to use `--disk` if memory ran out.
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Sequence
 from dataclasses import fields, replace
 from itertools import chain
@@ -46,10 +45,10 @@ from dscheck.consistency.verify import run
 from dscheck.histories.errors import advise_draft
 from dscheck.histories.formats.encoding import from_json, parse_fraction
 from dscheck.histories.history import History
+from dscheck.histories.remedies import StatusRemedy
 from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name
 
 _NEXT_STEP: Final = "  next: add --html FILE to draw the violation"
-_OUTCOMES_OPTION: Final = re.compile(r"--outcomes (?!STATUS=)[^=]+=")
 _outputs: Final = Outputs(
     Output(shared_options.HTML, HTML),
     Output(shared_options.JSON, JSON),
@@ -168,7 +167,7 @@ def _may_be_misread(result: Verification) -> bool:
 
     A doubt does not count if its remedy is a complete `--outcomes` option, which is simpler than a mapping.
     """
-    doubts = [doubt for doubt in result.account.doubts if not _OUTCOMES_OPTION.search(doubt.remedy)]
+    doubts = [doubt for doubt in result.account.doubts if not isinstance(doubt.remedy, StatusRemedy)]
     is_ambiguous = bool(doubts) or any(level.question for level in result.level_results)
     return is_ambiguous and result.verdict is not Verdict.HOLDS
 

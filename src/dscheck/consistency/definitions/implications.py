@@ -21,7 +21,7 @@ from typing import Final
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions import bounds
 from dscheck.consistency.definitions.isolation_levels import find_violated_levels
-from dscheck.consistency.level_result import LevelResult
+from dscheck.consistency.level_result import LevelResult, with_coverage
 
 Implications = Mapping[str, tuple[str, ...]]
 """The levels that each level directly implies."""
@@ -104,10 +104,9 @@ def _infer_verdict(
 def inherit_verdict(result: LevelResult, source: LevelResult) -> LevelResult:
     """Return `result` with the verdict and the evidence of `source`."""
     return replace(
-        result,
+        with_coverage(result, source),
         verdict=source.verdict,
         implied_by=source.level,
-        covered=source.covered,
         anomalies=source.anomalies,
         warnings=source.warnings,
         vacuous=source.vacuous,

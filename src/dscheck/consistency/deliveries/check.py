@@ -26,6 +26,7 @@ from dscheck.consistency.level_result import (
     LevelResult,
     mark_untested,
     undecided_if_violated,
+    with_remark,
 )
 from dscheck.histories.history import FAIL, OK, History
 
@@ -84,13 +85,14 @@ def check(
         result = LevelResult(
             level=level,
             verdict=finding.verdict,
-            covered=f"{checker}; {finding.reason}" if finding.reason else str(checker),
+            covered=str(checker),
             algorithm=f"counting of sent and received messages (Jepsen's {workload})",
             anomalies=finding.anomalies,
             warnings=() if finding.anomalies else warnings + (loss_warnings if forbids_loss else ()),
             seconds=perf_counter() - start,
             account=history.account + undelivered if forbids_loss else history.account,
         )
+        result = with_remark(result, finding.reason)
         # If some writers are missing from the history, their messages would seem to come from nowhere.
         if history.metadata.is_partial:
             result = undecided_if_violated(result, MISSING_PARTS_REASON)

@@ -33,6 +33,7 @@ from dscheck.consistency.deliveries.send_order import SendOrder
 from dscheck.consistency.deliveries.skipped import Skip, find_skips
 from dscheck.consistency.deliveries.unread import explain_unread, list_unread, mark_committed
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import NIL
 
@@ -109,7 +110,11 @@ class LogChecker:
         # A record that only some final reads lack is not lost, but the system had not settled either.
         if final.lagging:
             sentence = log_losses.report_missing_at_end(log, *next(iter(final.lagging.items()))).sentence
-            return Finding(inconclusive=f"{sentence}; another final read has it, so a replica is behind")
+            return Finding(
+                inconclusive=Reason(
+                    f"{sentence}; another final read has it, so a replica is behind", Remedy.POLL_TO_END
+                )
+            )
         if final.vanished:
             poll = log.format_poll(final.vanished[0])
             problem = f"an acknowledged record is lost: {poll}, but no final read did"
@@ -134,7 +139,7 @@ class LogChecker:
         """
         log = self._log
         if self.is_vacuous:
-            return Finding(inconclusive="no record was polled")
+            return Finding(inconclusive=Reason("no record was polled", Remedy.POLL_TO_END))
         finding = self._summarise(
             log_losses.find_unpolled_below_furthest(log, log_losses.compare_final_polls(log))
         )
@@ -148,7 +153,9 @@ class LogChecker:
             return finding
         problem = f"the offsets do not show whether polling reached {plural(len(unplaced), 'unread record')}"
         remedy = "poll every partition to its end, and record all offsets"
-        return Finding(inconclusive=f"{problem}: {log.format_send(unplaced[0])}; {remedy}")
+        return Finding(
+            inconclusive=Reason(f"{problem}: {log.format_send(unplaced[0])}; {remedy}", Remedy.NONE)
+        )
 
     def find_duplicates(self) -> Finding:
         """Find records that were polled more often than they were sent, or before they were committed."""
@@ -191,7 +198,9 @@ class LogChecker:
             edges += transactions.list_write_reads(self._log.senders, self._log.polled)
             occurrences += report_cycle(self._log, "G1c", transactions.find_cycle(edges, "wr"))
         is_ambiguous = is_unordered or any(len(message.sends) > 1 for message in self._log.messages.values())
-        inconclusive = "records have no unique sender or offset" if is_ambiguous else None
+        inconclusive = (
+            Reason("records have no unique sender or offset", Remedy.UNIQUE_VALUES) if is_ambiguous else None
+        )
         finding = self._summarise(occurrences)
         return Finding(finding.anomalies, inconclusive=inconclusive or finding.inconclusive)
 
@@ -233,8 +242,8 @@ class LogChecker:
                     "were not recorded"
                 )
             elif case.name in ("lost-write", "torn-write", "poll-skip") and self._may_be_compacted(case):
-                inconclusive = (
-                    inconclusive or f"{case.sentence}; a call of compact may have removed the record"
+                inconclusive = inconclusive or Reason(
+                    f"{case.sentence}; a call of compact may have removed the record", Remedy.NONE
                 )
             else:
                 by_name[case.name].append(case)

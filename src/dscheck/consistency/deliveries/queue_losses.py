@@ -29,6 +29,7 @@ from dscheck.consistency.deliveries.settlements import Windows
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
 from dscheck.consistency.level_result import Finding
 from dscheck.consistency.operation_formatting import cite
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import INFO, NEVER, OK
 from dscheck.histories.values import NIL, Codes
 
@@ -68,8 +69,9 @@ class _LossFinder:
         if len(lost):
             if len(proven := lost[self._mark_connected(lost)]):
                 return Losses(self._report(proven, due, count))
-            inconclusive = (
-                f"{self._format_absence(lost[0])}, but no dequeue succeeded after the first enqueue"
+            inconclusive = Reason(
+                f"{self._format_absence(lost[0])}, but no dequeue succeeded after the first enqueue",
+                Remedy.DRAIN,
             )
         doubts = (self._doubt_late_puts(left, due_left), self._doubt_due(left, due_left, messages))
         return Losses(Finding(inconclusive=inconclusive), tuple(filter(None, doubts)))
@@ -254,7 +256,9 @@ class _LossFinder:
 
     def _explain_undrained(self, left: Codes, messages: Codes) -> str | None:
         ready = left[~self._mark_drained(left) & self._mark_undelivered(left, messages)]
-        return f"{self._format_absence(ready[0])}, but the queue was not drained" if len(ready) else None
+        if not len(ready):
+            return None
+        return Reason(f"{self._format_absence(ready[0])}, but the queue was not drained", Remedy.DRAIN)
 
     def _doubt_late_puts(self, left: Codes, due_left: Codes) -> Doubt | None:
         calls = self._calls

@@ -26,6 +26,7 @@ from dscheck.consistency.deliveries.group_offsets import Commit, GroupOffsets, O
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, format_offset
 from dscheck.consistency.deliveries.records import LogRecord
 from dscheck.consistency.operation_formatting import cite, format_transaction
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import NEVER, OK
 
 _GROUP_REMEDY: Final = (
@@ -266,7 +267,7 @@ class _Partition:
         return LogRecord(call.row, self._key, call.offset, value=0, position=0)
 
     def _doubt(self, seen: Observation, commit: Commit, reason: str) -> None:
-        self.doubt = self.doubt or f"{self._describe(seen, commit)}; {reason}"
+        self.doubt = self.doubt or Reason(f"{self._describe(seen, commit)}; {reason}", Remedy.NONE)
 
     def _describe(self, seen: Observation, commit: Commit) -> str:
         committer, observer = (format_transaction(self._history, call.row) for call in (commit, seen))

@@ -13,12 +13,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 import numpy as np
 
 from dscheck.common.account import Account, Omission
-from dscheck.common.formatting import join_with_and, plural
+from dscheck.common.formatting import join_with_and
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.auxiliary_functions import is_auxiliary
@@ -26,6 +27,8 @@ from dscheck.consistency.definitions.register_functions import TRANSACTIONS
 from dscheck.consistency.doubts.explained_reads import drop_explained_reads
 from dscheck.consistency.groups import Rows
 from dscheck.consistency.level_result import LevelResult, undecided_if_violated, with_detail
+from dscheck.consistency.reasons import Reason, Remedy
+from dscheck.histories.accounting import count_omission
 from dscheck.histories.history import FAIL, INFO, History
 from dscheck.histories.values import NIL
 from dscheck.specifications.functions import simplify_name
@@ -80,7 +83,10 @@ def _confirm_violations(
         rechecked = {result.level: result for result in check(rest, violated)}
     numbers = np.unique(history.function[blank | may_write])
     names = join_with_and(history.functions[number] for number in numbers)
-    reason = f"the apparent violation may be due to calls of {names}, whose effect is unknown"
+    reason = Reason(
+        f"the apparent violation may be due to calls of {names}, whose effect is unknown",
+        Remedy.RENAME_FUNCTIONS,
+    )
     return [_confirm_violation(result, rechecked.get(result.level), reason) for result in results]
 
 
@@ -125,18 +131,18 @@ def _describe_ignored(history: History, ignored: Rows) -> list[Omission]:
     omissions = []
     for number, count in zip(*np.unique(history.function[ignored], return_counts=True), strict=True):
         name = history.functions[number]
-        subject = f"{plural(int(count), 'call')} of {name}"
+        omit = partial(count_omission, int(count), "call", qualifier=f" of {name}")
         if is_auxiliary(name):
-            omissions.append(Omission(subject, int(count), "no effect on the data", ignored=True))
+            omissions.append(omit("no effect on the data", ignored=True))
         else:
             remedy = _REMEDY.format(format_option("functions", "OLD=NEW"))
             reason = "not a function of the data type"
-            omissions.append(Omission(subject, int(count), reason, remedy, may_hide_violation=True))
+            omissions.append(omit(reason, remedy=remedy, may_hide=True))
     return omissions
 
 
 def _describe_blank(blank: Rows) -> list[Omission]:
     """Blank transactions do not prevent "holds": they may never have taken effect."""
     count = int(blank.sum())
-    omission = Omission(plural(count, "transaction"), count, "unfinished, steps unknown", ignored=True)
+    omission = count_omission(count, "transaction", "unfinished, steps unknown", ignored=True)
     return [omission] if count else []

@@ -12,7 +12,8 @@ import numpy as np
 
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions import bounds
-from dscheck.consistency.level_result import LevelResult
+from dscheck.consistency.level_result import LevelResult, with_remark
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.formats.columns.parsing.times import UNIT_NAMES
 from dscheck.histories.history import NEVER, History
 
@@ -28,4 +29,4 @@ def undecided_if_unit_looks_wrong(history: History, result: LevelResult) -> Leve
     if moments.max() - moments.min() > bound:
         return result
     reason = f"the timestamps look like {UNIT_NAMES[unit]} since 1970, but must be in nanoseconds"
-    return replace(result, verdict=Verdict.UNDECIDED, covered=f"{result.covered}; {reason}")
+    return with_remark(replace(result, verdict=Verdict.UNDECIDED), Reason(reason, Remedy.NANOSECONDS))

@@ -29,9 +29,10 @@ from dscheck.consistency.durability.losses import LossFinder
 from dscheck.consistency.durability.promise import find_promise, implies_any, list_promised
 from dscheck.consistency.durability.timeline import Cause, Loss
 from dscheck.consistency.interpretation.passes import Interpretation
-from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, mark_unchecked
+from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, mark_unchecked, with_remark
 from dscheck.consistency.levels import DURABLE, Family, resolve
 from dscheck.consistency.operation_formatting import format_size, format_value
+from dscheck.consistency.reasons import Reason, Remedy, reword
 from dscheck.consistency.verification import Verification
 from dscheck.histories.history import NEVER, OK, History
 from dscheck.specifications.catalogue import is_own
@@ -121,7 +122,10 @@ def check_durable_level(interpretation: Interpretation) -> LevelResult:
     """
     history, datatype = interpretation.history, interpretation.decisions.datatype
     if history.final is None or not history.metadata.has_whole_final_reads:
-        return mark_unchecked(DURABLE, "it needs final reads of all data, and the hint whole_final_reads")
+        return mark_unchecked(
+            DURABLE,
+            Reason("it needs final reads of all data, and the hint whole_final_reads", Remedy.FINAL_READS),
+        )
     named = [*(resolve(name)[0] for name in interpretation.decisions.levels), *list_promised(history)]
     # A delivery guarantee would exempt a queue from the comparison.
     levels = [level for level in dict.fromkeys(named) if resolve(level)[1] is not Family.DELIVERIES]
@@ -132,14 +136,15 @@ def check_durable_level(interpretation: Interpretation) -> LevelResult:
         return found.violation
     if found.left_out:
         return mark_unchecked(DURABLE, found.left_out[0].reason)
-    return LevelResult(
+    result = LevelResult(
         level=DURABLE,
         verdict=Verdict.UNDECIDED if found.doubts else Verdict.HOLDS,
-        covered="; ".join([format_size(history), *(doubt.reason for doubt in found.doubts)]),
+        covered=format_size(history),
         algorithm=_ALGORITHM,
         warnings=found.warnings,
         vacuous=not found.doubts and not _has_acknowledged_write(history, datatype),
     )
+    return with_remark(result, *(doubt.reason for doubt in found.doubts))
 
 
 def _has_acknowledged_write(history: History, datatype: str) -> bool:
@@ -271,7 +276,8 @@ def _check_deliveries(history: History, datatype: str) -> Durability:
     [result] = get_data_type(datatype).check_guarantees(history, [_DELIVERY], Limits())
     if not result.anomalies:
         if result.verdict is Verdict.UNDECIDED:
-            return Durability(doubts=(Doubt(f"a message may be lost: {result.covered}", "read to the end"),))
+            reason = reword(f"a message may be lost: {result.covered}", *result.remarks)
+            return Durability(doubts=(Doubt(reason, "read to the end"),))
         return Durability(
             doubts=tuple(one for one in result.account.untested if one not in history.account.untested)
         )

@@ -21,8 +21,8 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.account import Account, Omission
-from dscheck.common.formatting import plural
+from dscheck.common.account import Account
+from dscheck.histories.accounting import count_omission
 from dscheck.histories.capture.watched_calls import MEMBERSHIP
 from dscheck.histories.history import FAIL, NEVER, OK, History, renumber_positions, select_rows
 from dscheck.histories.values import NIL
@@ -55,10 +55,11 @@ def drop_status_calls(history: History, specified: Collection[str] = ()) -> Hist
     # The calls of `empty` that may have cleared the queue are listed apart from the harmless calls.
     clears = int((dropped & _mark_clearing(history) & (history.outcome == OK)).sum())
     count = int(dropped.sum()) - clears
-    unclear = f"{plural(clears, 'call')} of empty"
     omissions = (
-        Omission(f"{plural(count, 'call')} of {', '.join(names)}", count, "not in the data type"),
-        Omission(unclear, clears, "it may clear the queue", _REMEDY, may_hide_violation=True),
+        count_omission(count, "call", "not in the data type", qualifier=f" of {', '.join(names)}"),
+        count_omission(
+            clears, "call", "it may clear the queue", qualifier=" of empty", remedy=_REMEDY, may_hide=True
+        ),
     )
     account = history.account + Account(left_out=tuple(omission for omission in omissions if omission.count))
     return renumber_positions(replace(select_rows(history, ~dropped), account=account))
@@ -131,7 +132,7 @@ def resolve_membership_tests(history: History, specified: Collection[str]) -> Hi
         return history
     count = int(dropped.sum())
     reason = "that a key exists is not checked" if is_store else "not in the data type"
-    account = Account(left_out=(Omission(f"{plural(count, 'use')} of the operator in", count, reason),))
+    account = Account(left_out=(count_omission(count, "use", reason, qualifier=" of the operator in"),))
     return renumber_positions(replace(select_rows(history, ~dropped), account=history.account + account))
 
 

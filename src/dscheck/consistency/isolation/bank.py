@@ -36,13 +36,14 @@ from dscheck.consistency.level_result import (
     Anomaly,
     LevelResult,
     Witness,
-    append_undecided_reasons,
     choose_verdict,
     mark_untested,
     undecided_if_violated,
+    with_undecided_reasons,
 )
 from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.operation_formatting import format_transaction, format_value
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.bank import Bank, account_name, list_nil_balances, parse_balances, parse_transfer
@@ -54,7 +55,9 @@ _BASES_WITH_CONSTANT_TOTAL: Final = (
     "parallel-snapshot",
 )
 _ALGORITHM: Final = "totals of all reads (Jepsen's bank workload)"
-_OMITTED_ACCOUNT: Final = "an account that a read omits may be empty, or may not exist"
+_OMITTED_ACCOUNT: Final = Reason(
+    "an account that a read omits may be empty, or may not exist", Remedy.ALL_BALANCES
+)
 _Balances = dict[int, Mapping[Any, Any]]
 """The balances of each read, by history row."""
 
@@ -165,8 +168,7 @@ def _check_isolation_levels(
     if wrong_total is None:
         strict = _check_linearizable(history, limits)
         if reasons and strict.verdict is Verdict.VIOLATED:
-            covered = append_undecided_reasons(strict.covered, reasons)
-            strict = replace(strict, verdict=Verdict.UNDECIDED, covered=covered, anomalies=())
+            strict = with_undecided_reasons(replace(strict, verdict=Verdict.UNDECIDED, anomalies=()), reasons)
     else:
         strict = LevelResult(
             level="constant-total",
@@ -184,10 +186,8 @@ def _check_isolation_levels(
             result = replace(strict, implied_by=strict.level)
         else:
             reason = "this level cannot be decided from the bank's totals or from its linearizability"
-            covered = append_undecided_reasons(strict.covered, [reason])
-            result = replace(
-                strict, verdict=Verdict.UNDECIDED, covered=covered, anomalies=(), implied_by=None
-            )
+            undecided = replace(strict, verdict=Verdict.UNDECIDED, anomalies=(), implied_by=None)
+            result = with_undecided_reasons(undecided, [reason])
         results.append(replace(result, level=name))
     return results
 

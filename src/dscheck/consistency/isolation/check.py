@@ -58,6 +58,7 @@ from dscheck.consistency.level_result import (
     mark_unchecked,
     undecided_if_violated,
 )
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import APPEND, DELETE, History
 from dscheck.histories.values import LIST
 
@@ -284,7 +285,12 @@ def _search_level(
     if LEVELS[name].base not in unordered.SEARCHED:
         return check_unordered(transactions, name, budget.require_remaining(max_seconds))
     if (limits := budget.allot(max_seconds)) is None:
-        return mark_unchecked(name, f"it needs more time, so request it with {format_option('consistency')}")
+        return mark_unchecked(
+            name,
+            Reason(
+                f"it needs more time, so request it with {format_option('consistency')}", Remedy.MORE_TIME
+            ),
+        )
     return check_unordered(transactions, name, limits)
 
 

@@ -30,9 +30,10 @@ from dscheck.consistency.level_result import (
     INTERRUPT_REASON,
     Anomaly,
     LevelResult,
-    append_undecided_reasons,
     choose_verdict,
+    with_undecided_reasons,
 )
+from dscheck.consistency.reasons import Reason, Remedy, reword
 from dscheck.histories.history import History
 
 _ORDER_SENSITIVE_BASES: Final = ("parallel-snapshot", "prefix", "snapshot-isolation")
@@ -109,20 +110,24 @@ class DependencyGraph:
                 if outcome.anomaly is not None:
                     violations.append(outcome.anomaly)
                 elif outcome.stop_reason:
-                    aborted_searches.append(f"the search for {shape} stopped ({outcome.stop_reason})")
+                    text = f"the search for {shape} stopped ({outcome.stop_reason})"
+                    aborted_searches.append(reword(text, outcome.stop_reason))
         reasons = [*aborted_searches, *self.gaps]
         if level.order is Order.REAL_TIME and not self.history.ordered_in_time:
-            reasons.append("the history has no real-time order between sessions")
+            reasons.append(Reason("the history has no real-time order between sessions", Remedy.RECORD_TIMES))
         if not violations and self.depends_on_order(name):
             reasons.append(
-                "the order of the last, unread writes is unknown for "
-                f"{plural(self.partially_ordered_keys, 'key')}"
+                Reason(
+                    "the order of the last, unread writes is unknown for "
+                    f"{plural(self.partially_ordered_keys, 'key')}",
+                    Remedy.READ_WHEN_SETTLED,
+                )
             )
         verdict = choose_verdict(violations, reasons)
-        return LevelResult(
+        result = LevelResult(
             level=name,
             verdict=verdict,
-            covered=append_undecided_reasons(self.covered, reasons if verdict is Verdict.UNDECIDED else ()),
+            covered=self.covered,
             algorithm=_ALGORITHM,
             anomalies=tuple(_deduplicate(violations)),
             warnings=tuple(dict.fromkeys([*reasons, *self.warnings])),
@@ -130,6 +135,7 @@ class DependencyGraph:
             interrupted=self.explainer.abort_reason == INTERRUPT_REASON,
             seconds=time.process_time() - start,
         )
+        return with_undecided_reasons(result, reasons)
 
     def depends_on_order(self, name: str) -> bool:
         level = LEVELS[name]

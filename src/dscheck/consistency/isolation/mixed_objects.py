@@ -32,10 +32,11 @@ from dscheck.consistency.isolation.transactions import (
     get_micro_kinds,
     require_micro_operations,
 )
-from dscheck.consistency.level_result import Anomaly, LevelResult, append_undecided_reasons
+from dscheck.consistency.level_result import Anomaly, LevelResult, with_undecided_reasons
 from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.linearizability.transactions import find_obstacle
 from dscheck.consistency.operation_formatting import cite, format_size
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import ADD, APPEND, DELETE, READ, SCAN, WRITE, History
 from dscheck.specifications.register import MultiRegister
 
@@ -54,7 +55,9 @@ _DEFAULT_SEARCH_SECONDS: Final = 10.0
 _QUICK_SEARCH_MAX_TRANSACTIONS: Final = 1_000
 _QUICK_SEARCH_SECONDS: Final = 0.5
 _MAX_CITED: Final = 3
-_UNDECIDED_REASON: Final = "the history mixes kinds of objects, so only a serial order can prove a level"
+_UNDECIDED_REASON: Final = Reason(
+    "the history mixes kinds of objects, so only a serial order can prove a level", Remedy.ONE_KIND
+)
 
 LevelChecker = Callable[[History, Sequence[str], Limits], Sequence[LevelResult]]
 
@@ -67,10 +70,11 @@ def is_mixed(history: History) -> bool:
 def check_levels(
     history: History, levels: Sequence[str], budget: Budget, check: LevelChecker
 ) -> dict[str, LevelResult]:
-    covered = append_undecided_reasons(format_size(history), [_UNDECIDED_REASON])
+    size, algorithm = format_size(history), "each kind of object separately"
     results = {
-        name: LevelResult(
-            level=name, verdict=Verdict.UNDECIDED, covered=covered, algorithm="each kind of object separately"
+        name: with_undecided_reasons(
+            LevelResult(level=name, verdict=Verdict.UNDECIDED, covered=size, algorithm=algorithm),
+            [_UNDECIDED_REASON],
         )
         for name in levels
     }

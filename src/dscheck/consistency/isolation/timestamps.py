@@ -35,6 +35,7 @@ from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Anomaly, Edge, LevelResult, Witness, choose_verdict
 from dscheck.consistency.operation_formatting import format_transaction, format_value
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import APPEND, FAIL, MICRO_KINDS, NEVER, READ, WRITE, History
 from dscheck.histories.values import Codes
 
@@ -148,16 +149,27 @@ def _check_level(history: History, level: str) -> LevelResult:
     reasons = []
     if uncertain_reads:
         reasons.append(
-            f"{plural(uncertain_reads, 'read')} may show writes of transactions without timestamps"
+            Reason(
+                f"{plural(uncertain_reads, 'read')} may show writes of transactions without timestamps",
+                Remedy.DISTINCT_TIMESTAMPS,
+            )
         )
     if unstamped:
         reasons.append(
-            f"{plural(unstamped, 'committed transaction')} without timestamps could not be checked"
+            Reason(
+                f"{plural(unstamped, 'committed transaction')} without timestamps could not be checked",
+                Remedy.DISTINCT_TIMESTAMPS,
+            )
         )
     if has_ties:
-        reasons.append("some conflicting transactions have equal timestamps, so their order is unknown")
+        reasons.append(
+            Reason(
+                "some conflicting transactions have equal timestamps, so their order is unknown",
+                Remedy.DISTINCT_TIMESTAMPS,
+            )
+        )
     if level.startswith("strong-timestamped") and not history.ordered_in_time:
-        reasons.append("the history has no real-time order between sessions")
+        reasons.append(Reason("the history has no real-time order between sessions", Remedy.RECORD_TIMES))
     # Without reads, only conflicts between writers, or their order in a session or in time, can be wrong.
     compares_writers = transactions > 1 and level != "timestamped-serializable"
     return LevelResult(

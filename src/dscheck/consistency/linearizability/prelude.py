@@ -19,10 +19,17 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from dscheck.common.formatting import plural
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, mark_unchecked
+from dscheck.consistency.level_result import (
+    Anomaly,
+    LevelResult,
+    Witness,
+    format_extent,
+    mark_unchecked,
+    with_remark,
+)
 from dscheck.consistency.operation_formatting import cite
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import FAIL, INFERRED_INITIAL, NEVER, History, list_columns
 from dscheck.histories.values import NIL
 from dscheck.specifications.numbers import Number
@@ -89,7 +96,10 @@ def check(
     try:
         likely, complete, specification = find(history, specification)
     except TooManyCandidatesError:
-        return mark_unchecked("linearizable", "too many updates overlap the first read of a counter")
+        return mark_unchecked(
+            "linearizable",
+            Reason("too many updates overlap the first read of a counter", Remedy.INITIAL_VALUE),
+        )
     result = _run_after(likely, history, specification, run)
     if result.verdict is Verdict.VIOLATED and complete != likely:
         return _run_after(complete, history, specification, run)
@@ -121,10 +131,10 @@ def _run_after(
     extended = _prepend(prelude, mark_inferred(history))
     result, added = run(extended, specification), len(extended) - len(history)
     anomalies = tuple(_remove_prelude(anomaly, added, history, prelude) for anomaly in result.anomalies)
-    count = int((history.outcome != FAIL).sum())
     # The count of operations in the report must not include the prelude.
-    covered = result.covered.replace(f"{count + added:,} operations", plural(count, "operation"), 1)
-    return replace(result, anomalies=anomalies, covered=covered)
+    key_count = max(result.measures["keys"], 1)  # it is 0 if the time ran out before the search
+    size = format_extent(key_count, int((history.outcome != FAIL).sum()))
+    return with_remark(replace(result, anomalies=anomalies, covered=size, remarks=()), *result.remarks)
 
 
 def _prepend(prelude: Prelude, history: History) -> History:

@@ -25,11 +25,19 @@ import numpy.typing as npt
 
 from dscheck._engine import LinearizationReport
 from dscheck.common.formatting import plural, with_article
-from dscheck.common.limits import Budget, Limits
+from dscheck.common.limits import STOP_REASONS, Budget, Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.locks import suggest_reentrant_lock
-from dscheck.consistency.level_result import ABORT_EXCEPTIONS, Anomaly, LevelResult, Witness
+from dscheck.consistency.level_result import (
+    ABORT_EXCEPTIONS,
+    Anomaly,
+    LevelResult,
+    Witness,
+    format_extent,
+    with_coverage,
+    with_remark,
+)
 from dscheck.consistency.linearizability import positions, recording_mistakes, witness
 from dscheck.consistency.linearizability.near_linear import dispatch
 from dscheck.consistency.linearizability.near_linear import witness as near_linear_witness
@@ -37,17 +45,24 @@ from dscheck.consistency.linearizability.near_linear.datatype import KeyResult
 from dscheck.consistency.linearizability.search import HistorySearch
 from dscheck.consistency.linearizability.transition_table import OutOfTimeError, TransitionTable
 from dscheck.consistency.operation_formatting import cite, format_value
+from dscheck.consistency.reasons import Reason, Remedy, reword
 from dscheck.histories.history import FAIL, History
 
 _MAX_WITNESSES: Final = 3
 _WITNESS_SECONDS: Final = 2.0
 """The time for minimising the witness of one key that the general search has refuted."""
 _STOP_REASONS: Final = {
-    "time": "the time limit was reached",
-    "memory": "the memory limit was reached",
+    "time": STOP_REASONS["time"],
+    "memory": STOP_REASONS["memory"],
+    "interrupted": Reason("interrupted", Remedy.LET_FINISH),
     "known": "further search would not change the verdict",
-    "width": "one object has more concurrent operations than the search's limit of 16,384",
+    "width": Reason(
+        "one object has more concurrent operations than the search's limit of 16,384", Remedy.SMALLER_RUN
+    ),
 }
+TIME_LIMIT_BEFORE_SEARCH: Final = Reason(
+    "the time limit was reached before the search began", Remedy.MORE_TIME
+)
 SEARCH_ALGORITHM: Final = "search over configurations (Wing and Gong 1993, Lowe 2017), key by key"
 _TIES: Final = "several processes invoked an operation at the instant their previous one completed"
 
@@ -107,10 +122,9 @@ def _check_tie_orders(
     if verdicts == {Verdict.VIOLATED} and pairs.is_enumerable:
         note = f"{_TIES}: every order of them was tried"
         return replace(result, warnings=(*result.warnings, note))
-    covered = f"{relaxed.covered}; {_TIES}, and their order is unknown"
-    return replace(
-        result, verdict=Verdict.UNDECIDED, anomalies=(), covered=covered, out_of_memory=relaxed.out_of_memory
-    )
+    undecided = replace(result, verdict=Verdict.UNDECIDED, anomalies=(), out_of_memory=relaxed.out_of_memory)
+    reason = Reason(f"{_TIES}, and their order is unknown", Remedy.FINER_TIMES)
+    return with_remark(with_coverage(undecided, relaxed), reason)
 
 
 def _check_by_positions(history: History, table: TransitionTable, budget: Budget) -> LevelResult:
@@ -130,10 +144,11 @@ def _check_by_positions(history: History, table: TransitionTable, budget: Budget
     measures = {"keys": key_count, "broken keys": len(violations)}
     if report is not None:
         measures |= {"steps": report.step_count, "peak": report.peak}
-    return LevelResult(
+    size, reason = _describe_coverage(history, key_count, search, report, is_out_of_time)
+    result = LevelResult(
         level="linearizable",
         verdict=Verdict.VIOLATED if violations else verdict,
-        covered=_describe_coverage(history, key_count, search, report, is_out_of_time),
+        covered=size,
         algorithm=_describe_algorithm(table.specification.name, len(decided), key_count - len(decided)),
         anomalies=_build_anomalies(history, table, search, violations, budget),
         interrupted=report is not None and report.stop == "interrupted" and not violations,
@@ -141,6 +156,7 @@ def _check_by_positions(history: History, table: TransitionTable, budget: Budget
         measures=measures,
         seconds=budget.elapsed(),
     )
+    return with_remark(result, reason)
 
 
 def is_linearizable(history: History, table: TransitionTable, limits: Limits) -> tuple[bool, str]:
@@ -263,13 +279,14 @@ def _describe_coverage(
     search: HistorySearch | None,
     report: LinearizationReport | None,
     is_out_of_time: bool,
-) -> str:
-    count = plural(int((history.outcome != FAIL).sum()), "operation")
-    total = count if key_count == 1 else f"{plural(key_count, 'key')}, {count}"
+) -> tuple[str, str]:
+    """Return how much was checked, and why that is not enough, if it is not."""
+    count = int((history.outcome != FAIL).sum())
+    total = format_extent(key_count, count)
     if is_out_of_time:
-        return f"{count}; the time limit was reached before the search began"
+        return plural(count, "operation"), TIME_LIMIT_BEFORE_SEARCH
     if search is None or report is None or not report.undecided:
-        return total
+        return total, ""
     slowest = min(
         map(_Progress._make, report.undecided), key=lambda key: key.events_done / max(key.event_count, 1)
     )
@@ -281,7 +298,7 @@ def _describe_coverage(
         progress = f"{undecided}, the least advanced is {name} at {progress}"
     if slowest.next_row is not None:
         progress += f", with no order yet for {cite(history, slowest.next_row)}"
-    return f"{total}; {reason}: {progress}"
+    return total, reword(f"{reason}: {progress}", reason)
 
 
 def _describe_algorithm(name: str, near_linear_keys: int, searched_keys: int) -> str:

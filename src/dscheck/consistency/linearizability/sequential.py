@@ -16,6 +16,7 @@ refute both; and only then all keys together.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 import numpy as np
@@ -25,12 +26,14 @@ from dscheck.common.formatting import plural
 from dscheck.common.limits import STOP_REASONS, Budget, Limits
 from dscheck.common.minimization import minimize
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.level_result import ABORT_EXCEPTIONS, Anomaly, LevelResult, Witness
+from dscheck.consistency.level_result import ABORT_EXCEPTIONS, Anomaly, LevelResult, Witness, with_remark
 from dscheck.consistency.linearizability import realtime
 from dscheck.consistency.linearizability.near_linear.witness import add_writers
+from dscheck.consistency.linearizability.realtime import TIME_LIMIT_BEFORE_SEARCH
 from dscheck.consistency.linearizability.search import OPTIONAL, REQUIRED, HistorySearch
 from dscheck.consistency.linearizability.transition_table import OutOfTimeError, TransitionTable
 from dscheck.consistency.operation_formatting import abridge, cite
+from dscheck.consistency.reasons import reword
 from dscheck.histories.history import FAIL, OK, History
 
 _WITNESS_SECONDS: Final = 2.0
@@ -57,8 +60,7 @@ def check(history: History, table: TransitionTable, level: str, limits: Limits) 
     try:
         search = HistorySearch.prepare(history, table, budget.remaining())
     except OutOfTimeError:
-        progress = "the time limit was reached before the search began"
-        return _build_result(level, Verdict.UNDECIDED, history, budget, _SEARCH, progress)
+        return _build_result(level, Verdict.UNDECIDED, history, budget, _SEARCH, TIME_LIMIT_BEFORE_SEARCH)
     objects = list(range(len(search.operations.keys)))
     undecided: list[int] = []
     violations: list[tuple[int, SequentialReport]] = []
@@ -86,19 +88,26 @@ def check(history: History, table: TransitionTable, level: str, limits: Limits) 
     # all searches finished. After an interrupt, no further search may start.
     if level == "coherent" or len(objects) == 1 or stop == "interrupted":
         if undecided:
-            reason = STOP_REASONS.get(stop_reason, stop_reason)
-            progress = f"{reason}: {len(undecided)} of {plural(len(objects), 'key')} undecided"
-            return _build_result(level, Verdict.UNDECIDED, history, budget, algorithm, progress)
+            progress = f"{len(undecided)} of {plural(len(objects), 'key')} undecided"
+            return _build_stopped(level, history, budget, algorithm, stop_reason, progress)
         return _build_result(level, Verdict.HOLDS, history, budget, algorithm)
     report = search.find_sequential_order(budget.remaining())
     if report.stop != "done":
-        reason = STOP_REASONS.get(report.stop, report.stop)
-        progress = f"{reason}: the longest order found has {plural(len(report.order), 'operation')}"
-        return _build_result(level, Verdict.UNDECIDED, history, budget, _SEARCH, progress)
+        progress = f"the longest order found has {plural(len(report.order), 'operation')}"
+        return _build_stopped(level, history, budget, _SEARCH, report.stop, progress)
     if report.possible:
         return _build_result(level, Verdict.HOLDS, history, budget, _SEARCH)
     anomaly = _build_anomaly(search, level, objects, report, budget)
     return _build_result(level, Verdict.VIOLATED, history, budget, _SEARCH, anomalies=(anomaly,))
+
+
+def _build_stopped(
+    level: str, history: History, budget: Budget, algorithm: str, stop: str, progress: str
+) -> LevelResult:
+    cause = STOP_REASONS.get(stop, stop)
+    reason = reword(f"{cause}: {progress}", cause)
+    result = _build_result(level, Verdict.UNDECIDED, history, budget, algorithm, reason)
+    return replace(result, interrupted=stop == "interrupted")
 
 
 def _build_result(
@@ -107,22 +116,22 @@ def _build_result(
     history: History,
     budget: Budget,
     algorithm: str,
-    progress: str = "",
+    reason: str = "",
     *,
     anomalies: tuple[Anomaly, ...] = (),
     implied_by: str | None = None,
 ) -> LevelResult:
     count = plural(int((history.outcome != FAIL).sum()), "operation")
-    return LevelResult(
+    result = LevelResult(
         level=level,
         verdict=verdict,
-        covered=f"{count}; {progress}" if progress else count,
+        covered=count,
         algorithm=algorithm,
         anomalies=anomalies,
         implied_by=implied_by,
-        interrupted="interrupted" in progress,
         seconds=budget.elapsed(),
     )
+    return with_remark(result, reason)
 
 
 def _build_anomaly(

@@ -7,7 +7,6 @@ and sums the counts of all partitions.
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -35,11 +34,13 @@ from dscheck.consistency.level_result import (
     TRUNCATED_REASON,
     LevelResult,
     describe_abort,
+    with_remark,
 )
 from dscheck.consistency.levels import resolve
 from dscheck.consistency.linearizability.falsifiability import NO_OBSERVATION
 from dscheck.consistency.out_of_core.plan import IN_MEMORY_FIX, LEVEL, PartitionPlan
 from dscheck.consistency.out_of_core.worker import PartitionResult, PartitionTask, check_partition
+from dscheck.consistency.reasons import reword
 from dscheck.consistency.replication import availability
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification, build_unread
@@ -49,8 +50,6 @@ from dscheck.histories.partitioning import PartitionedHistory
 
 _DEFAULT_MEMORY_BYTES: Final = 2 << 30
 """The memory for which partitions are sized if there is no limit."""
-_COUNTED: Final = re.compile(r"^[\d,]+ ((?:failed )?\w+?)s?\b")
-"""A count and its noun at the start of an omission, as in "3 failed calls"."""
 _MAX_WARNINGS: Final = 3
 """Each partition reports the same problem with its own example, so only a few are kept."""
 
@@ -104,7 +103,7 @@ def _sum_accounts(accounts: Sequence[Account]) -> Account:
     remedies: dict[Omission, str] = {}
     for omission in (omission for account in accounts for omission in account.left_out):
         # With a count of 1 and without the flag and the remedy, omissions of the same kind are equal.
-        single = replace(_recount(omission, 1), may_hide_violation=False, remedy="")
+        single = replace(omission.with_count(1), may_hide_violation=False, remedy="")
         remedies.setdefault(single, omission.remedy)
         counts[single] += omission.count
         if omission.may_hide_violation:
@@ -113,18 +112,13 @@ def _sum_accounts(accounts: Sequence[Account]) -> Account:
         guesses=tuple(dict.fromkeys(guess for account in accounts for guess in account.guesses)),
         left_out=tuple(
             replace(
-                _recount(single, count),
+                single.with_count(count),
                 may_hide_violation=single in may_hide_violation,
                 remedy=remedies[single],
             )
             for single, count in counts.items()
         ),
     )
-
-
-def _recount(omission: Omission, count: int) -> Omission:
-    what = _COUNTED.sub(lambda match: plural(count, match[1]), omission.what)
-    return replace(omission, what=what, count=count)
 
 
 @contextmanager
@@ -242,8 +236,7 @@ class _Aggregator:
         outcomes = self._count_outcomes()
         operations = plural(outcomes.total() - outcomes["failed"], "operation")
         covered = f"{plural(keys, 'key')}, {operations} in {plural(len(results), 'partition')}"
-        if violated > 1:
-            covered += f"; {violated:,} keys have violations"
+        violations = f"{violated:,} keys have violations" if violated > 1 else ""
         # The warning of a vacuous check applies to the history only if all partitions are vacuous.
         distinct = dict.fromkeys(text for result in results for text in result.warnings)
         warnings = [text for text in distinct if text != NO_OBSERVATION][:_MAX_WARNINGS]
@@ -255,12 +248,12 @@ class _Aggregator:
         algorithm = "none"
         if results:
             algorithm = f"partitioned by key (Herlihy and Wing 1990); first partition: {results[0].algorithm}"
-        question = next((result.question for result in results if result.question), "")
+        questioned = None if self.first_violation else next((one for one in results if one.question), None)
         verdict = Verdict.UNDECIDED if reasons else Verdict.HOLDS
-        return LevelResult(
+        merged = LevelResult(
             level=LEVEL,
             verdict=Verdict.VIOLATED if self.first_violation else verdict,
-            covered="; ".join([covered, *reasons]),
+            covered=covered,
             algorithm=algorithm,
             anomalies=self.first_violation.level_result.anomalies if self.first_violation else (),
             warnings=tuple(warnings),
@@ -268,9 +261,11 @@ class _Aggregator:
             untested_reason=untested_reason,
             interrupted=self.abort_reason == INTERRUPT_REASON,
             measures={"keys": keys, "broken keys": violated, "pieces": len(results)},
-            question="" if self.first_violation else question,
+            question=questioned.question if questioned else "",
+            question_remedy=questioned.question_remedy if questioned else "",
             account=_sum_accounts([result.account for result in results]),
         )
+        return with_remark(merged, violations, *reasons)
 
     def _count_keys(self) -> tuple[int, int]:
         """Return the numbers of checked and of violated keys. A key that was cut counts once."""
@@ -293,9 +288,8 @@ class _Aggregator:
             result for result in results if result.verdict is not Verdict.HOLDS and not result.anomalies
         ]
         if undecided:
-            reasons.append(
-                f"{plural(len(undecided), 'partition')} undecided, such as one of {undecided[0].covered}"
-            )
+            text = f"{plural(len(undecided), 'partition')} undecided, such as one of {undecided[0].covered}"
+            reasons.append(reword(text, *undecided[0].remarks))
         if lines := self.partitioned.too_large:
             large = f"{plural(len(lines), 'key')} that cannot be split to fit a partition"
             reasons.append(f"{large}, such as that of line {lines[0]:,}: allow more memory")

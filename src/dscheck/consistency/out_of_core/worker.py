@@ -43,15 +43,17 @@ from dscheck.consistency.out_of_core.plan import (
     refuse,
 )
 from dscheck.consistency.readings import check_readings
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.unknown_initial.advice import add_advice
 from dscheck.histories.formats.jepsen.maelstrom import infer_workload
 from dscheck.histories.history import History
 from dscheck.histories.partitioning import Partition
 from dscheck.specifications.catalogue import is_own
 
-_TIES: Final = (
+_TIES: Final = Reason(
     "processes moved to other keys at the instant an operation completed, and the order of these ties "
-    "is unknown across partitions"
+    "is unknown across partitions",
+    Remedy.FINER_TIMES,
 )
 
 

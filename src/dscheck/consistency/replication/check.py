@@ -28,6 +28,7 @@ from dscheck.consistency.level_result import (
     LevelResult,
     mark_untested,
     undecided_if_violated,
+    with_remark,
 )
 from dscheck.consistency.operation_formatting import format_size
 from dscheck.consistency.replication import availability, counters, sets
@@ -117,13 +118,14 @@ def _check_each(
         result = LevelResult(
             level=level,
             verdict=finding.verdict,
-            covered="; ".join(filter(None, (size or format_size(history), finding.reason))),
+            covered=size or format_size(history),
             algorithm=_ALGORITHMS.get(level, "counting of successful operations"),
             anomalies=finding.anomalies,
             warnings=warn_of_loss() if level == "lossless" and finding.verdict is Verdict.HOLDS else (),
             seconds=perf_counter() - start,
             account=history.account,
         )
+        result = with_remark(result, finding.reason)
         # If some writers are missing from the history, they may explain a violation.
         is_partial = history.metadata.is_partial
         results.append(undecided_if_violated(result, MISSING_PARTS_REASON) if is_partial else result)

@@ -20,6 +20,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import join_first, plural
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.operation_formatting import format_location, format_transaction, format_value
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.replication.final_reads import NO_FINAL_READ, list_final_reads, name_final_reads
 from dscheck.histories.history import FAIL, History
 from dscheck.specifications.numbers import is_number
@@ -88,7 +89,9 @@ def check_convergence(history: History, objects: Iterable[list[int]]) -> Finding
             if value is None or not least <= value <= greatest or (possible and value not in possible):
                 wrong.append((row, totals, final))
             elif possible is None:
-                inconclusive = "the indeterminate updates have too many different sums"
+                inconclusive = Reason(
+                    "the indeterminate updates have too many different sums", Remedy.SMALLER_RUN
+                )
     if wrong:
         return Finding((_report(history, *wrong[0], count=len(wrong)),))
     return Finding(inconclusive=inconclusive if has_final else NO_FINAL_READ)

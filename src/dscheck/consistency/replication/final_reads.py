@@ -13,9 +13,12 @@ from collections.abc import Sized
 from typing import Final
 
 from dscheck.consistency.groups import Rows
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import FAIL, OK, History
 
-NO_FINAL_READ: Final = "no process ended with a successful read after the last update"
+NO_FINAL_READ: Final = Reason(
+    "no process ended with a successful read after the last update", Remedy.READ_WHEN_SETTLED
+)
 
 
 def name_final_reads(history: History, reads: Sized) -> str:

@@ -98,7 +98,7 @@ def format_levels(
     The rows omit `known_reason`, which the report has already given for being undecided.
     """
     results = [
-        replace(result, covered=result.covered.partition("; ")[0])
+        replace(result, covered=result.size, remarks=())
         if known_reason and result.undecided_reason == known_reason and not _has_grid(results)
         else result
         for result in results
@@ -130,9 +130,9 @@ def _build_rows(results: Sequence[LevelResult], requested: Collection[str]) -> l
             note = f"follows from {result.implied_by}"
         else:
             # Most levels share the size with which their coverage starts, so a row does not repeat it.
-            size, _, reason = result.covered.partition("; ")
-            note = reason if size == previous_size else result.covered
-            previous_size = size
+            is_repeated = result.size == previous_size
+            note = result.covered[len(result.size) + len("; ") :] if is_repeated else result.covered
+            previous_size = result.size
         rows.append(Row((result.level, status, shorten_words(note)), STATUS_ROLES[status]))
     return rows
 

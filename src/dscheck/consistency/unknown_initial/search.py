@@ -32,6 +32,7 @@ from dscheck.consistency.level_result import Anomaly, LevelResult, mark_unchecke
 from dscheck.consistency.levels import IMPLICATIONS, Family
 from dscheck.consistency.linearizability.prelude import UNSEEN, conclude, mark_inferred
 from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.unknown_initial.lists import Lists
 from dscheck.consistency.unknown_initial.registers import Registers, can_rename, list_observed
 from dscheck.histories.history import (
@@ -52,7 +53,9 @@ _MAX_ROUNDS: Final = 20
 """The number of checks of the whole history, for each level."""
 _MAX_CHOICES: Final = 500
 """The number of checks of a part, in each round."""
-_GAVE_UP: Final = "it is violated for the likeliest initial values, but too many others are possible"
+_GAVE_UP: Final = Reason(
+    "it is violated for the likeliest initial values, but too many others are possible", Remedy.INITIAL_VALUE
+)
 
 
 def check(
@@ -61,7 +64,10 @@ def check(
     """Check levels of one family. `run` checks a history with known initial values."""
     candidates = propose(interpretation, family)
     if candidates is None:
-        reason = f"for this {interpretation.decisions.datatype}, the level needs known initial values"
+        reason = Reason(
+            f"for this {interpretation.decisions.datatype}, the level needs known initial values",
+            Remedy.INITIAL_VALUE,
+        )
         return [mark_unchecked(level, reason) for level in levels]
     search = _Search(interpretation, candidates, run)
     results = search.check(interpretation.history, candidates.likely, levels)

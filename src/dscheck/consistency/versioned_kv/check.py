@@ -23,8 +23,9 @@ from dscheck.common.formatting import plural
 from dscheck.common.limits import STOP_REASONS, Budget
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.level_result import LevelResult, append_undecided_reasons, choose_verdict
+from dscheck.consistency.level_result import LevelResult, choose_verdict, with_undecided_reasons
 from dscheck.consistency.linearizability.positions import require_real_time
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.versioned_kv.witness import build_anomaly
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.formats.columns.parsing.times import UNIT_NAMES
@@ -35,7 +36,10 @@ from dscheck.specifications.versioned_kv import VersionedKeyValue
 _ALGORITHM: Final = "depth-first search (Wing and Gong 1993, Lowe 2017), guided by versions and values"
 _REASONS: Final = {
     **STOP_REASONS,
-    "leases": "only each key by itself was linearized, and keys from before the log may share a lease",
+    "leases": Reason(
+        "only each key by itself was linearized, and keys from before the log may share a lease",
+        Remedy.INITIAL_VALUE,
+    ),
 }
 """Why the level is undecided, for each outcome of the engine other than "holds" and "violated".
 
@@ -84,10 +88,10 @@ def check(
     )
     if events := compiled.count_events():
         covered += f", {plural(events, 'watch event')}"
-    return LevelResult(
+    result = LevelResult(
         level="linearizable",
         verdict=verdict,
-        covered=append_undecided_reasons(covered, undecided_reasons),
+        covered=covered,
         algorithm=_ALGORITHM,
         anomalies=tuple(anomalies),
         warnings=() if anomalies else _warn_of_untested_parts(history, store, compiled, events),
@@ -97,6 +101,7 @@ def check(
         seconds=budget.elapsed(),
         account=history.account + replace(account, untested=(_UNTESTED,) if is_vacuous else ()),
     )
+    return with_undecided_reasons(result, undecided_reasons)
 
 
 def _order_times(history: History) -> tuple[History, float]:

@@ -21,8 +21,8 @@ from typing import Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.account import Account, Omission
-from dscheck.common.formatting import plural
+from dscheck.common.account import Account
+from dscheck.histories.accounting import count_omission
 from dscheck.histories.capture.conditional_calls import mark_calls, resolve_outcomes, stores_or_adds
 from dscheck.histories.capture.option_effects import UNKNOWN_EFFECTS, Effect, classify_options
 from dscheck.histories.capture.watched_calls import iter_watched
@@ -98,12 +98,13 @@ def without_options(
     if spreading:
         options = dict.fromkeys(keys, LeftOutOption(spreading))
     left_out = tuple(
-        Omission(
-            f"{plural(count, 'use')} of the option {shorten_input(name)}",
+        count_omission(
             count,
+            "use",
             effect.value,
-            _REMEDY if effect in UNKNOWN_EFFECTS else "",
-            may_hide_violation=may_hide,
+            qualifier=f" of the option {shorten_input(name)}",
+            remedy=_REMEDY if effect in UNKNOWN_EFFECTS else "",
+            may_hide=may_hide,
         )
         for (name, effect, may_hide), count in counts.items()
     )

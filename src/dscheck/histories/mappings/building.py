@@ -41,8 +41,6 @@ from dscheck.histories.vocabulary import current_vocabulary, has_own_functions
 Lines = npt.NDArray[np.int64]
 
 FORMAT: Final = "mapping"
-UNLISTED_STATUS: Final = " (not in OUTCOMES)"
-"""A mapping that `--draft-mapping` has generated appends this to a status that its table `OUTCOMES` lacks."""
 _TIME_ROLES: Final = ("invoked", "returned", "duration")
 
 
@@ -104,9 +102,6 @@ def _advise_on_mapping() -> Iterator[None]:
     except HistoryError as error:
         for question in (error, *getattr(error, "questions", ())):
             question.fix = _drop_table_advice(question.fix or "")
-        if (mark := UNLISTED_STATUS.lower()) in error.problem:
-            problem = error.problem.replace(mark, "").partition("; use")[0]
-            raise HistoryError(problem, line=error.line, fix="add it to OUTCOMES in the mapping") from None
         raise
 
 

@@ -23,6 +23,7 @@ from dscheck.histories.accounting import with_account
 from dscheck.histories.alternatives import with_alternative_on_keys
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import OK, READ, Alternative, History
+from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.vocabulary import current_vocabulary
 
 INITIAL: Final = "initial"
@@ -54,7 +55,7 @@ def with_initial_fields(
     unwritten = _collect_unwritten(history)
     alternatives = []
     for name, value in fields:
-        remedy = (
+        remedy = ColumnRemedy(
             f"give them with {format_option(INITIAL)} if it has any, and use {format_option('ignore', name)}"
         )
         keys = frozenset(key for scalar in _iter_scalars(value) for key in unwritten.get(scalar, ()))

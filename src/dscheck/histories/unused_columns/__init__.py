@@ -46,6 +46,7 @@ import numpy.typing as npt
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import name_omission, with_account
 from dscheck.histories.history import History
+from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.sources.column import Column
 from dscheck.histories.unused_columns import (
     clocks,
@@ -131,7 +132,7 @@ def with_unused_columns(
         header for header in by_header if any(correlation.may_hide for correlation in by_header[header])
     ]
     harmless = [header for header in examined if header not in doubted]
-    remedy = f"use {format_option('ignore', ','.join(harmless))}"
+    remedy = ColumnRemedy(f"use {format_option('ignore', ','.join(harmless))}")
     listed = [
         name_omission(noun, harmless, remedy=remedy),
         name_omission(noun, skipped, "ignored", ignored=True),

@@ -10,19 +10,20 @@ from itertools import pairwise
 
 from dscheck.common.option_names import format_option
 from dscheck.histories.history import History
+from dscheck.histories.remedies import ColumnAndStatusRemedy, ColumnRemedy
 from dscheck.histories.unused_columns.correlations import Correlation
 from dscheck.histories.unused_columns.sample import MAX_EPOCH_RATIO, MIN_EPOCH
 
 
 def advise_mapping(header: str, correlation: Correlation) -> str:
-    return (
+    return ColumnRemedy(
         f"read it by name in the mapping or, if it does not matter, add it to @mapping(ignore=[{header!r}])"
     )
 
 
 def advise_table(history: History, interval: Sequence[str], header: str, correlation: Correlation) -> str:
     """Return how to use the column, and how to declare it harmless. `interval` is from `choose_interval`."""
-    ignored = ",".join(interval) if header in interval else header
+    ignored, kind = ",".join(interval) if header in interval else header, ColumnRemedy
     if correlation.role == "invoked" and interval:
         use = f"use {format_option('columns', f'invoked={interval[0]},returned={interval[1]}')}"
     elif correlation.role == "invoked":
@@ -36,13 +37,14 @@ def advise_table(history: History, interval: Sequence[str], header: str, correla
     elif correlation.statuses:
         meanings = format_option("outcomes", correlation.statuses)
         use = f"use {format_option('columns', f'outcome={header}')} {meanings}"
+        kind = ColumnAndStatusRemedy
     elif correlation.role in ("result", "time", "call") or (
         correlation.role == "key" and not history.has_keys and history.micro is None
     ):
         use = f"use {format_option('columns', f'{correlation.role}={header}')}"
     else:
         use = "read it in a mapping (`dscheck verify --draft-mapping FILE` writes a draft)"
-    return f"{use}; if it does not matter, use {format_option('ignore', ignored)}"
+    return kind(f"{use}; if it does not matter, use {format_option('ignore', ignored)}")
 
 
 def choose_interval(by_header: Mapping[str, Sequence[Correlation]]) -> tuple[str, ...]:

@@ -28,7 +28,8 @@ def with_correlations(history: History, by_header: Mapping[str, Sequence[Correla
             history = with_alternatives(history, *explanations)
         if hiding := [correlation for correlation in correlations if correlation.may_hide]:
             reason, remedy = f"not used, but {hiding[0].phrase}", advise(header, hiding[0])
-            doubt = Omission(name, 1, reason, remedy, may_hide_violation=True)
+            field_names = (header,) if noun == "field" else ()
+            doubt = Omission(name, 1, reason, remedy, may_hide_violation=True, field_names=field_names)
             # the doubt can be cleared only if each of its reasons has a reading to check
             clearing = [correlation.cleared_by for correlation in hiding if correlation.cleared_by]
             history = with_doubts(history, [doubt], *(clearing if len(clearing) == len(hiding) else ()))

@@ -40,7 +40,7 @@ from dscheck.simulation.search.failed_run import (
     tabulate_steps,
 )
 from dscheck.simulation.search.statistics import Statistics
-from dscheck.simulation.search.tally import Tally
+from dscheck.simulation.search.tally import Tally, doubt_run
 from dscheck.simulation.search.trial import CHECK_SECONDS, Runner, Setup, Trial
 
 _REPEAT_PHRASES: Final = {
@@ -112,11 +112,18 @@ class Simulation(Outcome):
             return f"{passed}; {len(self.undecided):,} more undecided" if self.undecided else passed
         if self.stop:
             return f"the simulation is undecided: {STOP_REASONS[self.stop]}, with {passed}"
-        # If every run was undecided, the first one gives the reason. Otherwise the account does.
-        reason = (
-            self.account.obstacle if self.runs or not self.undecided else next(iter(self.undecided.values()))
-        )
-        return f"the simulation is undecided: {reason}"
+        doubt = self._headline_doubt
+        return f"the simulation is undecided: {doubt.reason if doubt else self.account.obstacle}"
+
+    @property
+    def _headline_doubt(self) -> Doubt | None:
+        """The doubt whose reason is in the `sentence` of a result without a failure."""
+        if self.verdict is Verdict.HOLDS or self.stop:
+            return None
+        # If no run passed, the first undecided one gives the reason. Otherwise the account does.
+        if self._undecided_doubt and not self.runs:
+            return self._undecided_doubt
+        return self.account.doubts[0] if self.account.doubts and not self.account.allow_vacuous else None
 
     def report(self, *, verbose: bool = False) -> Report:
         """Return the verdict, the evidence, the account and the next command.
@@ -142,13 +149,17 @@ class Simulation(Outcome):
         if self.failure:  # no option accepts a doubt about a failure, so the advice on that is left out
             yield from (Fact("doubt", str(doubt), "warning") for doubt in self.account.doubts)
             return
-        rows = list(self.account.doubt_rows())
-        doubt = self._undecided_doubt or next(iter(self.account.doubts), None)
-        if doubt and not self and doubt.reason in self.sentence():  # only the remedy is new
-            rows = [(title, text) for title, text in rows if not text.endswith(str(doubt))]
-            rows[:0] = [("remedy", doubt.remedy)] if doubt.remedy else []
-        elif doubt and self.undecided and not any(text.endswith(str(doubt)) for _, text in rows):
-            rows.insert(0, ("doubt", f"in run {min(self.undecided)}, {doubt}"))
+        headline = self._headline_doubt
+        of_run = self._undecided_doubt and doubt_run(min(self.undecided), self._undecided_doubt)
+        # The headline has the first undecided run's doubt without the seed, if no run passed.
+        repeated = [headline] if headline else []
+        if of_run and headline == self._undecided_doubt:
+            repeated.append(of_run)
+        rows = list(self.account.doubt_rows(without=repeated))
+        if of_run and of_run not in (*repeated, *self.account.doubts):
+            rows.insert(0, ("doubt", str(of_run)))
+        if headline and headline.remedy:  # only that is new
+            rows.insert(0, ("remedy", headline.remedy))
         yield from (Fact(title, text, "warning") for title, text in rows)
 
     def _explain_example(self, *, verbose: bool) -> Iterator[Block]:

@@ -202,8 +202,7 @@ class Tally:
             yield next(iter((self.vacuous or self.too_large).values()))
             return
         if self.undecided:  # even one run that does not recover may show a bug
-            seed, first = next(iter(self.undecided.items()))
-            yield Doubt(f"in run {seed}, {first.reason}", first.remedy)
+            yield doubt_run(*next(iter(self.undecided.items())))
         # Every function that any run called must have succeeded in a run that counts.
         for name in sorted({*self._counted.outcomes, *self._uncounted.outcomes}):
             if not self._counted.outcomes.get(name, {"ok": 0})["ok"]:
@@ -254,6 +253,10 @@ class Tally:
             yield from (f"in run {seed}, {warning}" for warning in warnings)
         if len(self._warnings) > 1:
             yield f"there are also warnings in {_name_runs(list(self._warnings)[1:])}"
+
+
+def doubt_run(seed: int, doubt: Doubt) -> Doubt:
+    return Doubt(f"in run {seed}, {doubt.reason}", doubt.remedy)
 
 
 def _name_runs(seeds: list[int]) -> str:

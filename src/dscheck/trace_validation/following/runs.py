@@ -204,7 +204,7 @@ def _merge_omissions(runs: Sequence[Validation]) -> Iterator[Omission]:
             kind = omission.unit or omission.what, omission.reason
             if omission.unit and kind in merged:
                 total = merged[kind].count + omission.count
-                merged[kind] = replace(omission, what=plural(total, omission.unit), count=total)
+                merged[kind] = omission.with_count(total)
             else:
                 merged[kind] = omission
     yield from merged.values()

@@ -32,24 +32,26 @@ def format_headline(result: SearchOutcome) -> str:
             return result.account.qualify(
                 f"{result.model} holds{format_scope(result)}{_format_exceptions(result)}"
             )
-        case Verdict.UNDECIDED if result.stopped_in_setup:
-            return f"{result.model} is undecided: {STOP_REASONS[result.stop]} before its setup finished"
-        case Verdict.UNDECIDED if result.pruned and not result.states:
-            return f"{result.model} is undecided: no initial state is within its bound"
-        case Verdict.UNDECIDED if result.undecided_by_depth:
-            caveat = f"but a search with a depth limit cannot decide {join_first(result.undecided_by_depth)}"
-            return f"{result.model} is undecided: no violation up to depth {result.depth}, {caveat}"
-        # If the only reason is an unchecked liveness property, the next case names it.
-        case Verdict.UNDECIDED if result.is_finished and (
-            result.account.obstacle or not result.unchecked_liveness
-        ):
-            return f"{result.model} is undecided: {result.account.obstacle}"
-        case Verdict.UNDECIDED if _is_fully_checked(result):
-            return f"{result.model} is undecided: no violation in {_format_extent(result)}"
         case Verdict.UNDECIDED:
-            return f"{result.model} is undecided: no violation seen; {_format_partly_checked(result)}"
+            return f"{result.model} is undecided: {explain_undecided(result)}"
         case _:
             return _format_violation(result)
+
+
+def explain_undecided(result: SearchOutcome) -> str:
+    if result.stopped_in_setup:
+        return f"{STOP_REASONS[result.stop]} before its setup finished"
+    if result.pruned and not result.states:
+        return "no initial state is within its bound"
+    if result.undecided_by_depth:
+        caveat = f"but a search with a depth limit cannot decide {join_first(result.undecided_by_depth)}"
+        return f"no violation up to depth {result.depth}, {caveat}"
+    # If the only reason is an unchecked liveness property, the next case names it.
+    if result.is_finished and (result.account.obstacle or not result.unchecked_liveness):
+        return result.account.obstacle
+    if _is_fully_checked(result):
+        return f"no violation in {_format_extent(result)}"
+    return f"no violation seen; {_format_partly_checked(result)}"
 
 
 def checks_nothing(result: SearchOutcome) -> bool:

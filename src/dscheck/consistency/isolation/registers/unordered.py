@@ -40,10 +40,11 @@ from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     Anomaly,
     LevelResult,
-    append_undecided_reasons,
     choose_verdict,
+    with_undecided_reasons,
 )
 from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.reasons import Reason, Remedy, reword
 from dscheck.histories.history import History
 
 NEAR_LINEAR: Final = ("causal", "read-atomic", "monotonic-atomic-view", "read-committed", "read-uncommitted")
@@ -96,15 +97,15 @@ def _check_level(transactions: TransactionFacts, name: str, limits: Limits) -> L
         anomalies, abort_reason, interrupted = find(transactions, level, limits)
     gaps = list(transactions.gaps)
     if level.order is Order.REAL_TIME and not transactions.history.ordered_in_time:
-        gaps.append("the history has no real-time order between sessions")
-    reasons = gaps if abort_reason is None else [*gaps, f"the search stopped: {abort_reason}"]
+        gaps.append(Reason("the history has no real-time order between sessions", Remedy.RECORD_TIMES))
+    reasons = (
+        gaps if abort_reason is None else [*gaps, reword(f"the search stopped: {abort_reason}", abort_reason)]
+    )
     verdict = choose_verdict(anomalies, reasons)
-    return LevelResult(
+    result = LevelResult(
         level=name,
         verdict=verdict,
-        covered=append_undecided_reasons(
-            transactions.covered, reasons if verdict is Verdict.UNDECIDED else ()
-        ),
+        covered=transactions.covered,
         algorithm=_ALGORITHMS[level.base],
         anomalies=anomalies,
         warnings=tuple(gaps),
@@ -112,6 +113,7 @@ def _check_level(transactions: TransactionFacts, name: str, limits: Limits) -> L
         interrupted=interrupted,
         seconds=time.process_time() - start,
     )
+    return with_undecided_reasons(result, reasons)
 
 
 def _select_direct_anomalies(transactions: TransactionFacts, level: str) -> tuple[Anomaly, ...]:
@@ -134,8 +136,7 @@ def _saturate(transactions: TransactionFacts, level: Level, limits: Limits) -> _
         return _SearchResult()
     if report.verdict != "violated":
         ambiguous_reads = Counter(key for _, key, _ in transactions.facts.open).most_common()
-        reason = STOP_REASONS[report.verdict] + _describe_ambiguous_reads(transactions, ambiguous_reads)
-        return _SearchResult(abort_reason=reason, interrupted=report.verdict == "interrupted")
+        return _build_stopped(report.verdict, _describe_ambiguous_reads(transactions, ambiguous_reads))
     explainer, interrupted = LinkExplainer(transactions), report.interrupted
     # The verdict is certain from here on. If the engine had no time to explain an edge, or if Ctrl-C or a
     # limit interrupts the explanation (`ABORT_EXCEPTIONS`), the anomaly has only the first case's bare cycle.
@@ -173,15 +174,20 @@ def _search(transactions: TransactionFacts, level: Level, limits: Limits) -> _Se
         return _SearchResult()
     if report.verdict != "violated":
         remaining = f" with {plural(report.open, 'pair')} of writers still unordered" if report.open else ""
-        reason = f"{STOP_REASONS[report.verdict]}{remaining}, after {plural(report.conflicts, 'conflict')}"
-        reason += _describe_ambiguous_reads(transactions, report.ambiguous_keys)
-        return _SearchResult(abort_reason=reason, interrupted=report.verdict == "interrupted")
+        progress = f"{remaining}, after {plural(report.conflicts, 'conflict')}"
+        progress += _describe_ambiguous_reads(transactions, report.ambiguous_keys)
+        return _build_stopped(report.verdict, progress)
     explainer, interrupted = LinkExplainer(transactions), report.interrupted
     try:
         anomaly = build_anomaly_from_cases(explainer, report, list_cases(report))
     except ABORT_EXCEPTIONS as error:  # the violation stands, but only its transactions are listed
         anomaly, interrupted = build_anomaly_from_cases(explainer, report), _is_ctrl_c(error)
     return _SearchResult((anomaly,), interrupted=interrupted)
+
+
+def _build_stopped(stop: str, progress: str) -> _SearchResult:
+    cause = STOP_REASONS[stop]
+    return _SearchResult(abort_reason=reword(cause + progress, cause), interrupted=stop == "interrupted")
 
 
 def _describe_ambiguous_reads(transactions: TransactionFacts, reads: Sequence[tuple[int, int]]) -> str:

@@ -30,6 +30,7 @@ from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.bounds import BoundedLevel, format_span
 from dscheck.consistency.level_result import Anomaly, Finding
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions.accesses import CHAINED
 from dscheck.consistency.sessions.explanations import AccessExplainer
 from dscheck.consistency.sessions.registers import contradictions, staleness
@@ -57,13 +58,13 @@ def check_level(
     """
     history = explainer.accesses.history
     if not history.ordered_in_time:
-        return Finding(inconclusive="the history has no real-time order")
+        return Finding(inconclusive=Reason("the history has no real-time order", Remedy.RECORD_TIMES))
     has_clock = history.invoke_time is not None and history.return_time is not None
     findings = []
     if level.versions is not None or level.time is None:
         findings.append(_check_bound(engine_accesses, explainer, "versions", level.versions, limits))
     if level.time is not None and not has_clock:
-        findings.append(Finding(inconclusive="the history has no timestamps"))
+        findings.append(Finding(inconclusive=Reason("the history has no timestamps", Remedy.RECORD_TIMES)))
     elif level.time is not None or (level.versions is None and has_clock):
         findings.append(_check_bound(engine_accesses, explainer, "time", level.time, limits))
     if len(findings) == 2 and all(finding.verdict is Verdict.HOLDS for finding in findings):
@@ -101,7 +102,10 @@ def _check_both_bounds(
     # For these keys, no such order was found. `is_certain` means that none exists.
     violating_keys = [key for key, is_certain in unproved_keys if is_certain]
     if not violating_keys:
-        inconclusive = "each bound holds separately, but there are too many orders to check both together"
+        inconclusive = Reason(
+            "each bound holds separately, but there are too many orders to check both together",
+            Remedy.SMALLER_RUN,
+        )
         return Finding(inconclusive=inconclusive if unproved_keys else None)
     accesses = find_accesses_of_key(explainer, violating_keys[0])
     sentence = (
@@ -165,7 +169,10 @@ def _explain_undecided(
         upper_text = "infinity" if upper == INFINITE_STALENESS else format_bound(upper)
         name = "t" if measure == "time" else "k"
         interval = f"between {format_bound(lower)} and {upper_text}"
-        return f"the minimal {name} is {interval}: there are too many write orders to narrow it down"
+        return Reason(
+            f"the minimal {name} is {interval}: there are too many write orders to narrow it down",
+            Remedy.SMALLER_RUN,
+        )
     is_strict = allowed == (0 if measure == "time" else 1)
     if is_strict and _has_cas_writes(explainer):
         return "compare-and-sets were checked as separate reads and writes; check linearizable instead"

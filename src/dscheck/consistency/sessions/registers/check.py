@@ -164,7 +164,9 @@ def _combine_preset_results(
     return LevelResult(
         level=str(preset),
         verdict=verdict,
-        covered=f"{'; '.join(summaries)}; {representative.covered}",
+        covered="; ".join([*summaries, representative.covered]),
+        size="; ".join([*summaries, representative.size]),
+        remarks=representative.remarks,
         algorithm="; ".join(dict.fromkeys(result.algorithm for result in results)),
         anomalies=anomalies or (joint.anomalies if joint else ()),
         warnings=tuple(dict.fromkeys(text for result in results for text in result.warnings)),

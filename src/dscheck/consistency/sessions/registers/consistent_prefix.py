@@ -22,6 +22,7 @@ from dscheck import _engine
 from dscheck.common.limits import Limits
 from dscheck.consistency.definitions.bounds import BoundedLevel
 from dscheck.consistency.level_result import Anomaly, Finding
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions.accesses import SHADOWED, Sources
 from dscheck.consistency.sessions.explanations import AccessExplainer
 from dscheck.consistency.sessions.registers import contradictions
@@ -46,7 +47,10 @@ def check_level(
     if holds is None:
         contradictory = contradictions.check_version_orders(engine_accesses, explainer)
         return contradictory or Finding(
-            inconclusive="the search found neither a valid order of the writes nor a proof that none exists"
+            inconclusive=Reason(
+                "the search found neither a valid order of the writes nor a proof that none exists",
+                Remedy.SMALLER_RUN,
+            )
         )
     if holds:
         return contradictions.check_version_orders(engine_accesses, explainer) or Finding()

@@ -16,6 +16,7 @@ from dscheck.common.formatting import plural
 from dscheck.consistency.groups import number_groups
 from dscheck.consistency.level_result import Anomaly, Finding
 from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions.accesses import DIFFERS, IntArray, SessionAccesses, Sources
 from dscheck.consistency.sessions.explanations import AccessExplainer
 from dscheck.histories.values import COMPOUND
@@ -32,7 +33,9 @@ def check_version_orders(engine_accesses: _engine.Accesses, explainer: AccessExp
     cycles = engine_accesses.cycles()
     cycle = next((cycle for cycle in cycles if cycle), None)
     if cycle is None or not _is_evidence_conclusive(explainer.accesses):
-        return Finding(inconclusive="the recorded version order is contradictory")
+        return Finding(
+            inconclusive=Reason("the recorded version order is contradictory", Remedy.FIND_IMPOSSIBLE_READ)
+        )
     sentence = (
         f"{explainer.describe(cycle[0])}, which is on a cycle of {plural(len(cycle), 'write')}, "
         "so no version order explains the reads"

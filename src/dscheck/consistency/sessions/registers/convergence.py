@@ -33,6 +33,7 @@ from dscheck import _engine
 from dscheck.common.limits import Limits
 from dscheck.consistency.definitions.bounds import BoundedLevel, format_span
 from dscheck.consistency.level_result import Anomaly, Finding
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions.accesses import INITIAL_SOURCE, NOT_A_READ, PENDING, IntArray, Sources
 from dscheck.consistency.sessions.explanations import AccessExplainer
 from dscheck.histories.history import NEVER
@@ -47,9 +48,13 @@ def check_level(
 ) -> Finding:
     history = explainer.accesses.history
     if not history.ordered_in_time:
-        return Finding(inconclusive="the history has no real-time order, so the last write is unknown")
+        return Finding(
+            inconclusive=Reason(
+                "the history has no real-time order, so the last write is unknown", Remedy.RECORD_TIMES
+            )
+        )
     if level.time is not None and history.invoke_time is None:
-        return Finding(inconclusive="the history has no timestamps")
+        return Finding(inconclusive=Reason("the history has no timestamps", Remedy.RECORD_TIMES))
     columns = explainer.accesses.columns
     # The arrays from here to `is_late` are parallel to `access`.
     access, source = Sources.of(engine_accesses)
@@ -67,7 +72,9 @@ def check_level(
         late_reads = late_reads[history.final[row[late_reads]]]
     if not len(late_reads):
         after = f"more than {format_span(level.time)} after" if level.time else "after"
-        return Finding(inconclusive=f"no key was read {after} its last write")
+        return Finding(
+            inconclusive=Reason(f"no key was read {after} its last write", Remedy.READ_WHEN_SETTLED)
+        )
     late_reads = late_reads[np.lexsort((begin[late_reads], key[late_reads]))]
     # `late_reads` has indices into those arrays, sorted by key and then by start. For each, `final` has the
     # last of them with the same key, whether or not the history marks reads. If `late_reads` is [4, 7, 5]
@@ -97,7 +104,11 @@ def check_level(
         return _report_not_converged(level, explainer, [read, new], sentence, "a write was lost", measures)
     # For a contradictory key, it is unknown which version is the last.
     contradictory = dict(engine_accesses.counts())["contradictory"] > 0
-    inconclusive = "the recorded version order is contradictory" if contradictory else None
+    inconclusive = (
+        Reason("the recorded version order is contradictory", Remedy.FIND_IMPOSSIBLE_READ)
+        if contradictory
+        else None
+    )
     return Finding(inconclusive=inconclusive, measures=measures)
 
 
@@ -172,7 +183,10 @@ def _report_not_converged(
 ) -> Finding:
     if level.time is None and explainer.accesses.history.final is None:
         return Finding(
-            inconclusive=f"the history ends before the reads converge: {sentence}", measures=measures
+            inconclusive=Reason(
+                f"the history ends before the reads converge: {sentence}", Remedy.READ_WHEN_SETTLED
+            ),
+            measures=measures,
         )
     delay = f"more than {format_span(level.time)} " if level.time else ""
     witness = explainer.build_witness(shown, delay + sentence)

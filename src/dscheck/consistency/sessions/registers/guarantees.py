@@ -29,6 +29,7 @@ from dscheck.common.limits import Limits
 from dscheck.consistency.definitions.bounds import BoundedLevel
 from dscheck.consistency.level_result import Anomaly, Edge, Finding
 from dscheck.consistency.operation_formatting import format_location
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions.accesses import Sources
 from dscheck.consistency.sessions.explanations import AccessExplainer
 
@@ -88,7 +89,9 @@ def check_level(
     # said to hold.
     constrains_reads = level.name in ("read-your-writes", "monotonic-reads")
     if constrains_reads and dict(engine_accesses.counts())["contradictory"]:
-        inconclusive = "for some keys, no version order is consistent with the history"
+        inconclusive = Reason(
+            "for some keys, no version order is consistent with the history", Remedy.FIND_IMPOSSIBLE_READ
+        )
     source = Sources.of(engine_accesses).to_dict() if violations else {}
     anomalies = tuple(
         _build_anomaly(explainer, level.name, violation, source)

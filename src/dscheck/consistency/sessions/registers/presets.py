@@ -29,6 +29,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Limits
 from dscheck.consistency.definitions.bounds import BoundedLevel
 from dscheck.consistency.level_result import Anomaly, Edge, Finding
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions.accesses import NOT_A_READ, Sources
 from dscheck.consistency.sessions.explanations import AccessExplainer
 from dscheck.consistency.sessions.registers.guarantees import GUARANTEES
@@ -92,7 +93,10 @@ def check_level(
         return Finding(stop=stop)
     if holds is None:
         return Finding(
-            inconclusive="the search found neither a write order for all levels nor a proof that none exists"
+            inconclusive=Reason(
+                "the search found neither a write order for all levels nor a proof that none exists",
+                Remedy.SMALLER_RUN,
+            )
         )
     return Finding() if holds else Finding((_build_anomaly(engine_accesses, explainer, cycle),))
 

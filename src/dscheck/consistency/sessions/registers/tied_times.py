@@ -21,8 +21,10 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.bounds import BoundedLevel
 from dscheck.consistency.level_result import (
     LevelResult,
+    with_remark,
 )
 from dscheck.consistency.linearizability import positions
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions.registers import (
     bounded_staleness,
 )
@@ -63,10 +65,7 @@ def check_with_tied_times(
         return replace(
             result, measures={**bounded_staleness.clear_upper_bounds(result.measures), **lower_bounds}
         )
-    return replace(
-        relaxed,
-        verdict=Verdict.UNDECIDED,
-        covered=f"{relaxed.covered}; several processes completed and invoked operations at the same instant, "
-        "in an unknown order",
-        measures=bounded_staleness.clear_upper_bounds(relaxed.measures),
-    )
+    measures = bounded_staleness.clear_upper_bounds(relaxed.measures)
+    text = "several processes completed and invoked operations at the same instant, in an unknown order"
+    undecided = replace(relaxed, verdict=Verdict.UNDECIDED, measures=measures)
+    return with_remark(undecided, Reason(text, Remedy.FINER_TIMES))

@@ -26,9 +26,11 @@ from dscheck.consistency.level_result import (
     Finding,
     LevelResult,
     mark_untested,
+    with_remark,
 )
 from dscheck.consistency.linearizability.recording_mistakes import suggest_cause
 from dscheck.consistency.operation_formatting import format_never_written
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions.explanations import AccessExplainer
 from dscheck.consistency.sessions.registers import (
     bounded_staleness,
@@ -67,14 +69,14 @@ def check_in_worlds(
     result = LevelResult(
         level=str(level),
         verdict=verdict,
-        covered=f"{covered} {scope}" + (f"; {reason}" if reason else ""),
+        covered=f"{covered} {scope}",
         algorithm=checker.algorithm,
         anomalies=anomalies,
         warnings=worlds.list_warnings(level, untested_reason),
         measures=measures,
         seconds=time.perf_counter() - start,
     )
-    return mark_untested(result, untested_reason)
+    return mark_untested(with_remark(result, reason), untested_reason)
 
 
 def _run_in_worlds(
@@ -86,7 +88,9 @@ def _run_in_worlds(
     # Only for this level, a violation in the certain world may not be real.
     if verdict is Verdict.VIOLATED and level.name == "eventual" and worlds.may_miss_pending_write:
         verdict, anomalies = Verdict.UNDECIDED, ()
-        reason = "an indeterminate write of a repeated value may have been the last write"
+        reason = Reason(
+            "an indeterminate write of a repeated value may have been the last write", Remedy.UNIQUE_VALUES
+        )
     if worlds.has_ambiguous_reads:
         measures = bounded_staleness.clear_upper_bounds(measures)
     if worlds.has_ambiguous_reads and verdict is Verdict.HOLDS:
@@ -94,7 +98,9 @@ def _run_in_worlds(
         measures.update((name, value) for name, value in likely.measures.items() if name.startswith("enough"))
         if likely.verdict is not Verdict.HOLDS:
             verdict = Verdict.UNDECIDED
-            reason = likely.reason or "the verdict depends on which writes the ambiguous reads saw"
+            reason = likely.reason or Reason(
+                "the verdict depends on which writes the ambiguous reads saw", Remedy.UNIQUE_VALUES
+            )
     return _Conclusion(verdict, reason, anomalies), measures
 
 
@@ -130,7 +136,10 @@ def _apply_thin_air_reads(
     is_partial = worlds.accesses.history.metadata.is_partial
     if is_partial or not checker.forbids_thin_air:
         return _Conclusion(
-            Verdict.UNDECIDED, reason or "some reads returned values that were never written", ()
+            Verdict.UNDECIDED,
+            reason
+            or Reason("some reads returned values that were never written", Remedy.FIND_IMPOSSIBLE_READ),
+            (),
         )
     read = int(worlds.thin_air[0])
     is_aborted = worlds.is_aborted_read(read)

@@ -21,6 +21,7 @@ from dscheck.common.limits import Budget
 from dscheck.consistency.definitions.bounds import BoundedLevel, format_span
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.linearizability import positions
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions.explanations import describe_cycle_of_rows
 from dscheck.consistency.sessions.intervals import AccessTimes
 from dscheck.consistency.sessions.sets import convergence
@@ -135,7 +136,10 @@ def _check_visibility(sets: SetHistory, level: BoundedLevel, budget: Budget) -> 
         likely = ChosenVisibility(sets.changes, sets.reads, guarantees)
         if likely.find_violations(budget) or not likely.has_valid_order:
             return Finding(
-                inconclusive="the verdict depends on which of several changes of one element a read saw"
+                inconclusive=Reason(
+                    "the verdict depends on which of several changes of one element a read saw",
+                    Remedy.UNIQUE_VALUES,
+                )
             )
     return Finding()
 
@@ -169,7 +173,10 @@ def _check_prefix(sets: SetHistory, level: BoundedLevel, budget: Budget) -> Find
         return Finding((sets.build_anomaly(f"not {level.name}", everyday, cycle[0], witness),))
     if find_cycle(sets.changes, chains, choose=True):
         return Finding(
-            inconclusive="the verdict depends on which of several additions of one element came first"
+            inconclusive=Reason(
+                "the verdict depends on which of several additions of one element came first",
+                Remedy.UNIQUE_VALUES,
+            )
         )
     return Finding()
 
@@ -182,11 +189,11 @@ def _check_staleness(sets: SetHistory, level: BoundedLevel, _budget: Budget) -> 
     """
     history = sets.changes.history
     if not history.ordered_in_time:
-        return Finding(inconclusive="the history has no real-time order")
+        return Finding(inconclusive=Reason("the history has no real-time order", Remedy.RECORD_TIMES))
     if (incomparable := _find_incomparable_reads(sets)) is not None:
         return incomparable
     if history.invoke_time is None or history.return_time is None:
-        return Finding(inconclusive="the history has no timestamps")
+        return Finding(inconclusive=Reason("the history has no timestamps", Remedy.RECORD_TIMES))
     # The timestamps leave the order of back-to-back pairs open. The history treats them as concurrent, which
     # constrains least, and so gives `least`. Any one order of them is a possible execution, and so gives
     # `enough`.
@@ -204,12 +211,15 @@ def _check_staleness(sets: SetHistory, level: BoundedLevel, _budget: Budget) -> 
         return Finding((sets.build_anomaly("stale read", everyday, lower.row, witness),), measures=measures)
     inconclusive = None
     if enough > bound or enough == NEVER:
-        inconclusive = (
-            "several processes completed and invoked operations at the same instant, in an unknown order"
+        inconclusive = Reason(
+            "several processes completed and invoked operations at the same instant, in an unknown order",
+            Remedy.FINER_TIMES,
         )
     elif bound == 0 and sets.has_reading_changes:
         # A bound of 0 means linearizability, under which a change and its result take effect at one instant.
-        inconclusive = "the results of additions were checked as separate reads; check linearizable instead"
+        inconclusive = Reason(
+            "the results of additions were checked as separate reads; check linearizable instead", Remedy.NONE
+        )
     return Finding(inconclusive=inconclusive, measures=measures)
 
 
@@ -224,20 +234,30 @@ def _find_worst_inversion(sets: SetHistory, history: History) -> Inversion | Non
 def _check_convergence(sets: SetHistory, level: BoundedLevel, _budget: Budget) -> Finding:
     history = sets.changes.history
     if not history.ordered_in_time:
-        return Finding(inconclusive="the history has no real-time order, so the last addition is unknown")
+        return Finding(
+            inconclusive=Reason(
+                "the history has no real-time order, so the last addition is unknown", Remedy.RECORD_TIMES
+            )
+        )
     if level.time is not None and history.invoke_time is None:
-        return Finding(inconclusive="the history has no timestamps")
+        return Finding(inconclusive=Reason("the history has no timestamps", Remedy.RECORD_TIMES))
     final = convergence.find_final_reads(sets.changes, sets.reads, level.time)
     after = f"more than {format_span(level.time)} after" if level.time else "after"
     if not final.count:
-        return Finding(inconclusive=f"no set was read {after} its last change")
+        return Finding(
+            inconclusive=Reason(f"no set was read {after} its last change", Remedy.READ_WHEN_SETTLED)
+        )
     if not final.incomplete:
         return Finding()
     read, missing = final.incomplete[0]
     witness = sets.formatter.explain_lost(read, missing, after)
     # Without a deadline or marked final reads, the element might still have appeared after the history.
     if level.time is None and history.final is None:
-        return Finding(inconclusive=f"the history ends before the reads converge: {witness.sentence}")
+        return Finding(
+            inconclusive=Reason(
+                f"the history ends before the reads converge: {witness.sentence}", Remedy.READ_WHEN_SETTLED
+            )
+        )
     everyday = "replicas did not converge"
     return Finding((sets.build_anomaly("not converged", everyday, read.row, witness, len(final.incomplete)),))
 

@@ -35,7 +35,9 @@ from dscheck.consistency.level_result import (
     mark_unchecked,
     mark_untested,
     merge_accounts,
+    with_remark,
 )
+from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions import by_linearizability
 from dscheck.consistency.sessions.registers.guarantees import GUARANTEES
 from dscheck.consistency.sessions.sets.algorithms import CHECKERS, SetHistory, TooLargeError
@@ -136,13 +138,13 @@ def _check_level(sets: SetHistory, level: BoundedLevel, budget: Budget) -> Level
         level=str(level),
         verdict=verdict,
         covered=f"{plural(read_count, 'read')} and {plural(change_count, 'change')} in "
-        f"{plural(len(sets.changes.sessions), 'session')}" + (f"; {reason}" if reason else ""),
+        f"{plural(len(sets.changes.sessions), 'session')}",
         algorithm=algorithm,
         anomalies=anomalies,
         measures=finding.measures,
         seconds=time.perf_counter() - start,
     )
-    return mark_untested(result, sets.pattern.explain_untested(level))
+    return mark_untested(with_remark(result, reason), sets.pattern.explain_untested(level))
 
 
 def _apply_impossible_reads(
@@ -157,7 +159,11 @@ def _apply_impossible_reads(
     """
     read = sets.impossible_reads[0]
     if sets.changes.history.metadata.is_partial or level.name not in _FORBIDDING_THIN_AIR:
-        return Verdict.UNDECIDED, reason or "some reads match no possible state of the set", ()
+        return (
+            Verdict.UNDECIDED,
+            reason or Reason("some reads match no possible state of the set", Remedy.FIND_IMPOSSIBLE_READ),
+            (),
+        )
     sentence = (
         f"{sets.formatter.format_process(read.row)} {sets.formatter.format_read(read)} "
         f"{read.observation.impossibility}"

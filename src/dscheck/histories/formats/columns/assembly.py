@@ -46,6 +46,7 @@ from dscheck.histories.formats.columns.status.refusals import (
 from dscheck.histories.formats.columns.status.resolution import OutcomeResolver, Reading
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import Alternative, History
+from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.simultaneous_calls import doubt_moved_instants
 from dscheck.histories.sources.column import Column
 from dscheck.histories.unused_columns import with_unused_columns
@@ -112,7 +113,7 @@ def _doubt_missing_results(schema: Schema, history: History) -> History:
     reads = table.calls.mark(returns_value)
     if not any(column.filled[reads].any() for column in schema.unused):
         return history
-    remedy = (
+    remedy = ColumnRemedy(
         f"name it with {format_option('columns', 'result=...')}, or use {format_option('columns', 'result=')}"
     )
     return with_alternatives(history, Alternative("the lack of a column for the results", remedy))
@@ -130,7 +131,9 @@ def _separate_overlaps(schema: Schema, history: History) -> History:
         if not table.has("duration"):
             return separated
         remedy = (
-            "leave process= out" if table.is_from_mapping else f"use {format_option('columns', 'process=')}"
+            "leave process= out"
+            if table.is_from_mapping
+            else ColumnRemedy(f"use {format_option('columns', 'process=')}")
         )
         # If nearly all calls overlap, the column of durations may really hold the times of the ends.
         return doubt_constant_overlap(history.process, separated, remedy)
@@ -218,7 +221,9 @@ def _iter_omissions(schema: Schema, operations: Operations, history: History) ->
         yield count_omission(empty, "transaction", "without steps", ignored=True)
     has_order = history.ordered_in_time or schema.table.has("process") or schema.kind is RowKind.STEP
     if not has_order and len(history) > 1:
-        remedy = f"name the columns: {format_option('columns', 'process=...,invoked=...,returned=...')}"
+        remedy: str = ColumnRemedy(
+            f"name the columns: {format_option('columns', 'process=...,invoked=...,returned=...')}"
+        )
         if schema.table.is_from_mapping:
             remedy = "give each operation a process or times"
         yield Omission(

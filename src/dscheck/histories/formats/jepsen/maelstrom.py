@@ -166,8 +166,7 @@ def _marks_final_reads(history: History) -> bool:
 
     The reader does not use that field, so the account lists it as left out.
     """
-    fields = (omission.what for omission in history.account.left_out if omission.what.startswith("field"))
-    return any("final?" in re.split(r"[ ,]+", names) for names in fields)
+    return any("final?" in omission.field_names for omission in history.account.left_out)
 
 
 def _pauses_for_recovery(history: History) -> bool:

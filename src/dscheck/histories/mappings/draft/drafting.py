@@ -127,7 +127,7 @@ def _try_code(
         doubt for doubt in history.account.left_out if doubt.may_hide_violation and doubt not in clearable
     )
     field_doubts = [
-        by_remedy[doubt.remedy] for doubt in lasting if doubt.remedy and doubt.what.startswith("field ")
+        by_remedy[doubt.remedy] for doubt in lasting if doubt.remedy and len(doubt.field_names) == 1
     ]
     # The draft's own unanswered questions come back as doubts. The caller has them already.
     problems = [text for remedy, text in by_remedy.items() if remedy != UNANSWERED_REMEDY]

@@ -25,7 +25,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from dscheck.histories.errors import shorten_input
-from dscheck.histories.mappings.building import UNLISTED_STATUS
+from dscheck.histories.formats.columns.status.outcome_column import UNLISTED_STATUS
 from dscheck.histories.mappings.draft.definitions import iter_definitions
 from dscheck.histories.mappings.draft.expressions import FieldAccess, format_comment, quote, quote_all
 from dscheck.histories.mappings.draft.guesses import Guesses, Source

@@ -35,6 +35,7 @@ from dscheck.histories.formats.columns.key_value.requests import (
 )
 from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.history import FAIL, NEVER, OK
+from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.sources.column import Mask
 from dscheck.specifications.versioned_kv.maps import CONDITIONS
 
@@ -177,7 +178,9 @@ def _read_acknowledgements(log: Log, rows: Mask) -> tuple[Mask, Mask]:
         accepted, refused = accepted | (flags == code(True)), refused | is_false
         log.use(column, "succeeded")
         if not (log.table.headers("outcome", "error") or log.is_named("succeeded")):
-            remedy = f"if it is a refusal, use {format_option('columns', f'succeeded={column.header}')}"
+            remedy = ColumnRemedy(
+                f"if it is a refusal, use {format_option('columns', f'succeeded={column.header}')}"
+            )
             log.note_uncertain(
                 "outcome", is_false, f"false in {column.header}, which may be a timeout", remedy
             )

@@ -26,6 +26,7 @@ from dscheck.histories.formats.columns.key_value.requests import (
 )
 from dscheck.histories.formats.columns.key_value.translation import UNSET, Maps
 from dscheck.histories.formats.columns.status.meanings import Status
+from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 from dscheck.specifications.versioned_kv.maps import CONDITIONS
@@ -86,7 +87,7 @@ def read_count(log: Log, column: Field, role: str) -> None:
     # be an unset field.
     may_be_flag = (counts[rows] == 1).all() and column.header_words == {"deleted"}
     if (may_be_flag or not counts[rows].any()) and not log.is_named(role):
-        remedy = f"if it is a count, use {format_option('columns', f'count={column.header}')}"
+        remedy = ColumnRemedy(f"if it is a count, use {format_option('columns', f'count={column.header}')}")
         log.note_uncertain(
             "count", rows, f"the column {column.header}, which is the same for all deletes", remedy
         )
@@ -142,7 +143,7 @@ def read_previous(log: Log, column: Field, role: str) -> None:
     rows = log.mark_ok(*functions) & np.isin(history.function, history.function[codes != NIL])
     if not log.is_named(role):
         rows &= log.details.results.get("succeeded", UNSET) != history.values.code(False)
-        remedy = (
+        remedy = ColumnRemedy(
             f"if the store returned each cell, use {format_option('columns', f'previous={column.header}')}"
         )
         log.note_uncertain(role, rows & (codes == NIL), f"the empty cells of column {column.header}", remedy)

@@ -16,6 +16,7 @@ from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.key_value.requests import parse_tag
 from dscheck.histories.formats.columns.key_value.translation import UNSET
 from dscheck.histories.formats.columns.key_value.versions import READS, note_compression_suffixes
+from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.values import NIL
 
 
@@ -67,7 +68,7 @@ def resolve_version_zero(log: Log) -> None:
         column = log.candidates["if_match"][0]
         # Stores that speak of a revision or a generation, as etcd does, define 0 as "absent".
         if not log.is_named("if_match") and not column.header_words & {"revision", "generation"}:
-            remedy = f"if it does, use {format_option('columns', f'if_match={column.header}')}"
+            remedy = ColumnRemedy(f"if it does, use {format_option('columns', f'if_match={column.header}')}")
             log.note_uncertain(
                 "if_absent", is_zero, f"0 in {column.header}, which may not mean absent", remedy
             )

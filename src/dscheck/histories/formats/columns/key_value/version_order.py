@@ -25,6 +25,7 @@ from dscheck.histories.formats.columns.key_value.version_patterns import (
     zip_rows,
 )
 from dscheck.histories.history import History
+from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.sources.column import Mask
 from dscheck.histories.values import COMPOUND, Codes
 
@@ -58,7 +59,9 @@ def doubt_order(log: Log, column: Field, numbers: Codes) -> Iterator[Omission]:
     if invalid.any():
         rising = format_option("columns", f"mod_revision={column.header}")
         opaque = format_option("columns", f"version={column.header}")
-        remedy = f"if it must rise with each write to the store, use {rising}; if not, use {opaque}"
+        remedy = ColumnRemedy(
+            f"if it must rise with each write to the store, use {rising}; if not, use {opaque}"
+        )
         reason = f"it does not rise on line {history.line[invalid][0]:,}"
         yield Omission(f"the order of column {column.header}", 1, reason, remedy, may_hide_violation=True)
 

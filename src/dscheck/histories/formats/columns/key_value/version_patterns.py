@@ -23,6 +23,7 @@ from dscheck.histories.formats.columns.fields import Rows
 from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.key_value.translation import UNSET
 from dscheck.histories.history import FAIL, NEVER, History
+from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.sources.column import Mask
 from dscheck.histories.values import NIL, Codes
 
@@ -59,7 +60,7 @@ def fits_entries(log: Log, codes: Codes, *, is_evident: bool) -> bool:
         repeats += are_known.tolist()
     if is_evident:
         if expected is None and len(written) > 1 and len(np.unique(codes[is_given])) == 1:
-            remedy = f"if the store returned it, use {format_option('columns', 'version=...')}"
+            remedy = ColumnRemedy(f"if the store returned it, use {format_option('columns', 'version=...')}")
             log.note_uncertain("version", is_given, "a constant version, which may be a placeholder", remedy)
         return 2 * sum(repeats) >= len(repeats)
     # A watch's event that repeats the version of a write is evidence too. Other events are not counted.

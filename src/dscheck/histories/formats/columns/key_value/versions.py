@@ -33,6 +33,7 @@ from dscheck.histories.formats.columns.key_value.version_patterns import (
     mark_hits,
     mark_writes,
 )
+from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.values import COMPOUND, NIL, Codes
 
 READS: Final = ("get", "head", "watch")
@@ -47,7 +48,9 @@ def note_compression_suffixes(log: Log, column: Field, name: str, tags: Codes) -
     value = log.history.values.value
     texts = np.unique(tags[tags >= COMPOUND]).tolist()
     rows = np.isin(tags, [tag for tag in texts if str(value(tag)).endswith(_ENCODINGS)])
-    remedy = f"remove them; if they are a part of the version, use {format_option('columns', 'version=...')}"
+    remedy = ColumnRemedy(
+        f"remove them; if they are a part of the version, use {format_option('columns', 'version=...')}"
+    )
     log.note_uncertain(
         name, rows, f"the suffixes in column {column.header}, which may name a compression", remedy
     )

@@ -32,6 +32,7 @@ from dscheck.histories.formats.columns.fields import Rows, group_rows
 from dscheck.histories.formats.columns.parsing.dates import rewrite_durations
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import FAIL, NEVER, OK, READ, History
+from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.values import NIL
 from dscheck.specifications.functions import ArgumentKind
 from dscheck.specifications.meanings import meanings
@@ -53,14 +54,16 @@ def allow_expiry(table: Table, history: History, rows: Rows, owners: Rows) -> Hi
     # an operation with several rows has the shortest lifetime of any of them
     np.minimum.at(lifetimes, owners, table.fields["ttl"].parse(partial(_parse_lifetime, table), np.int64))
     header = table.roles.header("ttl")
-    remedy = f"if keys did not expire, use {format_option('columns', 'ttl=')}"
+    remedy = ColumnRemedy(f"if keys did not expire, use {format_option('columns', 'ttl=')}")
     reason = f"a value was read after it may have expired, by column {header}"
     late = _count_late_reads(history, lifetimes[rows])
-    unit_advice = ""
+    full_remedy = remedy
     if "ttl" not in table.roles.units:
-        unit_advice = f"give the unit, as in {format_option('columns', f'ttl={header}:s')}; "
+        full_remedy = ColumnRemedy(
+            f"give the unit, as in {format_option('columns', f'ttl={header}:s')}; {remedy}"
+        )
     history = with_account(
-        history, left_out=[Omission("expiry", late, reason, unit_advice + remedy, may_hide_violation=True)]
+        history, left_out=[Omission("expiry", late, reason, full_remedy, may_hide_violation=True)]
     )
     if not (affected := _mark_affected(history, lifetimes[rows])).any():
         return history

@@ -9,6 +9,7 @@ from dscheck.common.lexicon.cells import FLAG_CELLS
 from dscheck.common.option_names import format_option
 from dscheck.histories.formats.columns.cells import is_error
 from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.remedies import StatusRemedy
 
 _CONDITIONS: Final = {
     "ok": "the call took effect",
@@ -30,7 +31,7 @@ def advise_on_status(table: Table, row: int, meaning: str) -> str:
     if table.is_from_mapping or word in FLAG_CELLS or not _QUOTABLE.fullmatch(word):
         return ""
     likely, unknown = (format_option("outcomes", f"{word}={one}") for one in (meaning, "unknown"))
-    return (
+    return StatusRemedy(
         f"line {table.lines[row]:,} of {table.name} has {word}: if that means that "
         f"{_CONDITIONS[meaning]}, use {likely}; if it leaves the outcome open, use {unknown}"
     )

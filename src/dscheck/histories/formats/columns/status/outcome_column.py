@@ -45,6 +45,8 @@ from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.vocabulary import current_vocabulary
 
+UNLISTED_STATUS: Final = " (not in OUTCOMES)"
+"""A mapping that `--draft-mapping` has generated appends this to a status that its table `OUTCOMES` lacks."""
 _MAX_UNKNOWN_WORDS: Final = 8
 
 
@@ -109,7 +111,9 @@ def parse_statuses(table: Table) -> tuple[Column, list[Guess]]:
         if table.is_from_mapping:
             obvious |= {"unknown", "absent", "refused"}
         guessed = {word: status for word, status in meanings.items() if status and word not in obvious}
-        guesses = [Guess(f"{column.header} {word}", status.value) for word, status in guessed.items()]
+        guesses = [
+            Guess(f"{column.header} {word}", status.value, status=word) for word, status in guessed.items()
+        ]
     for column in table.error_fields:
         errors = column.cells.recode(lambda cell: None if lookup_declared(cell) else parse_error(cell))
         statuses = combine(_merge_error, statuses, errors)
@@ -146,7 +150,11 @@ def _parse_outcome_column(table: Table, column: Field) -> dict[str, Status | Non
         try:
             meanings[word] = lookup_given(word) or (read(word) if word else None)
         except ValueError as error:
-            questions.append(HistoryError(f"{column.header}: {error}", line=column.line(row)))
+            problem, fix = f"{column.header}: {error}", None
+            if table.is_from_mapping and word.endswith(mark := UNLISTED_STATUS.lower()):
+                problem = f"{column.header}: {word.removesuffix(mark)[:40]!r} is not an outcome"
+                fix = "add it to OUTCOMES in the mapping"
+            questions.append(HistoryError(problem, line=column.line(row), fix=fix))
             if len(questions) == _MAX_UNKNOWN_WORDS:
                 break
     if questions:

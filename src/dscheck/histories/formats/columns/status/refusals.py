@@ -159,7 +159,6 @@ def correct_guesses(guesses: Iterable[Guess], evidence: Column) -> list[Guess]:
         return list(guesses)
 
     def is_refusal(guess: Guess) -> bool:
-        # the guess about a status is named by its header and its cell, as in "status 412"
-        return guess.value == Status.REJECTED.value and bool(re.search(REFUSAL, guess.name.split()[-1]))
+        return guess.value == Status.REJECTED.value and bool(re.search(REFUSAL, guess.status))
 
     return [Guess(guess.name, Status.REFUSED.value) if is_refusal(guess) else guess for guess in guesses]

@@ -23,6 +23,7 @@ from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.history import FAIL, INFO, OK
+from dscheck.histories.remedies import ColumnRemedy, StatusRemedy
 from dscheck.histories.vocabulary import has_own_functions
 from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind
 
@@ -70,7 +71,7 @@ class PossibleStatus(NamedTuple):
     def remedy(self) -> str:
         option = format_option("columns", f"outcome={self.header}")
         use = f"use {option}" if self.is_readable else "read it in a mapping"
-        return f"{use}, or {format_option('columns', 'outcome=')} if it is about something else"
+        return ColumnRemedy(f"{use}, or {format_option('columns', 'outcome=')} if it is about something else")
 
 
 class Evidence(NamedTuple):
@@ -115,9 +116,9 @@ class OutcomeResolver:
             remedy = "write null if nothing was found"
             if self.result_column:
                 option = format_option("columns", f"result={self.result_column}")
-                remedy = f"if column {self.result_column} has it, use {option}"
+                remedy = ColumnRemedy(f"if column {self.result_column} has it, use {option}")
             elif not function.value_is_result:  # the column of values has its argument, as for `contains`
-                remedy = f"if a column has it, use {format_option('columns', 'result=...')}"
+                remedy = ColumnRemedy(f"if a column has it, use {format_option('columns', 'result=...')}")
             if self._count_ambiguous(f"{case.name} without a result", remedy, count):
                 return RowOutcome(resolved.outcome, lacks_needed_result=True)
         return resolved
@@ -188,7 +189,7 @@ class OutcomeResolver:
             for meaning in ("refused", "fail" if has_failed else "unknown")
         )
         reason = f"the error {evidence.error} may mean that the condition was false"
-        remedy = f"if it does, use {if_refused}; if not, use {if_not_refused}"
+        remedy = StatusRemedy(f"if it does, use {if_refused}; if not, use {if_not_refused}")
         self._ambiguous[f"{reason}: counted as {'failed' if has_failed else 'unknown'}", remedy] += count
         return RowOutcome(FAIL if has_failed else INFO) if self.reading is Reading.CAUTIOUS else refused
 
