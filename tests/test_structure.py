@@ -187,6 +187,41 @@ def test_one_module_of_a_package_reads_bytecode() -> None:
     )
 
 
+MESSAGE_FIELDS = {"problem", "what", "reason", "remedy", "covered", "cause", "undecided_reason", "obstacle"}
+PARSING_METHODS = {"startswith", "endswith", "split", "rsplit", "partition", "rpartition", "removeprefix"}
+REGEX_METHODS = {"search", "match", "fullmatch", "findall", "finditer", "sub", "split"}
+
+
+def is_own_message(node: ast.expr) -> bool:
+    if isinstance(node, ast.Call):
+        return isinstance(node.func, ast.Attribute) and node.func.attr == "sentence"
+    return isinstance(node, ast.Attribute) and node.attr in MESSAGE_FIELDS
+
+
+def parses_a_message(node: ast.AST) -> bool:
+    match node:
+        case ast.Compare(ops=[ast.In() | ast.NotIn()], comparators=[text]):
+            return is_own_message(text)
+        case ast.Call(func=ast.Attribute(value=text, attr=method), args=arguments):
+            is_searched = method in REGEX_METHODS and any(map(is_own_message, arguments))
+            return is_searched or (method in PARSING_METHODS and is_own_message(text))
+    return False
+
+
+@pytest.mark.slow
+def test_no_code_parses_a_message() -> None:
+    """Wording may change, and quotes the user's input. What a decision needs belongs in a field."""
+    assert_no_violations(
+        [
+            format_location(path, node.lineno)
+            for path in list_modules().values()
+            for node in ast.walk(parse_file(path))
+            # The operating system's messages are not dscheck's own.
+            if isinstance(node, ast.expr) and parses_a_message(node) and "strerror" not in ast.unparse(node)
+        ]
+    )
+
+
 def test_modules_have_docstrings() -> None:
     start = re.compile(r'(#.*\n|\n)*r?"""\s*[^\s"]')
     texts = {path: path.read_text("utf-8") for path in list_modules().values()}

@@ -784,7 +784,7 @@ class Diagrams:
 # -- histories
 
 class ParseError(Exception):
-    """A history cannot be parsed. `args` is (line or 0, message, suggested fix or an empty string)."""
+    """A history cannot be parsed. `args` is (line or 0, message, fix or "", value of an `ErrorKind`)."""
 
 def count_object_lines(chunk: bytes, opener: int) -> int | None:
     """Count the line feeds. Return None if one is followed by anything but `{`, `opener` or a line feed."""

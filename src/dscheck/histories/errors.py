@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from enum import Enum
 from pathlib import Path
 from typing import Final
 
@@ -52,6 +53,18 @@ def shorten_words(text: str) -> str:
     return _LONG_WORD.sub(lambda word: shorten(word[0], _MAX_WORD_CHARS), text)
 
 
+class ErrorKind(Enum):
+    """The errors that a caller treats in a way of their own. The values are those of the engine."""
+
+    NO_TIMES = "no times"
+    """The events are to be ordered by time, but have no times."""
+    TIME_ORDER = "time order"
+    """The times contradict the order of the lines."""
+    PROCESS_TIME_ORDER = "process time order"
+    """The times of one process decrease, which no order of the lines can fix."""
+    OTHER = "other"
+
+
 class HistoryError(DscheckError):
     """A history is unreadable or invalid. The message has the form "location: problem; fix"."""
 
@@ -63,6 +76,7 @@ class HistoryError(DscheckError):
         line: int | None = None,
         byte: int | None = None,
         fix: str | None = None,
+        kind: ErrorKind = ErrorKind.OTHER,
     ):
         self.problem = problem
         self.file = None if file is None else str(file)
@@ -73,6 +87,7 @@ class HistoryError(DscheckError):
         self.fix = fix
         """Advice for the user. Write an option as `{order=time}`, so that it is printed as `--order time`
         on the command line, and as a keyword argument in Python."""
+        self.kind = kind
         self.format_option = current_formatter()
         super().__init__(problem)
 

@@ -13,7 +13,7 @@
 //! entry point.
 
 use super::columns::{Columns, NEVER};
-use super::error::{ReadError, show};
+use super::error::{ErrorKind, ReadError, show};
 use super::processes::Processes;
 use super::recorder::{Order, Recorder};
 
@@ -47,7 +47,8 @@ impl Recorder {
 
     pub(super) fn check_order(&self) -> Result<(), ReadError> {
         if self.order == Order::Times && self.columns.invoke_time.len() < self.columns.process.len() {
-            return Err(ReadError::line(0, "the history is to be ordered by time, but it has no times"));
+            let message = "the history is to be ordered by time, but it has no times";
+            return Err(ReadError::line(0, message).kind(ErrorKind::NoTimes));
         }
         Ok(())
     }

@@ -19,10 +19,24 @@ pub struct ErrorDetails {
     /// The byte offset in the text being parsed, from which the line number is computed.
     pub at: usize,
     pub message: String,
-    /// Empty if there is none.
+    /// Empty if there is none. An option is written as `{order=time}`, which Python prints as a flag or as a
+    /// keyword argument.
     pub fix: String,
+    pub kind: ErrorKind,
     /// Whether the input ended prematurely, so that parsing may succeed with more input.
     pub is_incomplete: bool,
+}
+
+/// The errors that a caller treats in a way of their own.
+#[derive(Clone, Copy, Debug)]
+pub enum ErrorKind {
+    /// The events are to be ordered by time, but have no times.
+    NoTimes,
+    /// The times contradict the order of the lines.
+    TimeOrder,
+    /// The times of one process decrease, which no order of the lines can fix.
+    ProcessTimeOrder,
+    Other,
 }
 
 impl ReadError {
@@ -33,6 +47,7 @@ impl ReadError {
             at,
             message: message.into(),
             fix: String::new(),
+            kind: ErrorKind::Other,
             is_incomplete: false,
         }))
     }
@@ -54,6 +69,12 @@ impl ReadError {
     #[cold]
     pub fn fix(mut self, fix: impl Into<String>) -> Self {
         self.0.fix = fix.into();
+        self
+    }
+
+    #[cold]
+    pub fn kind(mut self, kind: ErrorKind) -> Self {
+        self.0.kind = kind;
         self
     }
 }

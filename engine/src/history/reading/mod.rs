@@ -59,7 +59,7 @@ mod vocabulary;
 
 pub use columns::{Columns, FAIL, INFO, NEVER, OK, Skipped};
 pub use conventions::{convert_micro_op_sets, convert_set_reads, drop_echoes, split_keys};
-pub use error::ReadError;
+pub use error::{ErrorKind, ReadError};
 pub use format_options::FormatOptions;
 pub use lines::count_object_lines;
 pub use micro_operations::{APPEND, READ, WRITE};

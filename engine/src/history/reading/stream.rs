@@ -217,7 +217,7 @@ impl StreamReader {
                 matches!(&read, Err(error) if error.is_incomplete || is_truncated_last_line(text, error));
             let read = read.map_err(|error| {
                 let error = self.locate_error(error, text, begin);
-                let fix = "remove that line, or read the file with truncated=True";
+                let fix = "remove that line, or read the file with {truncated=True}";
                 if is_cut { error.fix(fix) } else { error }
             });
             if self.truncated && is_cut {

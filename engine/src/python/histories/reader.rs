@@ -6,7 +6,7 @@
 
 use crate::history::reading::out_of_core::{Drain, restore};
 use crate::history::reading::{
-    Columns, DeclaredFunctions, FormatOptions, Layout, Meaning, Names, Order, ReadError, Skipped,
+    Columns, DeclaredFunctions, ErrorKind, FormatOptions, Layout, Meaning, Names, Order, ReadError, Skipped,
     StreamReader, Vocabulary, convert_micro_op_sets, convert_set_reads, drop_echoes, split_keys,
 };
 use crate::python::histories::shared_column::SharedColumn;
@@ -199,7 +199,13 @@ fn finished_error() -> PyErr {
 }
 
 pub fn to_python_error(error: ReadError) -> PyErr {
-    ParseError::new_err((error.line, error.message.clone(), error.fix.clone()))
+    let kind = match error.kind {
+        ErrorKind::NoTimes => "no times",
+        ErrorKind::TimeOrder => "time order",
+        ErrorKind::ProcessTimeOrder => "process time order",
+        ErrorKind::Other => "other",
+    };
+    ParseError::new_err((error.line, error.message.clone(), error.fix.clone(), kind))
 }
 
 /// Columns move into memoryviews without a copy.

@@ -8,12 +8,11 @@ The parameter `shape` selects the engine's parser: "json-lines", "json", "edn" o
 
 from __future__ import annotations
 
-import re
 from array import array
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -21,7 +20,7 @@ import numpy.typing as npt
 from dscheck._engine import ParseError, Reader
 from dscheck.histories.accounting import count_omission, name_omission, with_account
 from dscheck.histories.capture.watched_calls import CallScanner
-from dscheck.histories.errors import HistoryError
+from dscheck.histories.errors import ErrorKind, HistoryError
 from dscheck.histories.faults import Note
 from dscheck.histories.history import Event, History, MicroOperations
 from dscheck.histories.not_found import with_not_found_reading
@@ -34,18 +33,16 @@ Columns = Mapping[str, Any]
 Parse = Callable[..., Columns]
 """A function with the signature of `parse_file`."""
 
-_OPTION: Final = re.compile(r"\b(order|truncated)=(\w+)")
-"""Matches a reader option in the engine's error messages, which `HistoryError.fix` needs in braces."""
-
 
 @contextmanager
 def as_history_errors(path: Path) -> Iterator[None]:
     try:
         yield
     except ParseError as error:
-        line, problem, fix = error.args
-        fix = _OPTION.sub(r"{\1=\2}", fix)
-        raise HistoryError(problem, file=path, line=line or None, fix=fix or None) from None
+        line, problem, fix, kind = error.args
+        raise HistoryError(
+            problem, file=path, line=line or None, fix=fix or None, kind=ErrorKind(kind)
+        ) from None
 
 
 def create_reader(shape: str, *, keeps_arguments: bool = False, **format_options: Any) -> Reader:

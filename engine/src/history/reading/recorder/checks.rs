@@ -2,7 +2,7 @@
 //! has invoked `write`, or an event without a time after events with one.
 
 use super::{Order, Payload, RawEvent, Recorder};
-use crate::history::reading::error::{ReadError, show};
+use crate::history::reading::error::{ErrorKind, ReadError, show};
 use crate::history::reading::pool::NIL;
 
 impl Recorder {
@@ -37,8 +37,9 @@ impl Recorder {
         let Some(time) = event.time else { return Ok(()) };
         if time < self.last_time && self.order == Order::Checked {
             let message = format!("time runs backwards: {time} comes after {}", self.last_time);
-            let fix = "if the times are right, read with order=time; if the lines are in the right order, order=line";
-            return Err(ReadError::line(event.line, message).fix(fix));
+            let fix = "if the times are right, read with {order=time}; \
+                       if the lines are in the right order, {order=line}";
+            return Err(ReadError::line(event.line, message).fix(fix).kind(ErrorKind::TimeOrder));
         }
         self.last_time = self.last_time.max(time);
         Ok(())
@@ -90,5 +91,5 @@ pub fn backwards_time_error(
     let message = format!(
         "time runs backwards in process {process_name}: {time}, but its line {last_line} has {last_time}"
     );
-    ReadError::line(line, message)
+    ReadError::line(line, message).kind(ErrorKind::ProcessTimeOrder)
 }

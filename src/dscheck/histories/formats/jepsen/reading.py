@@ -29,7 +29,7 @@ import numpy as np
 
 from dscheck.common.account import Guess
 from dscheck.histories.accounting import count_omission, guess_initial_value, with_account
-from dscheck.histories.errors import HistoryError
+from dscheck.histories.errors import ErrorKind, HistoryError
 from dscheck.histories.faults import pair_nemesis_faults
 from dscheck.histories.formats.engine_columns import (
     Columns,
@@ -101,10 +101,10 @@ def read_jepsen_files(paths: Sequence[Path], shape: str, *, format: str) -> Hist
                 find_common_folder(paths), shape, partial(parse_files, paths), format=format, parts=paths
             )
         except HistoryError as error:
-            if "it has no times" in error.problem:
+            if error.kind is ErrorKind.NO_TIMES:
                 error.problem = "the files have no times, so the order of their events is unknown"
                 error.fix = "record a time in each event, or concatenate consecutive parts of one history"
-            elif "backwards in process" in error.problem:
+            elif error.kind is ErrorKind.PROCESS_TIME_ORDER:
                 error.fix = "list the parts of one history in order, and check separate runs one at a time"
             raise
     return unpack_lines(with_account(history, guesses=[Guess("clock", "the same in all files")]), paths)

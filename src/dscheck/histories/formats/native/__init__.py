@@ -32,7 +32,7 @@ from dscheck.common.account import Guess
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.alternatives import with_alternatives
 from dscheck.histories.capture.watched_calls import FIELD, CallScanner, with_watched
-from dscheck.histories.errors import HistoryError
+from dscheck.histories.errors import ErrorKind, HistoryError
 from dscheck.histories.faults import pair_marked_faults
 from dscheck.histories.formats.encoding import format_json, from_json
 from dscheck.histories.formats.engine_columns import (
@@ -207,13 +207,13 @@ def read_many(paths: Sequence[Path], *, order: str | None = None, truncated: boo
 def _parse_columns(path: Path, parse: Parse, order: str, **format_options: bool) -> Columns:
     """Parse the file. An error suggests another `order` only if that could help.
 
-    If times contradict the order of the lines, the error's `fix` names that option, as `{order=...}`. The
-    file is then parsed again, to look for a problem that the option would not solve.
+    If times contradict the order of the lines, the file is parsed again, to look for a problem that the
+    option would not solve.
     """
     try:
         return parse(path, "json-lines", order=order, **format_options)
     except HistoryError as error:
-        if order == "checked" and "{order=" in (error.fix or ""):
+        if error.kind is ErrorKind.TIME_ORDER:
             _check_process_times(path, **format_options)
         raise
 
@@ -223,7 +223,7 @@ def _check_process_times(path: Path, **format_options: bool) -> None:
     try:
         parse_file(path, "json-lines", None, order="line", **format_options)
     except HistoryError as error:
-        if "backwards in process" in error.problem:
+        if error.kind is ErrorKind.PROCESS_TIME_ORDER:
             raise error from None
 
 
