@@ -1650,12 +1650,16 @@ class Accesses:
 
 @final
 class Supervisor:
-    """Runs a program in virtual time; see `Machine`. It needs a single-threaded process of its own."""
+    """Runs a program in virtual time; see `Machine`. It needs a single-threaded process of its own.
+
+    Here and in the functions below, the OSError for a system call has the attributes `call` and `errno`.
+    """
 
     def __new__(cls, folders: Sequence[str], is_isolated: bool) -> Supervisor: ...
     def start(
         self, command: Sequence[bytes], environment: Sequence[bytes], seed: int, rules: dict[str, bool]
-    ) -> None: ...
+    ) -> tuple[str, int] | None:
+        """If the program's addresses are random, return the call that failed to fix them, and its errno."""
     def add_program(self, command: Sequence[bytes], environment: Sequence[bytes]) -> None:
         """Start a further program beside the one that `start` has started."""
     def join_network(self, address: bytes) -> None:

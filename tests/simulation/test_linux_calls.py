@@ -34,8 +34,8 @@ def test_calls_have_the_results_that_they_have_on_linux() -> None:
     expected = run_on_linux(program).splitlines()
     assert expected[-1].startswith(names[-1]), expected
     assert run_supervised(program, caveats=caveats).splitlines() == expected
-    # glibc probes for the first, and the second depends on the host.
-    harmless = {"rseq", "TCP buffers above net.core.wmem_max within a node"}
+    # glibc probes for the first, newer Pythons read /proc/self/maps, and the last depends on the host.
+    harmless = {"rseq", "epoll on /proc", "TCP buffers above net.core.wmem_max within a node"}
     assert caveats == Caveats(withheld=caveats.withheld & harmless)
 
 

@@ -1,5 +1,6 @@
 """The supervisor, tested with small Python programs that make one kind of system call each."""
 
+import ctypes
 import os
 import select
 import socket
@@ -24,8 +25,10 @@ from dscheck.simulation.workloads import find_workload
 pytestmark = pytest.mark.usefixtures("needs_supervisor")
 
 SECOND = 10**9
-NO_CAVEATS = (Caveats(), Caveats(withheld={"rseq"}))
-"""Newer releases of glibc probe for `rseq`."""
+NO_CAVEATS = [
+    Caveats(withheld=probe | read) for probe in (set(), {"rseq"}) for read in (set(), {"epoll on /proc"})
+]
+"""Newer releases of glibc probe for `rseq`, and newer Pythons read /proc/self/maps to find their stack."""
 PRELUDE = "import ctypes, fcntl, mmap, os, select, signal, sys, threading, time\nlibc = ctypes.CDLL(None)\n"
 
 
@@ -348,7 +351,7 @@ def test_a_node_cannot_reach_the_hosts_network(boot, isolate):
 def test_a_script_without_an_interpreter_is_an_error(boot, tmp_path):
     (tmp_path / "node").write_text("print(1)\n")
     (tmp_path / "node").chmod(0o755)
-    with pytest.raises(DscheckError, match=r"cannot start .*node: Exec format error.*#!"):
+    with pytest.raises(DscheckError, match=r"cannot start .*node: execve failed: Exec format error.*#!"):
         boot([str(tmp_path / "node")])
 
 
@@ -361,6 +364,13 @@ def list_descendants(pid):
     for parent in found:
         found += [child for child in parents if parents[child] == parent]
     return found[1:]
+
+
+def open_pidfd(pid):
+    """Some builds of Python lack `os.pidfd_open`."""
+    descriptor = ctypes.CDLL(None).syscall(434, pid, 0)
+    assert descriptor >= 0
+    return descriptor
 
 
 HOLDER = """
@@ -385,7 +395,7 @@ def test_nothing_outlives_a_killed_dscheck(tmp_path, isolate):
     )
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment) as holder:
         holder.stdout.readline()
-        descendants = [os.pidfd_open(pid) for pid in list_descendants(holder.pid)]
+        descendants = [open_pidfd(pid) for pid in list_descendants(holder.pid)]
         holder.kill()
     assert len(descendants) >= 4
     for descriptor in descendants:

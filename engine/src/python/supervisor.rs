@@ -3,8 +3,11 @@
 //! Only `simulation/machines/launcher.py` uses them, in a process of its own for each simulated machine. It
 //! calls `start`, and then `serve_turns`. The other methods are called between turns, such as `kill` for a
 //! crash.
+//!
+//! The `OSError` for a failed system call of the supervisor has the attributes `call` and `errno`.
 
 use std::ffi::{CString, NulError};
+use std::io;
 use std::mem::ManuallyDrop;
 use std::os::fd::{FromRawFd, RawFd};
 use std::os::unix::net::UnixDatagram;
@@ -13,7 +16,7 @@ use std::path::PathBuf;
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
 
-use crate::supervisor::{self, Rules, isolation};
+use crate::supervisor::{self, FailedCall, Rules, isolation};
 
 #[pyclass(unsendable, module = "dscheck._engine")]
 struct Supervisor(supervisor::Supervisor);
@@ -24,18 +27,20 @@ impl Supervisor {
     /// its own (see `enter_namespaces`).
     #[new]
     fn new(folders: Vec<PathBuf>, is_isolated: bool) -> PyResult<Self> {
-        Ok(Supervisor(supervisor::Supervisor::new(folders, is_isolated)?))
+        Ok(Supervisor(supervisor::Supervisor::new(folders, is_isolated).map_err(to_error)?))
     }
 
     /// Starts a program, and stops it before its first instruction. The seed decides its random bytes and the
     /// order of its threads. `rules` has the fields of `Rules` in harness/revisions.py.
+    ///
+    /// If its addresses are random, returns the call that failed to fix them, and the `errno`.
     fn start(
         &mut self,
         command: Vec<Vec<u8>>,
         environment: Vec<Vec<u8>>,
         seed: u64,
         rules: &Bound<'_, PyDict>,
-    ) -> PyResult<()> {
+    ) -> PyResult<Option<(&'static str, i32)>> {
         let read = |name: &str| rules.as_any().get_item(name)?.extract::<bool>();
         let rules = Rules {
             journals_names: read("journals_names")?,
@@ -44,11 +49,12 @@ impl Supervisor {
             syncs_ranges: read("syncs_ranges")?,
             hides_host: read("hides_host")?,
         };
-        Ok(self.0.start(&to_c_strings(command)?, &to_c_strings(environment)?, seed, rules)?)
+        self.0.start(&to_c_strings(command)?, &to_c_strings(environment)?, seed, rules).map_err(to_error)?;
+        Ok(self.0.layout_failure.map(|failure| (failure.call, failure.errno)))
     }
 
     fn add_program(&mut self, command: Vec<Vec<u8>>, environment: Vec<Vec<u8>>) -> PyResult<()> {
-        Ok(self.0.add_program(&to_c_strings(command)?, &to_c_strings(environment)?)?)
+        self.0.add_program(&to_c_strings(command)?, &to_c_strings(environment)?).map_err(to_error)
     }
 
     /// Call it before `start`.
@@ -69,7 +75,7 @@ impl Supervisor {
     fn serve_turns(&mut self, descriptor: RawFd) -> PyResult<Vec<u8>> {
         // SAFETY: the caller keeps the socket open, and it is not closed here.
         let socket = ManuallyDrop::new(unsafe { UnixDatagram::from_raw_fd(descriptor) });
-        Ok(self.0.serve_turns(&socket)?)
+        self.0.serve_turns(&socket).map_err(to_error)
     }
 
     fn take_caveats<'py>(&mut self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
@@ -107,23 +113,34 @@ impl Supervisor {
     }
 }
 
+fn to_error(error: io::Error) -> PyErr {
+    let (failure, converted) = (FailedCall::find(&error), PyErr::from(error));
+    let Some(FailedCall { call, errno }) = failure else { return converted };
+    Python::attach(|py| {
+        let value = converted.value(py);
+        value.setattr("call", call).and_then(|()| value.setattr("errno", errno))
+    })
+    .err()
+    .unwrap_or(converted)
+}
+
 fn to_c_strings(words: Vec<Vec<u8>>) -> Result<Vec<CString>, NulError> {
     words.into_iter().map(CString::new).collect()
 }
 
 #[pyfunction]
 fn enter_namespaces() -> PyResult<()> {
-    Ok(isolation::enter_namespaces()?)
+    isolation::enter_namespaces().map_err(to_error)
 }
 
 #[pyfunction]
 fn set_up_namespaces(folders: Vec<PathBuf>, visible: Vec<PathBuf>) -> PyResult<()> {
-    Ok(isolation::set_up_namespaces(&folders, &visible)?)
+    isolation::set_up_namespaces(&folders, &visible).map_err(to_error)
 }
 
 #[pyfunction]
 fn mount_aliases(aliases: Vec<(PathBuf, PathBuf)>) -> PyResult<()> {
-    Ok(isolation::mount_aliases(aliases)?)
+    isolation::mount_aliases(aliases).map_err(to_error)
 }
 
 /// Lets the supervisors that are forked from this process search each program for `rdrand` only once.

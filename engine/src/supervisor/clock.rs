@@ -17,10 +17,11 @@
 //! a loop still stops regularly.
 
 use std::ffi::CStr;
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::Path;
 use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
 
 use super::os::{check, create_memory_file, own};
@@ -183,9 +184,9 @@ impl Clock {
         self.page.reads_left.store(UNTRAPPED_READS, Relaxed);
     }
 
-    pub fn is_shared_file(&self, file: &File) -> bool {
-        let identify = |file: &File| file.metadata().map(|found| (found.dev(), found.ino())).ok();
-        identify(file) == identify(&self.file)
+    pub fn is_shared_file(&self, path: &Path) -> bool {
+        let identify = |found: io::Result<Metadata>| found.map(|found| (found.dev(), found.ino())).ok();
+        identify(path.metadata()) == identify(self.file.metadata())
     }
 }
 

@@ -14,7 +14,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{chroot, symlink};
 use std::path::{Path, PathBuf};
 
-use super::os::{self, check};
+use super::os::{self, FailedCall, check};
 use crate::util::random::Random;
 
 const TMPFS_OPTIONS: &CStr = c"size=1g,mode=1777";
@@ -31,9 +31,10 @@ pub fn enter_namespaces() -> io::Result<()> {
         let (user, group) = (libc::geteuid(), libc::getegid());
         check("unshare", libc::unshare(namespaces | libc::CLONE_NEWUSER))?;
         // Keep the same ids inside it. The kernel accepts the map of groups only after this "deny".
-        fs::write("/proc/self/setgroups", "deny")?;
-        fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;
-        fs::write("/proc/self/gid_map", format!("{group} {group} 1"))
+        fs::write("/proc/self/setgroups", "deny")
+            .and_then(|()| fs::write("/proc/self/uid_map", format!("{user} {user} 1")))
+            .and_then(|()| fs::write("/proc/self/gid_map", format!("{group} {group} 1")))
+            .map_err(|error| FailedCall::error("write to uid_map", error.raw_os_error().unwrap_or(0)))
     }
 }
 
@@ -171,6 +172,7 @@ fn start_loopback() -> io::Result<()> {
         let mut request: libc::ifreq = std::mem::zeroed();
         request.ifr_name[..2].copy_from_slice(&[b'l' as _, b'o' as _]);
         request.ifr_ifru.ifru_flags = libc::IFF_UP as i16;
-        check("ioctl", libc::ioctl(socket.as_raw_fd(), libc::SIOCSIFFLAGS as _, &raw const request)).map(drop)
+        let result = libc::ioctl(socket.as_raw_fd(), libc::SIOCSIFFLAGS as _, &raw const request);
+        check("ioctl SIOCSIFFLAGS", result).map(drop)
     }
 }

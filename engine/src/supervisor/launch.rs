@@ -1,41 +1,57 @@
 //! Starts the program's first process, and removes the kernel's sources of variation after each `exec`.
 //!
-//! 1. `spawn` turns off address randomisation, and forks.
+//! 1. `fix_addresses` turns off address randomisation, if that is allowed, and `spawn` forks.
 //! 2. The child waits for one byte on its standard input, which comes once it is traced. It then makes
 //!    `rdtsc` fault, installs the seccomp filter, and executes the program.
 //! 3. After this and each later `exec`, `prepare_new_image` replaces the random bytes that the kernel passes
 //!    (`AT_RANDOM`), patches `rdrand`, and redirects the vDSO's reads of the time to the virtual clock.
 
 use std::ffi::{CString, c_char};
-use std::io;
+use std::fs::File;
+use std::io::{self, Read, Write};
+use std::path::Path;
 use std::ptr::{null, null_mut};
 
 use super::clock::{self, SHARED_ADDRESS, SHARED_DESCRIPTOR, SHARED_SIZE};
-use super::os::check;
+use super::os::{self, FailedCall, check};
 use super::thread::SYSCALL_INSTRUCTION;
 use super::tracee::{self, Stop, Tracee};
 use super::{Supervisor, filter, rdrand};
 
 /// The value of the register `cs` in a 64-bit program.
 const CODE_SEGMENT_64_BIT: u64 = 0x33;
+/// The calls of the child that can fail. It reports the index of one.
+const CHILD_CALLS: [&str; 4] = ["read", "setuid", "prctl", "execve"];
+
+/// Gives all programs that start from now on the same addresses in each run.
+pub fn fix_addresses() -> Result<(), FailedCall> {
+    // SAFETY: the call takes no pointer.
+    match unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as u64) } {
+        -1 => Err(FailedCall::last("personality")),
+        _ => Ok(()),
+    }
+}
 
 impl Supervisor {
     /// Starts a traced process, and returns it stopped in `exec`.
     pub(super) fn spawn(&self, command: &[CString], environment: &[CString]) -> io::Result<Tracee> {
+        let (mut failures, child_end) = os::pipe()?;
         // SAFETY: this process has one thread, so the child may run any code.
-        let child = unsafe {
-            check("personality", libc::personality(libc::ADDR_NO_RANDOMIZE as u64))?;
-            Tracee(check("fork", libc::fork())? as i32)
-        };
+        let child = Tracee(check("fork", unsafe { libc::fork() })? as i32);
         if child.0 == 0 {
-            self.execute_program(command, environment);
+            self.execute_program(command, environment, &child_end);
         }
+        drop(child_end);
         child.seize().inspect_err(|_| child.signal_process(libc::SIGKILL))?;
         self.streams.send_start_byte()?;
         loop {
             match tracee::wait()? {
                 Some((_, Stop::Exec)) => return Ok(child),
-                Some((_, Stop::Exit(errno))) => return Err(io::Error::from_raw_os_error(errno)),
+                Some((id, Stop::Exit(errno))) if id == child => {
+                    let mut index = [0];
+                    failures.read_exact(&mut index).map_err(|_| io::Error::other("it was killed"))?;
+                    return Err(FailedCall::error(CHILD_CALLS[usize::from(index[0])], errno));
+                }
                 Some((_, Stop::Signal(signal))) => child.resume(signal),
                 Some(_) => child.resume(0),
                 None => {}
@@ -43,8 +59,9 @@ impl Supervisor {
         }
     }
 
-    /// In the child, waits until it is traced and executes the program. After an error it exits with `errno`.
-    fn execute_program(&self, command: &[CString], environment: &[CString]) -> ! {
+    /// In the child, waits until it is traced and executes the program. After an error it writes the
+    /// call to `failures`, and exits with `errno`.
+    fn execute_program(&self, command: &[CString], environment: &[CString], mut failures: &File) -> ! {
         let pointers = |words: &[CString]| -> Vec<*const c_char> {
             words.iter().map(|word| word.as_ptr()).chain([null()]).collect()
         };
@@ -67,17 +84,25 @@ impl Supervisor {
             for (target, source) in (0..).zip(self.streams.program_ends()) {
                 libc::dup2(source, target);
             }
-            if libc::read(0, (&raw mut start_byte).cast(), 1) == 1
-                && self.user.is_none_or(|(user, group)| {
-                    libc::setgroups(0, null()) == 0 && libc::setgid(group) == 0 && libc::setuid(user) == 0
-                })
-                && libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV as u64) == 0
-                && libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1u64, 0u64, 0u64, 0u64) == 0
-                && libc::prctl(libc::PR_SET_SECCOMP, libc::SECCOMP_MODE_FILTER as u64, &raw const filter) == 0
+            let call = if libc::read(0, (&raw mut start_byte).cast(), 1) != 1 {
+                "read"
+            } else if self.user.is_some_and(|(user, group)| {
+                libc::setgroups(0, null()) != 0 || libc::setgid(group) != 0 || libc::setuid(user) != 0
+            }) {
+                "setuid"
+            } else if libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV as u64) != 0
+                || libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1u64, 0u64, 0u64, 0u64) != 0
+                || libc::prctl(libc::PR_SET_SECCOMP, libc::SECCOMP_MODE_FILTER as u64, &raw const filter) != 0
             {
+                "prctl"
+            } else {
                 libc::execve(command[0], command.as_ptr(), environment.as_ptr());
-            }
-            libc::_exit(*libc::__errno_location())
+                "execve"
+            };
+            let errno = *libc::__errno_location();
+            let index = CHILD_CALLS.iter().position(|known| *known == call).unwrap_or(0);
+            _ = failures.write(&[index as u8]);
+            libc::_exit(errno)
         }
     }
 
@@ -88,6 +113,8 @@ impl Supervisor {
         if thread.registers().cs != CODE_SEGMENT_64_BIT {
             return Err(io::Error::other("32-bit programs cannot be simulated; use --real-time"));
         }
+        // Being its tracer is not enough for this, if the program has another user.
+        thread.read_exactly(thread.registers().rsp, 1)?;
         if self.rules.hides_host {
             rdrand::patch_new_image(thread);
         }
@@ -115,12 +142,10 @@ impl Supervisor {
     /// It puts a `syscall` instruction at the thread's position, runs that as `mmap`, and restores the
     /// thread.
     fn map_clock(&mut self, thread: Tracee) -> io::Result<bool> {
-        let inherited = self.threads[thread].duplicate(SHARED_DESCRIPTOR as u64);
+        let inherited = thread.locate(SHARED_DESCRIPTOR, Path::new(""));
         let original = thread.registers();
         let code = thread.read(original.rip, SYSCALL_INSTRUCTION.len());
-        if !inherited.is_ok_and(|file| self.clock.is_shared_file(&file))
-            || !thread.patch_code(original.rip, &SYSCALL_INSTRUCTION)
-        {
+        if !self.clock.is_shared_file(&inherited) || !thread.patch_code(original.rip, &SYSCALL_INSTRUCTION) {
             return Ok(false);
         }
         thread.set_registers(&libc::user_regs_struct {

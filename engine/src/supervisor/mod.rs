@@ -15,6 +15,7 @@
 //! * `thread`: the state of each thread.
 //! * `filter`: the seccomp filter, which traps each system call that is not known to be deterministic.
 //! * `calls`: answers a trapped call, lets the kernel execute it, or makes the thread wait.
+//! * `duplicates`: gives those handlers their own descriptors for the program's files.
 //! * `watchdog`, `spinning`: switch away from a thread that makes no system call.
 //! * `processes`: follows the starts and ends of threads.
 //! * `launch`, `isolation`: start the program, in namespaces of its own.
@@ -32,6 +33,7 @@
 mod calls;
 mod clock;
 mod disk;
+mod duplicates;
 mod filter;
 mod inodes;
 pub mod isolation;
@@ -55,6 +57,7 @@ use std::ffi::CString;
 use std::io;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
+use std::rc::Rc;
 
 use crate::util::random::Random;
 use calls::disk_errors::DiskErrors;
@@ -62,8 +65,10 @@ use calls::host::Host;
 use calls::timers::Timer;
 use clock::Clock;
 use disk::{Disk, SparedFiles};
+use duplicates::{Duplicator, Receiver};
 use inodes::Inodes;
 use network::Network;
+pub use os::FailedCall;
 pub use rules::Rules;
 use scheduler::Schedule;
 use streams::Streams;
@@ -93,6 +98,10 @@ pub struct Caveats {
 pub struct Supervisor {
     /// Whether it is in Linux namespaces of its own, with its own process ids, /tmp and network.
     is_isolated: bool,
+    /// Why the addresses of its programs are random; `None` if they are the same in each run.
+    pub layout_failure: Option<FailedCall>,
+    /// Only where `pidfd_getfd` is denied.
+    receiver: Option<Rc<Receiver>>,
     rules: Rules,
     clock: Clock,
     disk: Disk,
@@ -143,6 +152,8 @@ impl Supervisor {
         os::become_subreaper()?;
         Ok(Supervisor {
             is_isolated,
+            layout_failure: launch::fix_addresses().err(),
+            receiver: None,
             rules: Rules::default(),
             clock: Clock::new()?,
             inodes: Inodes::new(folders.clone(), is_isolated),
@@ -173,7 +184,7 @@ impl Supervisor {
 
     /// Gives the machine an address on a simulated network. Call it before `start`.
     pub fn join_network(&mut self, address: Ipv4Addr) {
-        self.network = Some(Network::new(address));
+        self.network = Some(Network::new(address, self.is_isolated));
     }
 
     /// Starts a program in the current directory, and stops it before its first instruction.
@@ -197,9 +208,12 @@ impl Supervisor {
             isolation::choose_next_process_id(&mut self.entropy);
         }
         if let Some(network) = &mut self.network {
+            if !(self.is_isolated || rules.has_linux_calls) {
+                return Err(io::Error::other("the sockets of so early a plan need namespaces"));
+            }
             network.has_tcp_states = rules.has_tcp_states;
         }
-        if let Some(network) = self.network.as_mut().filter(|_| rules.has_linux_calls) {
+        if let Some(network) = self.network.as_mut().filter(|_| rules.has_linux_calls && self.is_isolated) {
             network.sockets.start(network.address)?;
         }
         if rules.hides_host {
@@ -215,10 +229,11 @@ impl Supervisor {
         let root = self.spawn(command, environment)?;
         self.watchdog.reset();
         self.roots.push(root);
-        self.threads.push(Thread::first_of_process(root)?);
-        // The supervisor needs copies of the program's file descriptors. Some containers allow ptrace, but
-        // not such copies. So try one here, in order to fail at the start.
-        self.threads[root].duplicate(0)?;
+        let try_pidfd = || Duplicator::new(root, None)?.duplicate(root, 0);
+        if self.receiver.is_none() && try_pidfd().is_err() {
+            self.receiver = Some(Rc::new(Receiver::new()?));
+        }
+        self.threads.push(Thread::first_of_process(root, self.receiver.clone())?);
         self.prepare_new_image(root)
     }
 

@@ -1,19 +1,54 @@
 //! Safe wrappers for system calls of the supervisor itself that the standard library lacks.
 
+use std::error::Error;
 use std::ffi::CStr;
+use std::fmt;
 use std::fs::File;
 use std::io;
 use std::os::fd::{AsRawFd, FromRawFd, RawFd};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+/// The content of an error of a system call. From these fields, dscheck finds what would allow the call.
+#[derive(Clone, Copy, Debug)]
+pub struct FailedCall {
+    pub call: &'static str,
+    pub errno: i32,
+}
+
+impl FailedCall {
+    /// Takes the `errno` of the call that has just failed.
+    pub fn last(call: &'static str) -> FailedCall {
+        FailedCall { call, errno: io::Error::last_os_error().raw_os_error().unwrap_or(0) }
+    }
+
+    pub fn error(call: &'static str, errno: i32) -> io::Error {
+        FailedCall { call, errno }.into()
+    }
+
+    pub fn find(error: &io::Error) -> Option<FailedCall> {
+        error.get_ref()?.downcast_ref().copied()
+    }
+}
+
+impl From<FailedCall> for io::Error {
+    fn from(failure: FailedCall) -> io::Error {
+        io::Error::new(io::Error::from_raw_os_error(failure.errno).kind(), failure)
+    }
+}
+
+impl fmt::Display for FailedCall {
+    fn fmt(&self, formatter: &mut fmt::Formatter) -> fmt::Result {
+        write!(formatter, "{} failed: {}", self.call, io::Error::from_raw_os_error(self.errno))
+    }
+}
+
+impl Error for FailedCall {}
+
 /// Turns the result -1 into an error that names the call.
-pub fn check(call: &str, result: impl Into<i64>) -> io::Result<i64> {
+pub fn check(call: &'static str, result: impl Into<i64>) -> io::Result<i64> {
     match result.into() {
-        -1 => {
-            let error = io::Error::last_os_error();
-            Err(io::Error::new(error.kind(), format!("{call} failed: {error}")))
-        }
+        -1 => Err(FailedCall::last(call).into()),
         result => Ok(result),
     }
 }
@@ -22,7 +57,7 @@ pub fn check(call: &str, result: impl Into<i64>) -> io::Result<i64> {
 ///
 /// # Safety
 /// `result` is -1 or a descriptor that has no other owner.
-pub unsafe fn own(call: &str, result: impl Into<i64>) -> io::Result<File> {
+pub unsafe fn own(call: &'static str, result: impl Into<i64>) -> io::Result<File> {
     Ok(unsafe { File::from_raw_fd(check(call, result)? as RawFd) })
 }
 

@@ -61,7 +61,11 @@ impl Supervisor {
         let child = parent.new_child();
         let parent = &self.threads[parent];
         let is_thread = child.belongs_to(parent.process);
-        let mut thread = if is_thread { parent.sibling(child) } else { Thread::first_of_process(child)? };
+        let mut thread = if is_thread {
+            parent.sibling(child)
+        } else {
+            Thread::first_of_process(child, self.receiver.clone())?
+        };
         if self.rules.has_linux_calls {
             thread.signalfd_mask = parent.signalfd_mask;
         }
@@ -76,7 +80,7 @@ impl Supervisor {
     /// Replaces all threads of a process by the single one that `exec` leaves, and sets up the new program.
     pub(super) fn handle_exec(&mut self, process: Tracee) -> io::Result<()> {
         self.threads.remove_if(|thread| thread.process == process);
-        self.threads.push(Thread::first_of_process(process)?);
+        self.threads.push(Thread::first_of_process(process, self.receiver.clone())?);
         self.release_vfork_parent(process);
         self.prepare_new_image(process)
     }

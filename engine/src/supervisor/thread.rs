@@ -11,7 +11,6 @@
 use std::fs::File;
 use std::io;
 use std::ops::{Index, IndexMut};
-use std::os::fd::AsRawFd;
 use std::rc::Rc;
 
 use libc::user_regs_struct as Registers;
@@ -19,11 +18,12 @@ use syscalls::Sysno;
 
 use super::clock::{NEVER, Time};
 use super::disk::PendingSync;
+use super::duplicates::{Duplicator, Receiver};
 use super::os;
 use super::tracee::Tracee;
 
 /// As the number of a system call, it makes the kernel skip the call.
-const NO_CALL: u64 = u64::MAX;
+pub const NO_CALL: u64 = u64::MAX;
 pub const SYSCALL_INSTRUCTION: [u8; 2] = [0x0f, 0x05];
 
 /// A system call at which a thread is stopped. Its methods edit the thread's registers, to change the call,
@@ -150,8 +150,8 @@ pub enum State {
 pub struct Thread {
     pub id: Tracee,
     pub process: Tracee,
-    /// A handle of its process, through which the supervisor duplicates descriptors.
-    pidfd: Rc<File>,
+    /// The threads of a process share it.
+    pub duplicator: Rc<Duplicator>,
     pub state: State,
     /// It is not scheduled before this time.
     pub stalled_until: Time,
@@ -176,19 +176,19 @@ pub struct Thread {
 }
 
 impl Thread {
-    pub fn first_of_process(id: Tracee) -> io::Result<Thread> {
-        Ok(Thread::new(id, id, Rc::new(id.open_pidfd()?)))
+    pub fn first_of_process(id: Tracee, receiver: Option<Rc<Receiver>>) -> io::Result<Thread> {
+        Ok(Thread::new(id, id, Rc::new(Duplicator::new(id, receiver)?)))
     }
 
     pub fn sibling(&self, id: Tracee) -> Thread {
-        Thread::new(id, self.process, self.pidfd.clone())
+        Thread::new(id, self.process, self.duplicator.clone())
     }
 
-    fn new(id: Tracee, process: Tracee, pidfd: Rc<File>) -> Thread {
+    fn new(id: Tracee, process: Tracee, duplicator: Rc<Duplicator>) -> Thread {
         Thread {
             id,
             process,
-            pidfd,
+            duplicator,
             state: State::Ready,
             stalled_until: 0,
             next_signal: 0,
@@ -202,11 +202,10 @@ impl Thread {
         }
     }
 
-    /// Returns the supervisor's own descriptor for one of the thread's open files.
+    /// Returns the supervisor's own descriptor for one of the thread's open files. The thread must be
+    /// stopped at a system call, which may have been executed.
     pub fn duplicate(&self, descriptor: u64) -> io::Result<File> {
-        let pidfd = self.pidfd.as_raw_fd();
-        // SAFETY: the call takes no pointer, and returns a new descriptor.
-        unsafe { os::own("pidfd_getfd", libc::syscall(libc::SYS_pidfd_getfd, pidfd, descriptor as i32, 0)) }
+        self.duplicator.duplicate(self.id, descriptor as i32)
     }
 
     pub fn wait(&self) -> Option<&Wait> {

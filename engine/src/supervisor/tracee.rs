@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use libc::user_regs_struct as Registers;
 
-use super::os::{check, own};
+use super::os::{FailedCall, check, own};
 
 /// The id of a thread. A process has the id of its first thread.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -109,6 +109,34 @@ impl Tracee {
         unsafe { libc::ptrace(libc::PTRACE_GETEVENTMSG, self.0, 0u64, &raw mut message) == 0 }
     }
 
+    /// Returns whether its stop is a `Stop::CallEntry`.
+    pub fn is_at_call_entry(self) -> io::Result<bool> {
+        let mut info: libc::siginfo_t = unsafe { zeroed() };
+        check("ptrace", unsafe { libc::ptrace(libc::PTRACE_GETSIGINFO, self.0, 0u64, &raw mut info) })?;
+        Ok(info.si_code >> 8 == libc::PTRACE_EVENT_SECCOMP)
+    }
+
+    /// Waits until this thread stops. If it ends instead, that is an error, and is left for `wait` to report.
+    pub fn wait_for_own_stop(self) -> io::Result<Stop> {
+        let mut info: libc::siginfo_t = unsafe { zeroed() };
+        while unsafe { libc::waitid(libc::P_PID, self.0 as u32, &mut info, libc::WSTOPPED | libc::__WALL) }
+            < 0
+        {
+            if io::Error::last_os_error().kind() != io::ErrorKind::Interrupted {
+                return Err(FailedCall::error("waitid", libc::ESRCH));
+            }
+        }
+        Ok(decode_status(libc::W_STOPCODE(unsafe { info.si_status() })))
+    }
+
+    /// Sets the signals that it blocks, and returns the previous ones.
+    pub fn replace_signal_mask(self, mask: u64) -> io::Result<u64> {
+        let (mut previous, size) = (0u64, size_of::<u64>());
+        check("ptrace", unsafe { libc::ptrace(libc::PTRACE_GETSIGMASK, self.0, size, &raw mut previous) })?;
+        check("ptrace", unsafe { libc::ptrace(libc::PTRACE_SETSIGMASK, self.0, size, &raw const mask) })?;
+        Ok(previous)
+    }
+
     /// Returns the new thread, at `Stop::Clone` or `Stop::Vfork`.
     pub fn new_child(self) -> Tracee {
         let mut id = 0u64;
@@ -139,12 +167,21 @@ impl Tracee {
 
     /// Reads up to `size` bytes. There are fewer if the range is not all mapped.
     pub fn read(self, address: u64, size: usize) -> Vec<u8> {
+        self.try_read(address, size).unwrap_or_default()
+    }
+
+    pub fn read_exactly(self, address: u64, size: usize) -> io::Result<Vec<u8>> {
+        let bytes = self.try_read(address, size)?;
+        if bytes.len() == size { Ok(bytes) } else { Err(FailedCall::error("process_vm_readv", libc::EFAULT)) }
+    }
+
+    fn try_read(self, address: u64, size: usize) -> io::Result<Vec<u8>> {
         let mut bytes = vec![0u8; size];
         let local = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: size };
         let remote = libc::iovec { iov_base: address as *mut _, iov_len: size };
         let count = unsafe { libc::process_vm_readv(self.0, &local, 1, &remote, 1, 0) };
-        bytes.truncate(count.max(0) as usize);
-        bytes
+        bytes.truncate(check("process_vm_readv", count as i64)? as usize);
+        Ok(bytes)
     }
 
     /// Reads `N` words of 8 bytes. Returns `None` for a null pointer, or if they are not all mapped.

@@ -79,7 +79,10 @@ def require_strace() -> None:
             with delay_syncs([idle.pid], Path(log.name)):
                 pass
         except DscheckError as error:
-            raise DscheckError(f"a slow disk needs strace, and on most machines root: {error}") from error
+            raise DscheckError(
+                "a slow disk needs strace, and on most machines root "
+                f"(in Docker, `docker run --cap-add SYS_PTRACE`): {error}"
+            ) from error
 
 
 class Disk:
@@ -136,7 +139,9 @@ def private_disk(folder: Path) -> Iterator[Disk]:
         call_libc("unshare", _CLONE_NEWNS)
     except OSError as error:
         os.close(original_namespace)
-        raise DscheckError(f"a disk that loses power needs root: {error}") from error
+        raise DscheckError(
+            f"a disk that loses power needs root ({error}); in Docker, use `docker run --privileged`"
+        ) from error
     try:
         # Otherwise new mounts could propagate back to the original namespace.
         run_setup_command(["mount", "--make-rprivate", "/"])

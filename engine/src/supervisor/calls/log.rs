@@ -24,7 +24,10 @@ const SHOWN_BYTES: usize = 40;
 
 impl Supervisor {
     pub(super) fn log_call(&mut self, call: &Call) {
-        self.log_event(call.thread, || format!("{}({})", call.number.name(), describe_arguments(call)));
+        let has_fixed_addresses = self.layout_failure.is_none();
+        self.log_event(call.thread, || {
+            format!("{}({})", call.number.name(), describe_arguments(call, has_fixed_addresses))
+        });
     }
 
     /// Adds a line for a thread. `describe` is called only if the log is on.
@@ -36,8 +39,9 @@ impl Supervisor {
     }
 }
 
-/// Shows only arguments that the call uses, since other registers may differ without any effect.
-fn describe_arguments(call: &Call) -> String {
+/// Shows only arguments that the call uses, since other registers may differ without any effect. So
+/// may random addresses.
+fn describe_arguments(call: &Call, has_fixed_addresses: bool) -> String {
     use Sysno::*;
     let [first, second, third, fourth, ..] = call.arguments;
     let show_path = |address| call.thread.read_path(address).display().to_string();
@@ -61,10 +65,13 @@ fn describe_arguments(call: &Call) -> String {
         }
         nanosleep => show_time(first),
         clock_nanosleep => show_time(third),
-        futex => match second as i32 & libc::FUTEX_CMD_MASK {
-            libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => format!("{first:#x}, wait, {}", show_time(fourth)),
-            _ => format!("{first:#x}"),
-        },
+        futex => {
+            let word = if has_fixed_addresses { format!("{first:#x}") } else { "a word".to_owned() };
+            match second as i32 & libc::FUTEX_CMD_MASK {
+                libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => format!("{word}, wait, {}", show_time(fourth)),
+                _ => word,
+            }
+        }
         epoll_wait | epoll_pwait => format!("{descriptor}, {} ms", fourth as i32),
         poll => format!("{} ms", third as i32),
         getrandom => format!("{second} bytes"),

@@ -102,6 +102,13 @@ impl Supervisor {
         self.log_call(&call);
         let action =
             if self.rules.hides_host { self.dispatch_hiding_host(&call)? } else { self.dispatch(&call)? };
+        // The handlers leave a call to the kernel if they get no duplicate, as if its descriptor were invalid.
+        if let Some(failure) = self.threads.get(id).and_then(|thread| thread.duplicator.failure.take()) {
+            let cause = if failure.errno == libc::EPERM { ", which needs CAP_SYS_PTRACE" } else { "" };
+            self.caveats
+                .denials
+                .insert(format!("calls on the files of a process for which {failure}{cause}"));
+        }
         // A call such as `ppoll` may have a signal mask of its own, which can unblock a signal that is
         // pending already. `may_have_signal` makes `end_wait` look for one.
         if matches!(action, Action::Wait(..)) {

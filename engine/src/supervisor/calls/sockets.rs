@@ -22,6 +22,10 @@ impl Supervisor {
         Ok(Some(match call.number {
             open | openat if !self.rules.hides_host && is_usage_file(call) => Action::Fail(libc::ENOENT),
             signalfd | signalfd4 => self.create_signalfd(call),
+            // Other machines would see the segment, and it would outlast the run.
+            shmget if !self.is_isolated => {
+                self.deny("System V shared memory, since the node has no namespaces", libc::EPERM)
+            }
             shmget | shmat | shmdt | shmctl => Action::Execute, // the machine has its own namespace for them
             setuid | setgid | setgroups => Action::Execute,
             _ if self.rules.has_linux_calls => return self.dispatch_socket_call(call),

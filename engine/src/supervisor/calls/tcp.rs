@@ -43,7 +43,9 @@ impl Supervisor {
             (_, libc::IPPROTO_SCTP) | (libc::SOCK_SEQPACKET, 0) => {
                 return Ok(self.withhold("SCTP", libc::EPROTONOSUPPORT));
             }
-            _ => return Ok(Action::Execute),
+            _ if self.is_isolated => return Ok(Action::Execute),
+            // The kernel's own socket would be on the real network.
+            _ => return Ok(self.deny("UDP and raw sockets, since the node has no namespaces", libc::EPERM)),
         }
         let result = self.execute(&call.with_argument(0, libc::AF_UNIX as u64).with_argument(2, 0))?;
         if let Ok(file) = self.threads[call.thread].duplicate(result as u64) {

@@ -59,8 +59,13 @@ pub struct Network {
 }
 
 impl Network {
-    pub fn new(address: Ipv4Addr) -> Network {
-        _ = std::fs::write("/proc/sys/net/unix/max_dgram_qlen", "512"); // the default of 10 would drop bursts
+    pub fn new(address: Ipv4Addr, is_isolated: bool) -> Network {
+        if is_isolated {
+            // The default of 10 would drop bursts.
+            _ = std::fs::write("/proc/sys/net/unix/max_dgram_qlen", "512");
+        } else {
+            names::make_unique();
+        }
         Network {
             address,
             has_tcp_states: false,

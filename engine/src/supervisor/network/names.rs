@@ -17,11 +17,16 @@
 //! ```
 //!
 //! Several connections may go to 10.0.0.2:5432, so the supervisor's sockets need `peer` for unique names.
+//!
+//! Without a network namespace, all machines share the abstract names. Each then appends a suffix of its own.
 
 use std::fs::File;
+use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::AsRawFd;
+use std::sync::OnceLock;
+use std::time::SystemTime;
 
 use crate::supervisor::os;
 
@@ -29,6 +34,17 @@ pub const ADDRESS_SIZE: usize = size_of::<libc::sockaddr_in>();
 /// The first byte after the 0. It is not ASCII, unlike the abstract names that programs choose.
 const TAG: u8 = 0xd5;
 const NO_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
+const SUFFIX_SIZE: usize = size_of::<u64>();
+static SUFFIX: OnceLock<[u8; SUFFIX_SIZE]> = OnceLock::new();
+
+/// Makes the names of this process differ from those of all others. Call it before the first is used.
+pub fn make_unique() {
+    SUFFIX.get_or_init(|| RandomState::new().hash_one((std::process::id(), SystemTime::now())).to_ne_bytes());
+}
+
+fn get_suffix() -> &'static [u8] {
+    SUFFIX.get().map_or(&[], |suffix| suffix)
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Name {
@@ -56,13 +72,14 @@ impl Name {
 
     /// Reads a `sockaddr_un`.
     pub fn decode(bytes: &[u8]) -> Option<Name> {
+        let bytes = bytes.strip_suffix(get_suffix())?;
         let is_name = bytes.len() == ADDRESS_SIZE && bytes[..4] == [libc::AF_UNIX as u8, 0, 0, TAG];
         is_name.then(|| Name { own: decode_address(&bytes[4..]), peer: decode_address(&bytes[10..]) })
     }
 
     fn encode(self) -> Vec<u8> {
-        [&[libc::AF_UNIX as u8, 0, 0, TAG][..], &encode_address(self.own), &encode_address(self.peer)]
-            .concat()
+        let addresses = [self.own, self.peer].map(encode_address);
+        [&[libc::AF_UNIX as u8, 0, 0, TAG], addresses.as_flattened(), get_suffix()].concat()
     }
 }
 
@@ -98,7 +115,7 @@ pub fn is_taken(name: Name) -> bool {
 
 pub fn bind(socket: &File, name: Name) -> io::Result<()> {
     let bytes = name.encode();
-    check(unsafe { libc::bind(socket.as_raw_fd(), bytes.as_ptr().cast(), ADDRESS_SIZE as u32) } as isize)
+    check(unsafe { libc::bind(socket.as_raw_fd(), bytes.as_ptr().cast(), bytes.len() as u32) } as isize)
         .map(drop)
 }
 
@@ -106,7 +123,7 @@ pub fn bind(socket: &File, name: Name) -> io::Result<()> {
 pub fn connect(socket: &File, name: Name) -> io::Result<()> {
     let (bytes, descriptor) = (name.encode(), socket.as_raw_fd());
     os::without_blocking(socket, || {
-        check(unsafe { libc::connect(descriptor, bytes.as_ptr().cast(), ADDRESS_SIZE as u32) } as isize)
+        check(unsafe { libc::connect(descriptor, bytes.as_ptr().cast(), bytes.len() as u32) } as isize)
             .map(drop)
     })
 }
@@ -124,7 +141,7 @@ pub fn connect_to_new(socket: &File, name: Name) -> io::Result<File> {
 /// Sends as much as fits, to `receiver` or else to the peer.
 pub fn send(socket: &File, data: &[u8], receiver: Option<Name>) -> io::Result<usize> {
     let name = receiver.map(Name::encode);
-    let (address, size) = name.as_ref().map_or((std::ptr::null(), 0), |name| (name.as_ptr(), ADDRESS_SIZE));
+    let (address, size) = name.as_ref().map_or((std::ptr::null(), 0), |name| (name.as_ptr(), name.len()));
     let (descriptor, flags) = (socket.as_raw_fd(), libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL);
     check(unsafe {
         libc::sendto(descriptor, data.as_ptr().cast(), data.len(), flags, address.cast(), size as u32)
@@ -148,7 +165,7 @@ fn read(
     socket: &File,
     call: unsafe extern "C" fn(i32, *mut libc::sockaddr, *mut u32) -> i32,
 ) -> Option<Name> {
-    let (mut bytes, mut size) = ([0u8; ADDRESS_SIZE], ADDRESS_SIZE as u32);
+    let (mut bytes, mut size) = ([0u8; ADDRESS_SIZE + SUFFIX_SIZE], (ADDRESS_SIZE + SUFFIX_SIZE) as u32);
     unsafe { call(socket.as_raw_fd(), bytes.as_mut_ptr().cast(), &mut size) };
     Name::decode(bytes.get(..size as usize)?)
 }

@@ -72,8 +72,8 @@ class NamespaceNetwork(FaultyNetwork):
         except OSError as error:
             raise DscheckError(
                 f"network namespaces with {_TUN} are not permitted ({error}). Run as root, or prefix the "
-                "command with `unshare --user --map-root-user`; Docker needs `--cap-add SYS_ADMIN --cap-add "
-                f"NET_ADMIN --device {_TUN}`"
+                "command with `unshare --user --map-root-user`; in Docker, run as root with `docker run "
+                f"--cap-add SYS_ADMIN --cap-add NET_ADMIN --device {_TUN}`"
             ) from error
         devices = [host.device for host in (*hosts, self._client_host)]
         super().__init__(hosts, switch.__file__, devices)
@@ -110,7 +110,11 @@ def _create_device(address: str) -> int:
     # Each ioctl takes a `struct ifreq`: a name of 16 bytes, followed by flags or by a socket address.
     name = b"host"
     device = os.open(_TUN, os.O_RDWR)
-    fcntl.ioctl(device, _TUNSETIFF, struct.pack("16sH22x", name, _TUN_FLAGS))
+    try:
+        fcntl.ioctl(device, _TUNSETIFF, struct.pack("16sH22x", name, _TUN_FLAGS))
+    except OSError as error:
+        os.close(device)
+        raise OSError(error.errno, f"ioctl TUNSETIFF: {error.strerror}") from error
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as control:
         for request, value in ((_SIOCSIFADDR, address), (_SIOCSIFNETMASK, "255.255.255.0")):
             payload = struct.pack("16sH2x4s16x", name, socket.AF_INET, socket.inet_aton(value))

@@ -11,7 +11,8 @@ Its standard input is a Unix socket, over which it receives one connection per m
 
     1. The first message is the machine's configuration.
     2. Each further one names a method of the engine's `Supervisor`, `read_files` or `write_files`, with its
-       arguments. The reply is a pair: an error message or None, and the result.
+       arguments. The reply is a pair: an error or None, and the result. An error is its message, the system
+       call that failed if that is known, and its errno.
     3. Requests for turns are frequent, so the engine's `serve_turns` answers them itself, in its own format.
        It returns at the first message of another kind.
 
@@ -69,8 +70,11 @@ class Connection:
             packets.append(self._stream.recv(_PACKET_BYTES))
         return b"".join(packets)
 
-    def reply(self, result: Any = None, error: str | None = None) -> None:
-        self.send(marshal.dumps((error, result)))
+    def reply(self, result: Any) -> None:
+        self.send(marshal.dumps((None, result)))
+
+    def reply_with_error(self, error: Exception) -> None:
+        self.send(marshal.dumps(((str(error), getattr(error, "call", ""), getattr(error, "errno", 0)), None)))
 
     def close(self) -> None:
         """Close the connection, once the peer has done so in response."""
@@ -78,6 +82,10 @@ class Connection:
             self._stream.shutdown(socket.SHUT_WR)
             while self.receive():
                 pass
+
+
+class _ChownError(OSError):
+    call = "chown"
 
 
 def read_files(
@@ -140,7 +148,14 @@ def write_files(root: str, entries: Mapping[str, tuple[int, bytes]], owner: tupl
         os.chmod(path, stat.S_IMODE(mode))
         os.utime(path, (START_SECONDS, START_SECONDS))
         if owner:
-            os.chown(path, *owner)
+            _change_owner(path, owner)
+
+
+def _change_owner(path: str, owner: tuple[int, int]) -> None:
+    try:
+        os.chown(path, *owner)
+    except OSError as error:
+        raise _ChownError(error.errno, error.strerror, path) from error
 
 
 def _launch_machines(engine: ModuleType) -> None:
@@ -190,7 +205,7 @@ def _run_machine(engine: ModuleType, stream: socket.socket) -> None:
             with TemporaryDirectory(prefix="dscheck-", dir=folders[0], ignore_cleanup_errors=True) as folder:
                 _supervise(engine, connection, False, [folder], [], {})
     except OSError as error:
-        connection.reply(error=str(error))
+        connection.reply_with_error(error)
 
 
 def _supervise(
@@ -219,14 +234,17 @@ def _supervise(
                 if method == "read_files":
                     connection.reply(read_files(roots, [*visible, *aliases.values()]))
                 elif method == "write_files":
-                    write_files(".", *arguments)
+                    entries, owner = arguments
+                    write_files(".", entries, owner)
+                    if owner and not is_isolated:  # only its owner can enter a temporary folder
+                        _change_owner(folders[0], owner)
                     connection.reply(None)
                 else:
                     connection.reply(getattr(supervisor, method)(*arguments))
         finally:
             supervisor.kill()
     except (OSError, ValueError) as error:
-        connection.reply(error=str(error))
+        connection.reply_with_error(error)
 
 
 def _load_engine(path: str) -> ModuleType:

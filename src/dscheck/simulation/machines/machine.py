@@ -18,6 +18,7 @@ from types import MappingProxyType
 from typing import ClassVar, Final, NamedTuple
 
 from dscheck.harness.revisions import find_rules
+from dscheck.simulation.machines.restrictions import FailedCall
 
 
 class Chunk(NamedTuple):
@@ -169,6 +170,10 @@ class Host(ABC):
     """Whether time is simulated. Otherwise a run must follow the real clock, and does not repeat."""
     is_isolated: bool = False
     """Whether each machine has its own process ids, /tmp and network, and can write no other files."""
+    isolation_failure: FailedCall | None = None
+    """The call because of which the machines are not isolated, if that is known."""
+    layout_failure: FailedCall | None = None
+    """The call because of which programs in virtual time have random addresses, if they have."""
     logs_calls: bool = False
     """Whether new machines log their system calls, which only those in virtual time can."""
     aliases: Mapping[str, str] = MappingProxyType({})

@@ -2,15 +2,19 @@
 
 It gets its network address, its initial files and one or more programs first. `start` then runs those
 programs, at first and after each crash.
+
+Commands and files name the working directory by a path that is common to all machines. Without namespaces,
+each machine's directory has a path of its own, which replaces the common one on the way in, and back.
 """
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from dataclasses import asdict
 from typing import NamedTuple
 
-from dscheck.simulation.machines.launcher import Connection
+from dscheck.simulation.machines.launcher import WORKING_FOLDER, Connection
 from dscheck.simulation.machines.machine import Turn
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedMachine
@@ -28,6 +32,19 @@ class Entry(NamedTuple):
     """The data of a file, or the target of a link."""
 
 
+Entries = Mapping[str, Entry]
+"""Files, folders and links, by paths such as `./data/log`."""
+
+
+def replace_path(content: bytes, old: str, new: str) -> bytes:
+    """Replace a path in a text file or in the target of a link.
+
+    A file with a zero byte counts as binary and is kept, since a path of another length would shift its
+    content.
+    """
+    return content if b"\0" in content else content.replace(os.fsencode(old), os.fsencode(new))
+
+
 class ServerMachine(SupervisedMachine):
     """A machine whose input and output are TCP and UDP segments, and not lines.
 
@@ -40,15 +57,24 @@ class ServerMachine(SupervisedMachine):
         """What `start` runs: each command with its user, or with None to keep the default user."""
         self._is_running = False
         """Whether it was started, and has not been killed since."""
+        self.own_folder = f"{self._folder}/{WORKING_FOLDER}"
+        """The path at which its programs see their working directory."""
 
     def join_network(self, address: bytes) -> None:
         """Give it an IPv4 address, of four bytes. Call this before the first start."""
         self._request("connect a node to the network", ("join_network", (address,)))
 
-    def write_files(self, entries: Mapping[str, Entry], owner: User | None) -> None:
+    def write_files(self, entries: Entries, owner: User | None) -> None:
         """Create or replace entries of the working directory. A folder must come before its content."""
-        plain = {name: tuple(entry) for name, entry in entries.items()}
+        plain = {
+            name: (mode, replace_path(content, self.common_folder, self.own_folder))
+            for name, (mode, content) in entries.items()
+        }
         self._request("copy a node's files", ("write_files", (plain, owner)))
+
+    def read_files(self) -> dict[str, bytes]:
+        files = super().read_files()
+        return {name: replace_path(data, self.own_folder, self.common_folder) for name, data in files.items()}
 
     def sync_disk(self) -> None:
         """Make all its files durable, so that no power loss takes them."""
@@ -92,7 +118,12 @@ class ServerMachine(SupervisedMachine):
 
     def _execute_as(self, program: Program, user: User | None, method: str, *arguments: object) -> None:
         self._request("choose a node's user", ("set_user", (user,)))
-        self._execute(program, method, *arguments)
+        variables = {name: self._use_own_folder(value) for name, value in program.environment.items()}
+        command = tuple(map(self._use_own_folder, program.command))
+        self._execute(Program(command, variables), method, *arguments)
+
+    def _use_own_folder(self, text: str) -> str:
+        return text.replace(self.common_folder, self.own_folder)
 
     def _note_unread_files(self, reasons: Mapping[str, str]) -> None:
         """Do nothing. The base class would warn of the files that it could not copy out of the machine.

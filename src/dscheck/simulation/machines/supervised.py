@@ -8,7 +8,6 @@ Each method of a machine is one request and its reply; see also docs/design/supe
 
 from __future__ import annotations
 
-import errno
 import marshal
 import os
 import re
@@ -29,6 +28,7 @@ from dscheck.harness.relocation import replace_paths
 from dscheck.simulation.machines import launcher
 from dscheck.simulation.machines.machine import Caveats, Chunk, Host, Machine, Turn
 from dscheck.simulation.machines.program import Program
+from dscheck.simulation.machines.restrictions import FailedCall, explain
 
 _PRIVATE_FOLDERS: Final = ("/tmp", "/var/tmp", "/dev/shm")
 """An isolated machine has its own of each. The first contains the node's working directory."""
@@ -72,9 +72,9 @@ class UnsupportedError(DscheckError):
 
 
 class _SupervisorError(DscheckError):
-    def __init__(self, action: str, reason: str) -> None:
+    def __init__(self, action: str, reason: str, failure: FailedCall | None = None) -> None:
         super().__init__(f"cannot {action}: {reason}")
-        self.reason = reason
+        self.reason, self.failure = reason, failure
 
 
 class SupervisedHost(Host):
@@ -101,12 +101,14 @@ class SupervisedHost(Host):
         self._owner = os.getpid()
         problem = self._configure(is_isolated=isolate)
         if problem and isolate:
+            self.isolation_failure = problem.failure
             problem = self._configure(is_isolated=False)
         if problem:
             self.close()
-            raise UnsupportedError(f"this system does not let dscheck trace its own children ({problem})")
+            is_probe_missing = problem.failure is not None and problem.failure.call == "execve"
+            raise UnsupportedError(str(problem) if is_probe_missing else problem.reason)
 
-    def _configure(self, *, is_isolated: bool) -> str:
+    def _configure(self, *, is_isolated: bool) -> _SupervisorError | None:
         """Choose the folders, and try to start a program with them. Return why that failed, if it did."""
         self.is_isolated = is_isolated
         wanted = filter(os.path.isdir, _PRIVATE_FOLDERS) if is_isolated else [gettempdir()]
@@ -119,15 +121,16 @@ class SupervisedHost(Host):
             ) as machine:
                 machine.start(0)
         except _SupervisorError as error:
-            return error.reason
-        return ""
+            return error
+        self.layout_failure = machine.layout_failure
+        return None
 
     def create_machine(self) -> Machine:
         return self._connect(self._program, SupervisedMachine, self._visible)
 
     @property
     def working_folder(self) -> str:
-        """The path of each isolated machine's own working directory."""
+        """The path of each isolated machine's own working directory. For others, it stands for theirs."""
         return f"{self._folders[0]}/{launcher.WORKING_FOLDER}"
 
     def create_machine_for(self, program: Program, machine_class: type[_Machine]) -> _Machine:
@@ -149,7 +152,7 @@ class SupervisedHost(Host):
         aliases = dict(self.aliases) if self.is_isolated else {}
         configuration = (os.sched_getaffinity(0), self.is_isolated, self._folders, visible, aliases)
         machine = machine_class(program, launcher.Connection(own_end), configuration)
-        machine.aliases = aliases
+        machine.aliases, machine.common_folder = aliases, self.working_folder
         if self.logs_calls:
             machine.log_calls()
         self._machines = [*(other for other in self._machines if not other.is_closed), machine]
@@ -170,10 +173,16 @@ class SupervisedMachine(Machine):
 
     aliases: Mapping[str, str]
     """Those of its host, which apply to its commands and their environments."""
+    common_folder: str
+    """The `working_folder` of its host."""
+    layout_failure: FailedCall | None = None
+    """See `Host`. It is known after `start`."""
 
     def __init__(self, program: Program, connection: launcher.Connection, configuration: object) -> None:
         super().__init__()
         self._program, self._connection, self.is_closed = program, connection, False
+        self._error: _SupervisorError | None = None
+        """The first error. The supervisor ends after it, so it is also the reason for all later ones."""
         try:
             self._folder: str = self._request("create a machine for a node", configuration)
         except BaseException:
@@ -182,7 +191,14 @@ class SupervisedMachine(Machine):
 
     def _request(self, action: str, request: Any) -> Any:
         """Send a request, and return its result. `action` continues "cannot" in an error."""
-        return _decode_reply(action, self._exchange(marshal.dumps(request)))
+        return self._decode(action, self._exchange(marshal.dumps(request)))
+
+    def _decode(self, action: str, reply: bytes) -> Any:
+        try:
+            return _decode_reply(action, reply)
+        except _SupervisorError as error:
+            self._error = self._error or error
+            raise self._error from None
 
     def _exchange(self, request: bytes) -> bytes:
         """Return the reply, which is empty if the supervisor has ended."""
@@ -196,9 +212,10 @@ class SupervisedMachine(Machine):
         self._request("log a node's system calls", ("log_calls", ()))
 
     def start(self, seed: int) -> None:
-        self._execute(self._program, "start", seed, asdict(self.rules))
+        if failure := self._execute(self._program, "start", seed, asdict(self.rules)):
+            self.layout_failure = FailedCall(*failure)
 
-    def _execute(self, program: Program, method: str, *arguments: object) -> None:
+    def _execute(self, program: Program, method: str, *arguments: object) -> Any:
         """Start a program, by the supervisor's method `start` or `add_program`."""
         # Of nested folders the innermost counts, so this changes only the paths that an alias would hide.
         hidden = dict.fromkeys(self.aliases.values(), "") | {folder: folder for folder in self.aliases}
@@ -210,13 +227,7 @@ class SupervisedMachine(Machine):
             [os.fsencode(replace_paths(text, self.aliases)) for text in texts]
             for texts in (program.command, entries)
         )
-        try:
-            self._request(f"start {program.command[0]}", (method, (command, environment, *arguments)))
-        except _SupervisorError as error:
-            if error.reason.startswith((os.strerror(errno.ENOEXEC), os.strerror(errno.ENOENT))):
-                remedy = "build it for this system; a script needs a valid `#!` line with a Unix line end"
-                raise DscheckError(f"{error}; {remedy}") from error
-            raise
+        return self._request(f"start {program.command[0]}", (method, (command, environment, *arguments)))
 
     def run(
         self,
@@ -231,7 +242,7 @@ class SupervisedMachine(Machine):
         head = _TURN_REQUEST.pack(*stops, *self.error_rates, now, until, self.clock_offset)
         reply = self._exchange(head + data)
         if not reply.startswith(_TURN_TAG):
-            _decode_reply("run a node", reply)  # it is an error
+            self._decode("run a node", reply)  # it is an error
         time, wake_time, status, changed, renamed, at_risk, bits, error_size = _TURN_REPLY.unpack_from(reply)
         output: list[Chunk] = []
         log: list[Chunk] = []
@@ -267,7 +278,11 @@ class SupervisedMachine(Machine):
     def finish(self) -> None:
         """End the program, and complete `call_log`."""
         self.kill()
-        self.call_log += self._request("log a node's system calls", ("take_call_log", ()))
+        log: bytes = self._request("log a node's system calls", ("take_call_log", ()))
+        # Without isolation, the folder's path would always be the first difference between two logs.
+        self.call_log += log.replace(
+            os.fsencode(self._folder), os.fsencode(os.path.dirname(self.common_folder))
+        )
 
     def read_files(self) -> dict[str, bytes]:
         self.finish()
@@ -287,7 +302,9 @@ def _decode_reply(action: str, reply: bytes) -> Any:
     except EOFError:
         raise _SupervisorError(action, _SUPERVISOR_ENDED) from None
     if error:
-        raise _SupervisorError(action, error)
+        message, call, number = error
+        failure = FailedCall(call, number) if call else None
+        raise _SupervisorError(action, explain(failure) if failure else message, failure)
     return result
 
 

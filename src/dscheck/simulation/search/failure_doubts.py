@@ -15,6 +15,7 @@ from dscheck.consistency.replication import availability
 from dscheck.simulation.checking import RunCheck
 from dscheck.simulation.envelopes import SETUP_CLIENT, is_client
 from dscheck.simulation.machines.machine import Caveats, Host
+from dscheck.simulation.machines.restrictions import explain
 from dscheck.simulation.settings import DEFAULT_CLIENTS_PER_NODE
 from dscheck.simulation.trace import Run, list_struck_kinds
 
@@ -28,9 +29,10 @@ def find_failure_doubt(run: Run, check: RunCheck, host: Host) -> Doubt | None:
             remedy = f"set HOME to the node's folder, or {remedy}"
         return Doubt(describe_outside_files(caveats, host), remedy)
     if caveats.denials:
-        return Doubt(
-            describe_denials(caveats), "turn that use off, or see whether it also fails in real time"
-        )
+        remedy = "turn that use off, or see whether it also fails in real time"
+        if host.isolation_failure:
+            remedy += f" or with namespaces ({explain(host.isolation_failure)})"
+        return Doubt(describe_denials(caveats), remedy)
     if run.failure and run.failure.kind == "hang":
         remedy = f"see whether it also hangs with {format_option('real_time', 'True')}"
         if caveats.system_calls:

@@ -22,7 +22,8 @@ from dscheck.common.formatting import format_duration, join_first, plural
 from dscheck.common.option_names import format_option
 from dscheck.harness.account import NO_FINAL_READ, explain_failed_step, warn_of_few_writes
 from dscheck.harness.plan import SECOND, get_fault_kind
-from dscheck.simulation.machines.machine import ROUTE_PREFIX, Caveats
+from dscheck.simulation.machines.machine import ROUTE_PREFIX, Caveats, Host
+from dscheck.simulation.machines.restrictions import explain
 from dscheck.simulation.search.differences import Difference
 from dscheck.simulation.search.failure_doubts import describe_denials, describe_outside_files
 from dscheck.simulation.search.series import Parent
@@ -274,6 +275,14 @@ def _list_assumptions(runner: Runner, caveats: Caveats) -> Iterator[str]:
     yield from _describe_routes(caveats.withheld)
     if not runner.host.is_isolated:
         yield "the nodes share no files or sockets (they were not isolated)"
+    yield from _describe_variation(runner.host)
+
+
+def _describe_variation(host: Host) -> Iterator[str]:
+    """Yield what differs between two runs of a plan on a restricted host, and what gives exact runs."""
+    parts = {"addresses": host.layout_failure, "process ids and paths": host.isolation_failure}
+    if varying := {name: failure for name, failure in parts.items() if failure}:
+        yield f"runs may not repeat exactly, since {', '.join(varying)} vary ({explain(*varying.values())})"
 
 
 def _describe_routes(withheld: set[str]) -> Iterator[str]:

@@ -6,6 +6,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 from dscheck.common.errors import DscheckError
+from dscheck.simulation.machines.machine import Caveats
+from dscheck.simulation.machines.restrictions import explain
+from dscheck.simulation.search.failure_doubts import describe_denials
 from dscheck.simulation.search.starting import FailedStart, StartError
 from dscheck.simulation.servers.world import ServerWorld
 
@@ -24,4 +27,15 @@ def keeping_logs(world: ServerWorld, system_name: str) -> Iterator[None]:
             with suppress(DscheckError):  # its supervisor may have ended
                 files[name] = node.machine.read_files()
         start = FailedStart(system_name, logs, world.network.messages, files)
-        raise StartError(*error.format_lines(), unsaved=start) from error
+        raise StartError(*error.format_lines(), *_list_restrictions(world), unsaved=start) from error
+
+
+def _list_restrictions(world: ServerWorld) -> Iterator[str]:
+    """Yield what the servers lacked, which may be why they did not start."""
+    caveats = Caveats()
+    for node in world.programs.values():
+        caveats.update(node.machine.caveats)
+    if caveats.denials:
+        yield describe_denials(caveats)
+    if failure := world.machine_host.isolation_failure:
+        yield f"the nodes had no namespaces, which some servers need: {explain(failure)}"

@@ -13,15 +13,13 @@ from __future__ import annotations
 
 import os
 import stat
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 from shutil import rmtree
 
 from dscheck.simulation.machines.launcher import write_files
-from dscheck.simulation.machines.server import Entry, User
+from dscheck.simulation.machines.server import Entries, Entry, User, replace_path
 
-Entries = Mapping[str, Entry]
-"""Files, folders and links, by paths such as `./data/log`."""
 SetupResults = dict[tuple[str, ...], Entries]
 """A cache of setup commands: the entries that one has created or changed.
 
@@ -96,13 +94,4 @@ def _walk(root: str, name: str) -> Iterator[tuple[str, Entry]]:
 
 
 def _replace_path(entries: Entries, old: str, new: str) -> Entries:
-    """Replace a path in text files and in the targets of links.
-
-    A file with a zero byte counts as binary and is kept, since a path of another length would shift its
-    content.
-    """
-    paths = os.fsencode(old), os.fsencode(new)
-    return {
-        name: entry if b"\0" in entry.content else Entry(entry.mode, entry.content.replace(*paths))
-        for name, entry in entries.items()
-    }
+    return {name: Entry(mode, replace_path(content, old, new)) for name, (mode, content) in entries.items()}

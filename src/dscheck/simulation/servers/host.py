@@ -1,6 +1,6 @@
 """Creates the machines on which servers run in simulated time.
 
-Each server needs its own network and folders, so unlike for node programs, isolation is required here.
+Without namespaces, a server still has its own folder and simulated TCP, but no UDP and no System V memory.
 """
 
 from __future__ import annotations
@@ -13,27 +13,27 @@ from tempfile import mkdtemp
 from dscheck.common.errors import DscheckError
 from dscheck.recording.runtime import get_runtime
 from dscheck.simulation.machines.program import Program
+from dscheck.simulation.machines.restrictions import explain
 from dscheck.simulation.machines.supervised import SupervisedHost, UnsupportedError
 
 
 class ServerHost(SupervisedHost):
-    """Raises UnsupportedError if machines cannot be supervised, or not isolated."""
+    """Raises UnsupportedError if machines cannot be supervised, or not isolated if `needs_isolation`."""
 
     folder: Path | None = None
     """The parent of each run's real folder. A worker may be killed before it removes its own; `close` does.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *, needs_isolation: bool = True) -> None:
         if get_runtime().is_simulated:  # the client program is importing the user's script
             raise DscheckError(
                 "it starts a simulation while it is imported; put that below `if __name__ == '__main__':`"
             )
         super().__init__(Program(("/bin/sh",), {}))  # a placeholder: each machine gets its own program
-        if not self.is_isolated:
+        if needs_isolation and not self.is_isolated:
             self.close()
-            raise UnsupportedError(
-                "its nodes need namespaces, which need Linux 5.12, and root or user namespaces"
-            )
+            failure = self.isolation_failure
+            raise UnsupportedError("its nodes need namespaces" + (f": {explain(failure)}" if failure else ""))
         self.folder = Path(mkdtemp(prefix="dscheck-"))
         self.folder.chmod(0o755)  # a setup command may run as another user
 

@@ -223,9 +223,10 @@ class ServerSetup(Setup):
         if self.workload.workload_class.needs == "revisions":
             raise DscheckError(f"cannot simulate the workload {self.workload.name}: its watches need threads")
         try:
-            return ServerHost(), ""
+            # The sockets of the earliest plans have no names that are unique on the real host.
+            return ServerHost(needs_isolation=not self.settings.rules.has_linux_calls), ""
         except UnsupportedError as error:
-            raise DscheckError(f"cannot simulate {self.name}: {error}, so record in real time") from error
+            raise DscheckError(f"cannot simulate {self.name}: {error}; or record in real time") from error
 
     def execute(self, host: Host, plan: Plan, deadline: float) -> Run:
         assert isinstance(host, ServerHost)

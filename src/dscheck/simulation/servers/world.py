@@ -20,13 +20,13 @@ from dscheck.harness.environment import Fault
 from dscheck.simulation.envelopes import SETUP_CLIENT
 from dscheck.simulation.events import EventQueue
 from dscheck.simulation.machines.program import Program
-from dscheck.simulation.machines.server import ServerMachine, User
+from dscheck.simulation.machines.server import Entries, ServerMachine, User
 from dscheck.simulation.machines.supervised import SupervisedHost
 from dscheck.simulation.network import Packet
 from dscheck.simulation.nodes import Node
 from dscheck.simulation.servers.client_program.node import ClientNode
 from dscheck.simulation.servers.early_transport import EarlyNode, EarlyTransport
-from dscheck.simulation.servers.files import Entries, list_changes
+from dscheck.simulation.servers.files import list_changes
 from dscheck.simulation.servers.nodes import ServerNode, TcpNode
 from dscheck.simulation.servers.segments import CLIENT_HOST, Address, Kind, Segment, get_segment, pack_host
 from dscheck.simulation.servers.sockets import ClientHost
@@ -43,7 +43,7 @@ class ServerWorld(World):
         self, host: SupervisedHost, tasks: Tasks, settings: Settings, seed: int, events: EventQueue
     ) -> None:
         super().__init__(settings, seed, events)
-        self._host, self._machines = host, ExitStack()
+        self.machine_host, self._machines = host, ExitStack()
         self.servers: dict[str, ServerNode] = {}
         """The same as `nodes`, with the more precise type."""
         self._copied_files: dict[str, Entries] = {}
@@ -100,10 +100,10 @@ class ServerWorld(World):
 
     def list_hidden_files(self, name: str, program: Program) -> list[str]:
         """Return the paths that a program names, but that an existing node cannot see."""
-        return self._host.list_hidden_files(program, self._first_programs[name])
+        return self.machine_host.list_hidden_files(program, self._first_programs[name])
 
     def _create_node(self, host: int, program: Program) -> ServerNode:
-        name, machine = self._names[host], self._host.create_machine_for(program, ServerMachine)
+        name, machine = self._names[host], self.machine_host.create_machine_for(program, ServerMachine)
         self._machines.enter_context(closing(machine)).join_network(pack_host(host))
         parts = name, machine, self.surroundings, self._send, self._find_name
         self.servers[name] = (
@@ -118,7 +118,9 @@ class ServerWorld(World):
 
     def start_client_program(self, program: Program, root: object) -> ClientNode:
         """Start the program on the clients' host. `root` is the object that it can call."""
-        machine = self._machines.enter_context(closing(self._host.create_machine_for(program, ServerMachine)))
+        machine = self._machines.enter_context(
+            closing(self.machine_host.create_machine_for(program, ServerMachine))
+        )
         machine.join_network(pack_host(CLIENT_HOST))
         machine.add_program(program, None)
         parts = self.transport, SETUP_CLIENT, machine, self.surroundings, self._send, self._find_name

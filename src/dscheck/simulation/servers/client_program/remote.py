@@ -18,7 +18,7 @@ from dscheck.harness.relocation import replace_paths
 from dscheck.recording.processes import Server
 from dscheck.recording.systems.system import System
 from dscheck.simulation.machines.program import Program
-from dscheck.simulation.machines.server import Entry, User
+from dscheck.simulation.machines.server import Entry, User, replace_path
 from dscheck.simulation.servers.client_program.choice import locate_class
 from dscheck.simulation.servers.client_program.node import ClientNode
 from dscheck.simulation.servers.client_program.proxies import CONTROL_HOST, is_plain
@@ -38,7 +38,8 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
     assert place is not None
     with runtime.create_folder() as folder:
         folder.chmod(0o755)  # a setup command may run as another user
-        node = world.start_client_program(_build_program(place.file), _Services(runtime))
+        program = _build_program(place.file, is_isolated=world.machine_host.is_isolated)
+        node = world.start_client_program(program, _Services(runtime))
         # A proxy of the user's network could not be reached.
         variables = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
         node.peer.call_root("load", place.module, place.name, variables)
@@ -64,7 +65,7 @@ def _list_attributes(system: type[System]) -> dict[str, Any]:
     return {name: value for name, value in values.items() if is_plain(value)}
 
 
-def _build_program(file: str | None) -> Program:
+def _build_program(file: str | None, *, is_isolated: bool) -> Program:
     """Paths go into the command, which keeps them visible in /tmp, and lets a replay relocate them."""
     command = [
         sys.executable,
@@ -78,7 +79,8 @@ def _build_program(file: str | None) -> Program:
         file or "",
     ]
     search_path = os.pathsep.join(dict.fromkeys(os.path.abspath(folder) for folder in sys.path))
-    return Program.resolve(command, {"PYTHONPATH": search_path, "TMPDIR": "/tmp"})
+    temporary = {"TMPDIR": "/tmp"} if is_isolated else {}  # otherwise it gets the machine's folder
+    return Program.resolve(command, {"PYTHONPATH": search_path, **temporary})
 
 
 class _Services:
@@ -118,10 +120,11 @@ class _Services:
             return status, b"" if status == 0 else log.read()
 
     def update_folder(self, changed: Mapping[str, tuple[int, bytes, User]], removed: Sequence[str]) -> None:
-        folder = self._runtime.folder
+        folder, machine = self._runtime.folder, self._node.machine
         folder.remove(removed)
         for name, (mode, content, owner) in changed.items():
-            folder.write({name: Entry(mode, content)}, owner if os.geteuid() == 0 else None)
+            entry = Entry(mode, replace_path(content, machine.own_folder, machine.common_folder))
+            folder.write({name: entry}, owner if os.geteuid() == 0 else None)
 
     def call_server(
         self, server: Server, name: str, arguments: Sequence[Any], options: Mapping[str, Any]
@@ -135,8 +138,10 @@ class _Services:
             return {name: self._localise(item) for name, item in value.items()}
         if not isinstance(value, str | Path):
             return value
-        real_folders = {alias: real for real, alias in self._node.machine.aliases.items()}
-        return replace_paths(self._runtime.folder.localise(str(value)), real_folders)
+        machine = self._node.machine
+        real_folders = {alias: real for real, alias in machine.aliases.items()}
+        text = str(value).replace(machine.own_folder, machine.common_folder)
+        return replace_paths(self._runtime.folder.localise(text), real_folders)
 
     @property
     def _node(self) -> ClientNode:
