@@ -45,7 +45,7 @@ def use_sockets():
             read_end, write_end = os.pipe()
             os.write(write_end, large[20:30])
             os.splice(read_end, connection.fileno(), 10)
-            copy = os.memfd_create("copy")
+            copy = ctypes.CDLL(None).memfd_create(b"copy", 0)
             os.write(copy, large)
             os.sendfile(connection.fileno(), copy, 30, 600_000 - 30)
             connection.sendall(large[600_000:])

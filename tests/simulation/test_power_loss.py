@@ -16,6 +16,14 @@ pytestmark = [pytest.mark.usefixtures("needs_supervisor"), pytest.mark.slow]
 FOREVER = 10**14
 LOSES_ALL = 9
 """A seed with which nothing unsynced survives."""
+PRELUDE = """
+import ctypes, mmap, os, sys
+RWF_HIPRI, RWF_DSYNC = 1, 2
+def pwritev2(file, data, offset, flags):
+    vector = (ctypes.c_char_p * 2)(data, len(data))
+    assert ctypes.CDLL(None).pwritev2(file, vector, 1, ctypes.c_long(offset), flags) == len(data)
+"""
+"""Not every build of Python has these flags for `os.pwritev`."""
 
 
 def shell(script):
@@ -23,7 +31,7 @@ def shell(script):
 
 
 def python(code):
-    return [sys.executable, "-ISuc", f"import ctypes, mmap, os, sys\n{code}"]
+    return [sys.executable, "-ISuc", PRELUDE + code]
 
 
 @contextmanager
@@ -149,10 +157,10 @@ os.lseek(f, 0, 0); libc = ctypes.CDLL(None)
         ("os.write(f, b'new'); os.fsync(f)", "new"),
         ("os.pwrite(f, b'new', 0); os.fdatasync(f)", "new"),
         ("os.pwrite(f, b'new', 4095); os.fsync(f)", "oldnew"),
-        ("os.pwritev(f, [b'new'], -1, os.RWF_HIPRI); os.fsync(f)", "new"),
+        ("pwritev2(f, b'new', -1, RWF_HIPRI); os.fsync(f)", "new"),
         ("os.pwrite(os.open('data', os.O_WRONLY | os.O_APPEND), b'new', 0); os.fsync(f)", "oldnew"),
         ("os.sendfile(f, g, 0, 3); os.fsync(f)", "new"),
-        ("os.copy_file_range(g, f, 3, 0, 0); os.fsync(f)", "new"),
+        ("os.lseek(g, 0, 0); libc.copy_file_range(g, None, f, None, 3, 0); os.fsync(f)", "new"),
         ("os.truncate('data', 1); os.truncate('data', 10**4); os.fsync(f)", "o"),
         ("libc.fallocate(f, 3, 1, 5000); os.fsync(f)", "o"),
         ("os.write(f, b'new'); os.fsync(os.open('data', os.O_RDONLY))", "new"),
@@ -160,7 +168,7 @@ os.lseek(f, 0, 0); libc = ctypes.CDLL(None)
         ("os.write(f, b'new'); os.sync()", "new"),
         ("os.write(os.open('data', os.O_WRONLY | os.O_SYNC), b'new')", "new"),
         ("os.write(os.open('data', os.O_WRONLY | os.O_DSYNC), b'new')", "new"),
-        ("os.pwritev(f, [b'new'], 0, os.RWF_DSYNC)", "new"),
+        ("pwritev2(f, b'new', 0, RWF_DSYNC)", "new"),
         ("m = mmap.mmap(f, 3); m[:] = b'new'", "old"),
         ("m = mmap.mmap(f, 3); m[:] = b'new'; m.flush()", "new"),
         ("m = mmap.mmap(f, 3); os.fsync(f); m[:] = b'new'; m.close(); os.fsync(f)", "new"),

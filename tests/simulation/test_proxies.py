@@ -92,6 +92,7 @@ def test_exception_keeps_class_text_fields_cause_and_line(pair):
     store, proxy = pair
     store.error = NotLeader("go to 2", 2)
     store.error.__cause__ = HTTPError("url", 503, "busy", None, None)
+    store.error.__cause__.close()
     store.error.__cause__.__context__ = TimeoutError(110, "timed out")
     with pytest.raises(NotLeader, match=r"^go to 2$") as raised:
         proxy.fail()

@@ -40,7 +40,7 @@ POWER_LOSSES = {
     "an unused synchronous descriptor": ("os.write(f, block('x'))", "ooo"),
     "a synchronous write": ("os.write(f, block('x')); os.pwrite(s, block('y'), 8192)", "ooy"),
     "it syncs the whole block": ("os.write(f, b'x'); os.pwrite(s, b'y', 4000)", "xoo"),
-    "RWF_DSYNC": ("os.pwritev(f, [block('y')], 4096, os.RWF_DSYNC); os.write(f, block('x'))", "oyo"),
+    "RWF_DSYNC": ("pwritev2(f, block('y'), 4096, RWF_DSYNC); os.write(f, block('x'))", "oyo"),
     "a synchronous append leaves a hole": (
         "os.pwrite(f, block('x'), 3 * 4096)\n"
         "os.pwrite(os.open('a', os.O_RDWR | os.O_SYNC | os.O_APPEND), b'y', 0)",

@@ -202,8 +202,9 @@ def test_a_loop_that_polls_the_clock_ends_without_preemption(boot):
 @pytest.mark.parametrize(
     "code",
     [
-        "n, done = 0, []; threading.Timer(0.05, done.append, [1]).start()\nwhile not done: n += 1",
-        "r, w = os.pipe(); threading.Timer(0.05, os.close, [w]).start(); os.preadv(r, [bytearray(1)], -1)",
+        "done = []; threading.Timer(0.05, done.append, [1]).start()\nwhile not done: sum(range(999))",
+        "r, w = os.pipe(); threading.Timer(0.05, os.close, [w]).start(); byte = ctypes.c_char()\n"
+        "libc.preadv2(r, (ctypes.c_long * 2)(ctypes.addressof(byte), 1), 1, ctypes.c_long(-1), 0)",
     ],
 )
 def test_a_thread_that_waits_in_an_unknown_way_is_preempted(boot, code):

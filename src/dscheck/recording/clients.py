@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import signal
+import warnings
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from multiprocessing import get_context
@@ -72,7 +73,8 @@ class ClientProcesses:
             for worker in range(self._process_count):
                 share = numbers[worker :: self._process_count]
                 parent_end, worker_end = context.Pipe()
-                with worker_end:
+                # Python warns of a fork beside any thread, even a test runner's. No client has started yet.
+                with worker_end, warnings.catch_warnings(action="ignore", category=DeprecationWarning):
                     process = context.Process(target=self._run_worker, args=[share, worker_end, os.getpid()])
                     process.start()
                 self._pipes[process] = parent_end
