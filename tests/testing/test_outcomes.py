@@ -11,6 +11,7 @@ import pytest
 from hypothesis import settings
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.interpreter import is_bytecode_known
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing import plugin
 from dscheck.testing.concurrency.checking.outcomes import parse_outcome
@@ -18,7 +19,7 @@ from dscheck.testing.concurrency.checking.result_texts import distinguish
 from dscheck.testing.concurrency.checking.symptoms import Mismatch, describe_mismatch
 from dscheck.testing.concurrency.objects.operations import CallRecord
 from dscheck.testing.concurrency.objects.snapshots import ResultReader
-from dscheck.testing.concurrency.scheduling.gil import has_known_switch_points
+from dscheck.testing.concurrency.scheduling.gil import has_gil
 
 from .checks import assert_fails, assert_passes
 
@@ -312,7 +313,7 @@ class Tally:
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not has_known_switch_points(), reason="this interpreter may switch anywhere")
+@pytest.mark.skipif(not (is_bytecode_known() and has_gil()), reason="this interpreter may switch anywhere")
 @pytest.mark.parametrize(
     ("method", "key", "is_impossible"),
     [

@@ -193,3 +193,29 @@ class SingleFlight:
 @pytest.mark.exhaustive
 def test_cancellation_of_another_client_is_a_violation():
     assert "get() raised CancelledError" in assert_fails(SingleFlight, cancel=True)
+
+
+class Alarm:
+    async def wait(self) -> bool:
+        future = asyncio.get_running_loop().create_future()
+
+        def ring():
+            future.set_result(True)
+
+        def on_timeout():
+            future.cancel()
+
+        future.get_loop().call_later(1, ring)
+        timeout = future.get_loop().call_later(2, on_timeout)
+        try:
+            return await asyncio.wait_for(future, 3)
+        finally:
+            timeout.cancel()
+
+
+@pytest.mark.slow
+def test_account_states_the_guesses_about_timers():
+    account = assert_passes(Alarm, 1, clients=2, calls=1, schedules=3)
+    assert "<locals>.on_timeout is a timeout (it is named like one)" in account
+    assert "<locals>.ring expires only when no task can run" in account
+    assert account.count("the timer that calls") == 2

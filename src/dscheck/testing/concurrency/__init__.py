@@ -11,6 +11,7 @@ Sequential runs give 1 and 2, or 2 and 1, so the counter is not linearizable.
 * `decorators`, `options`: the public entry points.
 * `trials`: drives one test through its stages.
 * `budget`: counts work instead of time.
+* `bytecode`, `outlines`: what the code of a function shows, on any version of Python.
 * `objects/`: the object under test, its calls and their results.
 * `scheduling/`: the schedulers for threads and tasks.
 * `clients`: makes one call as a user would.

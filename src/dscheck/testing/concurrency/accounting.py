@@ -151,13 +151,28 @@ class FinishedTest:
         for text in sorted(names):
             yield text.format(", ".join(sorted(names[text])))
 
+    def _describe_unknown_bytecode(self) -> Iterator[str]:
+        if self.subject.scope.has_unknown_bytecode:
+            yield (
+                "fewer races fit in the budget, as every instruction is a scheduling point "
+                "(dscheck does not know this Python's bytecode; upgrade it, or raise seconds=)"
+            )
+        if self.subject.scope.has_unknown_accesses and self.subject.ignored_attributes is not None:
+            yield "code without a source file loses no update of an attribute (name it in methods= to check)"
+
     def _list_assumptions(self) -> Iterator[str]:
         kinds = ("tasks of one event loop" if tasks else "threads" for tasks in self.phases_use_tasks)
         yield f"clients are {' or '.join(kinds)}"
+        yield from self._describe_unknown_bytecode()
+        if self.checker.statistics.has_only_none:
+            yield "a race shows as an exception, a deadlock or a lost update (no call returned a value)"
         if kept := self.subject.scope.module_state.kept:
             yield f"the first use of {', '.join(sorted(kept))} has no race (it cannot be undone between runs)"
         if inexact := self.checker.inexact_statistics:
-            yield f"lost updates of {', '.join(sorted(inexact))} do no harm (name them in methods= to check)"
+            yield (
+                f"lost updates of {', '.join(sorted(inexact))} do no harm "
+                "(they are named like statistics; name them in methods= to check)"
+            )
         yield from self._describe_masks()
         if self.checker.statistics.has_raised and "spec" not in self.options:
             yield "any message of an exception is right (only its class is compared)"

@@ -22,6 +22,7 @@ from typing import Any, Final
 from dscheck.testing.concurrency.objects.introspection import get_attributes, is_among
 from dscheck.testing.concurrency.objects.operations import CallRecord, Program
 from dscheck.testing.concurrency.objects.snapshots import take_snapshot
+from dscheck.testing.concurrency.scheduling.actors import Actor
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 
 _STATISTIC: Final = re.compile(
@@ -110,7 +111,8 @@ def find_lost_updates(lines: Sequence[ExecutedLine], mappings: Container[str] = 
     """Return the names that a call read and then wrote, with another actor's write in between.
 
     >>> read, write = ("total", False), ("total", True)
-    >>> steps = [("client 1", read), ("client 2", write), ("client 1", write)]
+    >>> from dscheck.testing.concurrency.scheduling.actors import client_actor
+    >>> steps = [(client_actor(0), read), (client_actor(1), write), (client_actor(0), write)]
     >>> find_lost_updates([ExecutedLine(actor, "", 0, accesses=(access,)) for actor, access in steps])
     {'total'}
 
@@ -120,7 +122,7 @@ def find_lost_updates(lines: Sequence[ExecutedLine], mappings: Container[str] = 
     """
     lost: set[str] = set()
     # for each name and each actor that has read it: whether another actor has written it since
-    is_stale: dict[str, dict[str, bool]] = {}
+    is_stale: dict[str, dict[Actor, bool]] = {}
     for line in lines:
         if line.mark:  # a call begins or ends, so the actor's earlier reads no longer count
             for readers in is_stale.values():

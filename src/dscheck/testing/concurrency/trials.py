@@ -11,6 +11,8 @@ For a cache with `put` and `get`, the stages are:
 A *phase* is one kind of client: threads, or asyncio tasks. An object with both plain and `async` methods may
 get both phases in each of these stages.
 
+If every call has returned None, the stages run again, and clients also read the public attributes.
+
 The search goes on after a violation, so that it hides no other. The violations are shrunk at the end.
 """
 
@@ -47,6 +49,7 @@ from dscheck.testing.concurrency.execution.instances import create_first_instanc
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.failure import build_failure
 from dscheck.testing.concurrency.objects.members import (
+    find_attributes,
     find_members,
     has_member,
 )
@@ -232,6 +235,8 @@ class _TestRunner:
         for entry in findings.accepted:
             require_known_members(entry, {*self._members, *dir(self._instance), ENTER, EXIT})
         phases, stop_reason = self._search(examples)
+        if not findings.list_failures() and self._checker.statistics.has_only_none and self._add_attributes():
+            phases, stop_reason = self._search(examples)
         for entry in findings.accepted:
             if entry not in findings.matched:
                 require_known_exception(entry)
@@ -244,6 +249,22 @@ class _TestRunner:
         with suppress(OutOfTime):
             self._redo_lazy_initialization(phases)
         return self._finish(phases).summarize()
+
+    def _add_attributes(self) -> bool:
+        """Let clients read the public attributes, with a new budget. Return whether there are any to add.
+
+        There are none if the user has chosen the methods, or has excluded one, which may return a value.
+        """
+        options, attributes, work = self._options, find_attributes(self._instance), self._subject.work
+        if options["methods"] or "spec" in options or not attributes.keys() >= set(options["exclude"]):
+            return False
+        added = [name for name in attributes if name not in self._members and name not in options["exclude"]]
+        if added:
+            self._members |= {name: attributes[name] for name in added}
+            self._calls = CallStrategies(self._members, options["arguments"], self._calls.never_returned)
+            self._budget = Budget(work, self._seconds)
+            work.limit_time(work.measure() + self._seconds)
+        return bool(added)
 
     def _search(self, examples: Sequence[Program]) -> tuple[list[_Phase], str]:
         """Run the stages. Return the phases, and the reason if the search of a failing test ended early."""

@@ -21,6 +21,7 @@ from dataclasses import replace
 
 from dscheck.testing.concurrency.execution.run import RecordedCalls
 from dscheck.testing.concurrency.objects.operations import CallRecord
+from dscheck.testing.concurrency.scheduling.actors import Actor
 from dscheck.testing.concurrency.scheduling.executed_lines import Access, ExecutedLine
 
 
@@ -58,7 +59,7 @@ def _iter_callers_of_cancel(
 ) -> Iterator[CallRecord]:
     """Yield the calls that read an attribute named `cancel`. Calls begin in the order of `operations`."""
     not_begun = iter(operations)
-    running: dict[str, CallRecord | None] = {}  # by client
+    running: dict[Actor, CallRecord | None] = {}
     for line in lines:
         call = running.get(line.actor)
         if line.mark:

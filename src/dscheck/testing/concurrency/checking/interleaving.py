@@ -18,6 +18,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import Final, NamedTuple, TypeVar
 
+from dscheck.testing.concurrency.scheduling.actors import Actor
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 
 _T = TypeVar("_T")
@@ -37,7 +38,7 @@ def format_interleaving(lines: Sequence[ExecutedLine]) -> str:
     shown = _select_accesses(lines)
     slices = [list(group) for _, group in groupby(shown, key=lambda line: line.actor)]
     rows: list[_Row] = []
-    last_places: dict[str, tuple[str, int]] = {}  # by actor, the file and line in which it was last shown
+    last_places: dict[Actor, tuple[str, int]] = {}  # by actor, the file and line in which it was last shown
     for time_slice in _abridge_slices(slices):
         if isinstance(time_slice, int):
             rows.append(_Row("", f"... {time_slice} context switches"))
@@ -56,7 +57,7 @@ def _format_slice(time_slice: Sequence[ExecutedLine], *, is_resumed: bool) -> It
         if isinstance(line, int):
             yield _Row("", f"... {line} lines")
             continue
-        actor = "" if position else line.actor
+        actor = "" if position else str(line.actor)
         if line.mark:
             yield _Row(actor, f"-- {line.mark}")
             continue
@@ -89,7 +90,7 @@ def _select_accesses(lines: Sequence[ExecutedLine]) -> Iterator[ExecutedLine]:
 
 
 def _find_conflicts(lines: Sequence[ExecutedLine]) -> set[str]:
-    actors: dict[str, set[str]] = {}
+    actors: dict[str, set[Actor]] = {}
     for line in lines:
         for name, _ in line.accesses:
             actors.setdefault(name, set()).add(line.actor)

@@ -31,6 +31,7 @@ from dscheck.testing.concurrency.objects.variations import (
     VariationsFound,
     find_variations,
 )
+from dscheck.testing.concurrency.scheduling.actors import Actor
 from dscheck.testing.concurrency.scheduling.call_inputs import Site
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.schedules import Choices
@@ -100,7 +101,7 @@ def require_replayed_inputs(
     if not (sites or calls or original.background_draws):
         return
 
-    def repeat(perturbation: Perturbation) -> tuple[Run, list[tuple[str, str, int]]]:
+    def repeat(perturbation: Perturbation) -> tuple[Run, list[tuple[Actor, str, int]]]:
         lines: list[ExecutedLine] = []
         choices = Choices(original.choices.schedule)
         run = run_concurrently(subject, program, choices, lines, perturbation=perturbation)

@@ -34,6 +34,7 @@ from dscheck.testing.concurrency.objects.operations import (
     get_setup,
     name_client,
 )
+from dscheck.testing.concurrency.scheduling.actors import Actor
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.virtual_time import HIGH_TIMER_LIMIT
 
@@ -92,7 +93,7 @@ def _explain_impossible_switch() -> str:
 
 def _rewrite_marks(lines: Sequence[ExecutedLine], operations: Sequence[CallRecord]) -> Iterator[ExecutedLine]:
     """Yield the lines, with the present text of each call in the mark of its end."""
-    calls, running = iter(operations), dict[str, CallRecord]()
+    calls, running = iter(operations), dict[Actor, CallRecord]()
     for line in lines:
         if line.mark and line.actor in running:
             yield line._replace(mark=str(running.pop(line.actor)))

@@ -21,7 +21,8 @@ from dscheck.testing.concurrency.checking.cancelling_calls import has_raised_can
 from dscheck.testing.concurrency.execution.sequential import SequentialRun
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.equivalence import are_equivalent
-from dscheck.testing.concurrency.objects.operations import CallRecord, Program, name_client
+from dscheck.testing.concurrency.objects.operations import CallRecord, Program
+from dscheck.testing.concurrency.scheduling.actors import client_actor
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 
 _MAX_REPLAYS: Final = 1_000
@@ -165,14 +166,14 @@ class _StepwiseRun(SequentialRun):
             self._hold_parked()
 
     def _hold_parked(self) -> None:
-        self.scheduler.parked_actors = {name_client(client) for client in self._parked}
+        self.scheduler.parked_actors = {client_actor(client) for client in self._parked}
         if self._loop and self._subject.are_tasks:
             self._loop.parked_tasks = [self._calling_tasks[client] for client in self._parked]
 
     def _is_woken(self, client: int) -> bool:
         if self._loop and self._subject.are_tasks:
             return bool(self._loop.list_wake_ups(self._calling_tasks[client]))
-        threads = (thread for thread in self.scheduler.threads if thread.actor == name_client(client))
+        threads = (thread for thread in self.scheduler.threads if thread.actor == client_actor(client))
         return any(_can_run(thread) for thread in threads if thread is not self.scheduler.main)
 
     def _is_stuck(self, client: int) -> bool:
@@ -201,7 +202,7 @@ class _StepwiseRun(SequentialRun):
         wake_time, is_timeout = min(timers, default=(inf, True))
         if is_timeout or wake_time == inf:
             return True
-        is_asleep = any(thread.is_asleep and thread.actor == name_client(client) for thread in threads)
+        is_asleep = any(thread.is_asleep and thread.actor == client_actor(client) for thread in threads)
         # Periodic background work always has a next sleep. So unless the client itself sleeps, it is parked
         # once `timer_limit` timers have expired without progress.
         return not is_asleep and scheduler.clock.idle_timers >= scheduler.clock.timer_limit

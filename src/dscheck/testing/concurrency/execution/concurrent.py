@@ -18,13 +18,10 @@ from dscheck.testing.concurrency.objects.operations import (
     EXIT,
     CallRecord,
     Program,
-    name_client,
 )
+from dscheck.testing.concurrency.scheduling.actors import Actor, client_actor, current_actor
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.schedules import Choices
-from dscheck.testing.concurrency.scheduling.threads import (
-    current_actor,
-)
 
 
 def run_concurrently(
@@ -62,7 +59,7 @@ class _ConcurrentRun(ProgramRun):
         self.scheduler.may_time_out_early = self._subject.may_time_out_early
         self.scheduler.on_timeout = self._note_timeout
         for number in range(len(self._program)):
-            token = current_actor.set(name_client(number))  # names its first step for the scheduler
+            token = current_actor.set(client_actor(number))  # identifies its first step for the scheduler
             self._start(partial(self._run_client, number))
             current_actor.reset(token)
         if self._loop and self._subject.are_tasks and self._subject.may_cancel:
@@ -83,9 +80,9 @@ class _ConcurrentRun(ProgramRun):
                 await self._make_call(client, number, index, (EXIT,))
         self._ended_clients += 1
 
-    def _note_timeout(self, actor: str, is_early: bool) -> None:
+    def _note_timeout(self, actor: Actor, is_early: bool) -> None:
         calls = self.operations
-        running = [call for call in calls if actor == name_client(call.client) and call.completed is None]
+        running = [call for call in calls if actor == client_actor(call.client) and call.completed is None]
         if is_early:
             calls.early_timeout, self.scheduler.may_time_out_early = next(self._events), False
             calls.timed_out_early = next(iter(running), None)

@@ -36,10 +36,10 @@ from dscheck.testing.concurrency.objects.operations import (
     Program,
     format_call,
     get_setup,
-    name_client,
     takes_result,
 )
 from dscheck.testing.concurrency.objects.variations import mask
+from dscheck.testing.concurrency.scheduling.actors import client_actor, current_actor
 from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs, Reading, Site, current_inputs
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.schedules import Choices
@@ -47,7 +47,6 @@ from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop, replace_
 from dscheck.testing.concurrency.scheduling.threads import (
     Abandoned,
     ThreadScheduler,
-    current_actor,
     run_traced,
 )
 from dscheck.testing.concurrency.scheduling.virtual_time import TIMER_LIMIT, VirtualClock
@@ -206,6 +205,8 @@ class ProgramRun:
             call.is_still_waiting = call.completed is None and self.scheduler.clock.is_exhausted
         subject.was_fast_forwarded |= self.scheduler.clock.was_fast_forwarded
         subject.background_work["thread"] += self.scheduler.background_count
+        if loop:
+            subject.assumptions |= loop.assumptions
         if loop and (self._is_discovering or self.scheduler.is_sequential):
             running_tasks = asyncio.all_tasks(loop).difference(self._tasks)
             # If no task is left, a callback or timer that was ready between two calls counts as one.
@@ -255,7 +256,7 @@ class ProgramRun:
             self.scheduler.main.wait(is_done)
 
     def _create_client(self, number: int) -> Client:
-        current_actor.set(name_client(number))
+        current_actor.set(client_actor(number))
         subject = self._subject
         return Client(
             self.instance,
@@ -327,7 +328,7 @@ class ProgramRun:
     def _mark(self, record: CallRecord, text: str) -> None:
         if self.scheduler.lines is not None:
             mark = f"{format_call(record.call)} {text}"
-            self.scheduler.lines.append(ExecutedLine(name_client(record.client), "", 0, mark=mark))
+            self.scheduler.lines.append(ExecutedLine(client_actor(record.client), "", 0, mark=mark))
 
     def _cancel(self, number: int) -> None:
         task = self._calling_tasks[number]
@@ -336,7 +337,7 @@ class ProgramRun:
             if frames:
                 file, line = frames[-1].f_code.co_filename, frames[-1].f_lineno
                 self.scheduler.lines.append(
-                    ExecutedLine(name_client(number), file, line, is_cancellation=True)
+                    ExecutedLine(client_actor(number), file, line, is_cancellation=True)
                 )
         self._cancellations[number] += task.cancel()
 

@@ -22,11 +22,10 @@ from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.operations import (
     CallRecord,
     Program,
-    name_client,
 )
+from dscheck.testing.concurrency.scheduling.actors import client_actor, current_actor
 from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.scheduling.threads import (
-    current_actor,
     never,
 )
 
@@ -79,7 +78,7 @@ class SequentialRun(ProgramRun):
 
     def _start_replay(self, order: Order) -> None:
         for number in sorted({call.client for call in order}):
-            token = current_actor.set(name_client(number))
+            token = current_actor.set(client_actor(number))
             start = partial(self._start, partial(self._replay_client, number, order))
             # `run_at_once` runs a new task's first step ahead of all others, so the task waits for its turn.
             self._loop.run_at_once(start) if self._loop else start()

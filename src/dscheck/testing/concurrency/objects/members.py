@@ -19,13 +19,11 @@ in `operations`.
 from __future__ import annotations
 
 import asyncio
-import dis
 import inspect
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property, partial, partialmethod, singledispatchmethod
-from itertools import pairwise
 from types import MethodType
 from typing import Any, Final, NamedTuple
 
@@ -34,6 +32,7 @@ from dscheck.common.lexicon.members import UNSAFE_DISCLAIMER
 from dscheck.specifications.meanings import list_names
 from dscheck.testing.concurrency.objects.introspection import get_attributes
 from dscheck.testing.concurrency.objects.operations import AWAIT, ENTER, IN_PLACE_OPERATORS, ITERATE, SETTER
+from dscheck.testing.concurrency.outlines import build_outline
 
 _OPERATORS: Final = (
     "__getitem__",
@@ -53,7 +52,6 @@ _CONSUMING_NAMES: Final = list_names(lambda meaning: meaning.takes_element) | {
     "recv",
 }
 """Methods that remove an item or wait, such as `pop`. An `__iter__` that uses one is not a single read."""
-_RETURNS: Final = ("RETURN_VALUE", "RETURN_CONST")
 _STANDARD_METHODS: Final = (
     ((threading.Condition, asyncio.Condition), ("acquire", "release", "locked")),
     ((asyncio.Future,), ("set_result", "cancel", "cancelled", "done", "result", "exception")),
@@ -142,9 +140,16 @@ def _iter_public_members(instance: Any, *, with_views: bool = True) -> Iterator[
     entries = [getattr(type(instance), name, None) for name in (ENTER, "__aenter__")]
     if any(map(inspect.isfunction, entries)):
         yield ENTER, _build_member(instance, ENTER)
-    # If no method returns anything, a race can show only in the attributes, so clients read those.
+    # If no method returns anything, a race can show only in the attributes, so clients read those. Where the
+    # code does not show that, the test adds them once it has seen that every call returned None.
     if usable and not any(map(_returns_value, usable.values())):
-        yield from ((name, Member(None)) for name, value in attributes.items() if not callable(value))
+        yield from find_attributes(instance).items()
+
+
+def find_attributes(instance: Any) -> dict[str, Member]:
+    """Return the public attributes that hold data."""
+    attributes = get_attributes(instance).items()
+    return {name: Member(None) for name, value in attributes if name[0] != "_" and not callable(value)}
 
 
 def _iter_implicit_members(instance: Any) -> Iterator[tuple[str, Member]]:
@@ -154,8 +159,8 @@ def _iter_implicit_members(instance: Any) -> Iterator[tuple[str, Member]]:
         function = definition.fset if is_setter else definition
         if not inspect.isfunction(function) or UNSAFE_DISCLAIMER.search(function.__doc__ or ""):
             continue
-        if not any(instruction.opname in _RETURNS for instruction in dis.get_instructions(function)):
-            continue  # it only raises
+        if build_outline(function.__code__).only_raises:
+            continue
         member = Member(MethodType(function, instance), is_implicit=True)
         if is_setter:
             yield name + SETTER, member
@@ -168,7 +173,7 @@ def _iter_implicit_members(instance: Any) -> Iterator[tuple[str, Member]]:
 
 def _only_reads(iterate: Any) -> bool:
     code = getattr(inspect.unwrap(iterate), "__code__", iterate.__code__)
-    return _CONSUMING_NAMES.isdisjoint(code.co_names) and not has_assertions(Member(iterate))
+    return _CONSUMING_NAMES.isdisjoint(code.co_names) and build_outline(code).raises is False
 
 
 def list_unused_members(instance: Any) -> list[str]:
@@ -242,7 +247,7 @@ def supports_with(cls: type) -> bool:
     enter = getattr(cls, "__enter__", None)
     if not inspect.isfunction(enter) or not hasattr(cls, "__aenter__"):
         return enter is not None
-    return any(instruction.opname in _RETURNS for instruction in dis.get_instructions(enter))
+    return not build_outline(enter.__code__).only_raises
 
 
 def _is_decorated_function(value: Any) -> bool:
@@ -262,23 +267,11 @@ def _is_method(definition: Any) -> bool:
 
 
 def _returns_value(definition: Any) -> bool:
-    """Return whether a member can return or yield anything but None, according to its bytecode."""
+    """Return whether a member may return or yield anything but None, as far as its code shows."""
     function = inspect.unwrap(definition) if callable(definition) else definition
-    if not inspect.isfunction(function):
-        return True
-    # `return None` is either one instruction, or a load of None followed by a return.
-    none_instructions = [("LOAD_CONST", None), ("RETURN_CONST", None)]
-    yields = inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
-    return yields or any(
-        (current.opname, current.argval) not in none_instructions
-        and (previous.opname, previous.argval) not in none_instructions
-        for previous, current in pairwise(dis.get_instructions(function))
-        if current.opname in _RETURNS
-    )
+    return not inspect.isfunction(function) or build_outline(function.__code__).returns_value
 
 
 def has_assertions(member: Member) -> bool:
     code = getattr(member.function and inspect.unwrap(member.function), "__code__", None)
-    return code is not None and any(
-        instruction.opname == "RAISE_VARARGS" for instruction in dis.get_instructions(code)
-    )
+    return code is not None and build_outline(code).raises is True

@@ -1,5 +1,6 @@
 """Deterministic schedulers for threads and asyncio tasks, and the replacements for locks and clocks.
 
+* `actors`: the identities of clients and threads.
 * `schedules`: the choices of a run, and their preemption-bounded search.
 * `scheduling_points`: the instructions before which threads may switch.
 * `virtual_time`: the clock of a run.

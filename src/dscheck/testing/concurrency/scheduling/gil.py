@@ -1,6 +1,6 @@
 """Recognises the thread switches that CPython does not make while it has the GIL.
 
-The scheduler may preempt a thread before any access to shared state. CPython 3.11 to 3.14 hands over the GIL
+The scheduler may preempt a thread before any access to shared state. CPython 3.11 to 3.15 hands over the GIL
 only where it checks its "eval breaker": on entering a function, at a backward jump, and after a call into C
 (`CHECK_EVAL_BREAKER` or `_CHECK_PERIODIC` in its source). C code may also release the GIL itself.
 
@@ -8,32 +8,22 @@ only where it checks its "eval breaker": on entering a function, at a backward j
     self.count += self.step()   a switch is possible in `step`
 
 A preemption stands for a switch anywhere from the thread's previous scheduling point to the end of its next
-instruction. It is *impossible* only if all these instructions are in `_UNBROKEN`, none has entered Python
-code (such as a property, `__hash__` or `__del__`), and the frame reaches no object of an extension module,
-whose operators might release the GIL. What is not known to be impossible counts as possible.
+instruction. It is *impossible* only if all these instructions are known to keep the GIL, none has entered
+Python code (such as a property, `__hash__` or `__del__`), and the frame reaches no object of an extension
+module, whose operators might release the GIL. What is not known to be impossible counts as possible.
 """
 
 from __future__ import annotations
 
-import dis
 import sys
 from collections import deque
-from functools import lru_cache
-from types import CodeType, FrameType, ModuleType, WrapperDescriptorType
+from types import FrameType, ModuleType, WrapperDescriptorType
 from typing import Final
 
 from dscheck.testing.concurrency.objects.introspection import get_attributes
+from dscheck.testing.concurrency.outlines import Outline
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 
-_UNBROKEN: Final = (
-    *("LOAD_FAST", "STORE_FAST", "LOAD_CONST", "LOAD_SMALL_INT", "LOAD_DEREF", "STORE_DEREF"),
-    *("LOAD_ATTR", "LOAD_METHOD", "STORE_ATTR", "DELETE_ATTR", "LOAD_GLOBAL", "STORE_GLOBAL"),
-    *("BINARY_OP", "BINARY_SUBSCR", "STORE_SUBSCR", "DELETE_SUBSCR", "CONTAINS_OP", "COMPARE_OP", "IS_OP"),
-    *("UNARY_", "TO_BOOL", "COPY", "SWAP", "POP_TOP", "PUSH_NULL", "NOP", "NOT_TAKEN"),
-    *("JUMP_FORWARD", "JUMP_IF_", "POP_JUMP_FORWARD_", "POP_JUMP_IF_"),
-)
-"""The prefixes of the instructions that do not check the eval breaker. Those that build a container are left
-out, because in 3.11 that may start the garbage collector."""
 _PLAIN_MODULES: Final = frozenset(
     {"builtins", "collections", "itertools", "functools", "datetime", "types", "weakref", "re", "_thread"}
 )
@@ -41,9 +31,8 @@ _PLAIN_MODULES: Final = frozenset(
 _MAX_OBJECTS: Final = 5_000
 
 
-def has_known_switch_points() -> bool:
-    has_gil = getattr(sys, "_is_gil_enabled", lambda: True)()
-    return sys.implementation.name == "cpython" and sys.version_info < (3, 15) and has_gil
+def has_gil() -> bool:
+    return getattr(sys, "_is_gil_enabled", lambda: True)()
 
 
 class SwitchLog:
@@ -66,20 +55,17 @@ class SwitchLog:
     def note_exit(self) -> None:
         self.was_preempted, self._may_switch, self._marked = False, True, None
 
-    def note_instruction(self, frame: FrameType, lines: list[ExecutedLine], *, is_point: bool) -> None:
+    def note_instruction(
+        self, frame: FrameType, outline: Outline, lines: list[ExecutedLine], *, is_point: bool
+    ) -> None:
         """Note the frame's next instruction, after any preemption before it."""
-        is_unbroken, self._marked = frame.f_lasti in _find_unbroken(frame.f_code), None
+        is_unbroken, self._marked = frame.f_lasti in outline.keeping_gil, None
         is_suspect = self.was_preempted and is_unbroken and not self._may_switch
-        if is_suspect and has_known_switch_points() and not _may_reach_extension(frame):
+        if is_suspect and has_gil() and not _may_reach_extension(frame):
             self._marked = len(lines) - 1
             lines[-1] = lines[-1]._replace(follows_impossible_switch=True)
         self.was_preempted = False
         self._may_switch = not is_unbroken or (self._may_switch and not is_point)
-
-
-@lru_cache(maxsize=256)
-def _find_unbroken(code: CodeType) -> frozenset[int]:
-    return frozenset(item.offset for item in dis.get_instructions(code) if item.opname.startswith(_UNBROKEN))
 
 
 def _may_reach_extension(frame: FrameType) -> bool:

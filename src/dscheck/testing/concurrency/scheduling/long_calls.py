@@ -21,11 +21,8 @@ nothing is due until the slice ends, so the rest of the slice, except its last l
 
 from __future__ import annotations
 
-import dis
-import inspect
-from collections.abc import Callable, Hashable
-from functools import lru_cache
-from types import CodeType, FrameType
+from collections.abc import Callable, Container, Hashable
+from types import FrameType
 from typing import Final
 
 LONG_CALL_STEPS: Final = 1_000
@@ -33,8 +30,6 @@ _PREEMPTIBLE_PASSES: Final = 2
 SLICE_LINES: Final = 997
 """Other threads get priority after this many lines. As a prime, it ends slices at varying lines of a loop."""
 _MAX_SAMPLES: Final = 6
-_GENERATOR_FLAGS: Final = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
-"""A generator may repeat its state while its consumer makes progress, so it never counts as spinning."""
 
 DescribeState = Callable[[list[object]], Hashable | None]
 """Gets the local variables. Its result is equal whenever they and the shared state are equal.
@@ -79,7 +74,7 @@ class LongCall:
         self._further_lines = remaining - self.free_lines
         return passes <= _PREEMPTIBLE_PASSES
 
-    def is_spinning(self, frame: FrameType) -> bool:
+    def is_spinning(self, frame: FrameType, loop_heads: Container[int]) -> bool:
         """Return whether the frame is at the head of a loop, in a state in which it has been there before."""
         offset = frame.f_lasti
         # If the frame is at a line before a loop's head, it has left that loop, so the loop's states are
@@ -88,7 +83,7 @@ class LongCall:
         for loop_frame, head in list(self._states):
             if loop_frame is frame and head > offset:
                 del self._states[loop_frame, head]
-        if offset not in _find_loop_heads(frame.f_code):
+        if offset not in loop_heads:
             return False
         state = self._describe_state(list(frame.f_locals.values()))
         states = self._states.setdefault((frame, offset), set())
@@ -100,24 +95,3 @@ class LongCall:
         self.samples = 0 if state is None else self.samples - 1
         states.add(state)
         return False
-
-
-@lru_cache(maxsize=256)
-def _find_loop_heads(code: CodeType) -> frozenset[int]:
-    """Return the offsets at which the rounds of a function's `while` loops begin.
-
-    These are the targets of backward jumps, except those of `for`, `async for` and `await`, whose progress is
-    in an iterator that no variable shows.
-    """
-    if code.co_flags & _GENERATOR_FLAGS:
-        return frozenset()
-    instructions = [
-        instruction for instruction in dis.get_instructions(code) if instruction.opname != "EXTENDED_ARG"
-    ]
-    targets = {instruction.argval for instruction in instructions if "JUMP_BACKWARD" in instruction.opname}
-    return frozenset(
-        target
-        for target in targets
-        if next(instruction.opname for instruction in instructions if instruction.offset >= target)
-        not in ("FOR_ITER", "GET_ANEXT", "SEND")
-    )

@@ -19,8 +19,9 @@ from multiprocessing.synchronize import SemLock
 from threading import Thread, get_ident
 from typing import Any, Final
 
+from dscheck.testing.concurrency.scheduling.actors import current_actor
 from dscheck.testing.concurrency.scheduling.patched_locks import bind_semaphore
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, current_actor, run_traced
+from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, run_traced
 
 _SCHEDULED: Final = "_dscheck_thread"
 """The attribute of a `Thread` that holds the scheduled thread which runs in its place."""
@@ -41,8 +42,7 @@ def _start(thread: Any) -> None:
         return
     if thread._started.is_set():
         raise RuntimeError("threads can only be started once")
-    name = f"thread {caller.scheduler.background_count + 1}"
-    scheduled = caller.scheduler.spawn(partial(_run, thread, name), is_background=True)
+    scheduled = caller.scheduler.spawn(partial(_run, thread), is_background=True)
     vars(thread).update({_SCHEDULED: scheduled, "_ident": scheduled.ident})
     thread._started._flag = True
     _STARTING[thread] = thread
@@ -62,13 +62,13 @@ def start_function(function: Callable[..., Any], args: tuple[Any, ...], keywords
     return thread.ident
 
 
-def _run(thread: Thread, name: str) -> None:
+def _run(thread: Thread) -> None:
     scheduled: ScheduledThread = vars(thread)[_SCHEDULED]
     active: dict[int, Thread] = threading._active  # type: ignore[attr-defined]
     # `current_thread` looks in this table, and must return `thread` instead of the scheduler's `worker`.
     worker, active[scheduled.ident] = active[scheduled.ident], thread
     del _STARTING[thread]
-    current_actor.set(name)
+    current_actor.set(scheduled.actor)
     try:
         run_traced(scheduled.trace_call, thread.run)
     except SystemExit:

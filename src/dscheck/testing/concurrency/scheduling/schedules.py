@@ -25,6 +25,7 @@ from types import FrameType
 from typing import Final, TypeVar
 
 from dscheck.testing.concurrency.objects.operations import CallRecord
+from dscheck.testing.concurrency.scheduling.actors import EVENT, SLEEPER, Actor
 from dscheck.testing.concurrency.scheduling.scheduling_points import SchedulingPoints
 
 Schedule = tuple[tuple[int, int], ...]
@@ -41,10 +42,6 @@ another, and the run would never end.
 """
 _PRIORITY_CHANGES: Final = (2, 3, 4)
 """The possible numbers of choices in a run at which PCT lowers a priority."""
-SLEEPER: Final = "(sleeper)"
-"""In the `actors` of `Choices.pick`, an option that ends a sleep."""
-EVENT: Final = "(event)"
-"""In the `actors` of `Choices.pick`, an option that is a timeout or a cancellation."""
 
 
 class Choices:
@@ -67,10 +64,10 @@ class Choices:
     def finish(self) -> None:
         """Note that all clients have ended."""
 
-    def pick(self, options: int, actors: Sequence[str] = ()) -> int:
+    def pick(self, options: int, actors: Sequence[Actor] = ()) -> int:
         """Return the index of the option to take.
 
-        `options` is their number. `actors[i]` names the client or thread that option i runs, or is SLEEPER
+        `options` is their number. `actors[i]` is the client or thread that option i runs, or is SLEEPER
         or EVENT. The last options may have no entry in `actors`. Only subclasses use it.
         """
         del actors
@@ -91,14 +88,14 @@ class Choices:
 class GuidedChoices(Choices, ABC):
     """Makes choices by a policy, the method `choose`. It records them in `schedule`, to repeat the run."""
 
-    def pick(self, options: int, actors: Sequence[str] = ()) -> int:
+    def pick(self, options: int, actors: Sequence[Actor] = ()) -> int:
         if option := self.choose(options, actors):
             self.schedule += ((len(self.option_counts), option),)
         self.option_counts.append(options)
         return option
 
     @abstractmethod
-    def choose(self, options: int, actors: Sequence[str]) -> int:
+    def choose(self, options: int, actors: Sequence[Actor]) -> int:
         """Return the option that the policy takes."""
 
     def limit(self, option: int) -> int:
@@ -115,10 +112,10 @@ class PriorityChoices(GuidedChoices):
 
     def __init__(self, random: Random, length: int) -> None:
         super().__init__()
-        self._priorities: dict[str, float] = defaultdict(random.random)
+        self._priorities: dict[Actor, float] = defaultdict(random.random)
         self._changes = random.sample(range(length), min(random.choice(_PRIORITY_CHANGES), length))
 
-    def choose(self, options: int, actors: Sequence[str]) -> int:
+    def choose(self, options: int, actors: Sequence[Actor]) -> int:
         # Only clients and threads have priorities. Sleeps and timeouts are left to the default option.
         ready = [actor for actor in actors[:options] if actor not in (SLEEPER, EVENT)]
         if not ready:

@@ -1,74 +1,33 @@
-"""Scheduling points: the bytecode instructions of the code under test before which threads may switch.
+"""Scheduling points: the instructions of the code under test before which threads may switch.
 
 A switch matters only before an instruction that may access shared state. For `self.count += self.step`:
 
-    LOAD_FAST self      no: it accesses only its own frame
-    LOAD_ATTR count     yes, once some client has been seen to write an attribute `count`
-    LOAD_ATTR step      no, as long as no client writes `step`
-    BINARY_OP +=        yes: it may run any code, or change a shared list
-    STORE_ATTR count    yes
+    load `self`      no: it accesses only its own frame
+    read `count`     yes, once some client has been seen to write an attribute `count`
+    read `step`      no, as long as no client writes `step`
+    `+=`             yes: it may run any code, or change a shared list
+    write `count`    yes
+
+An unknown instruction is always a scheduling point. It may write any name, so every read then is one too.
 """
 
 from __future__ import annotations
 
-import dis
 import sys
 from collections.abc import Callable
 from types import CodeType, FrameType
 from typing import Any, Final
 
 from dscheck.common.user_frames import library_folders
+from dscheck.testing.concurrency.bytecode import Kind
 from dscheck.testing.concurrency.objects.introspection import TEST_TOOLS
 from dscheck.testing.concurrency.objects.module_state import ModuleState
+from dscheck.testing.concurrency.outlines import build_outline
 from dscheck.testing.concurrency.scheduling.stack_frames import get_package
 
 _LIBRARY_PREFIXES: Final = (*library_folders(), "<frozen")
 
-_LOCAL_OPCODES: Final = frozenset(
-    {
-        "CACHE",
-        "COPY",
-        "COPY_FREE_VARS",
-        "EXTENDED_ARG",
-        "KW_NAMES",
-        "MAKE_CELL",
-        "MAKE_FUNCTION",
-        "NOP",
-        "NOT_TAKEN",
-        "POP_TOP",
-        "PRECALL",
-        "PUSH_NULL",
-        "RESUME",
-        "RETURN_GENERATOR",
-        "SWAP",
-        "BUILD_LIST",
-        "BUILD_MAP",
-        "BUILD_STRING",
-        "BUILD_TUPLE",
-        "IS_OP",
-        "UNARY_NOT",
-        "TO_BOOL",
-        "DELETE_FAST",
-        "LOAD_CLOSURE",
-        "LOAD_CONST",
-        "LOAD_SMALL_INT",
-        "RETURN_CONST",
-        "RETURN_VALUE",
-        "CHECK_EXC_MATCH",
-        "POP_EXCEPT",
-        "PUSH_EXC_INFO",
-        "RERAISE",
-        "RAISE_VARARGS",
-        "LOAD_SPECIAL",
-    }
-)
-"""Instructions that access only their own frame."""
-_LOCAL_OPCODE_PREFIXES: Final = ("LOAD_FAST", "STORE_FAST", "JUMP_", "POP_JUMP_")
-_READS: Final = {"LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL", "LOAD_NAME", "LOAD_DEREF", "LOAD_SUPER_ATTR"}
-_GLOBAL_READS: Final = {"LOAD_GLOBAL", "LOAD_NAME"}
-OPAQUE_BUILTINS: Final = frozenset({"open", "eval", "exec", "globals", "__import__"})
-"""These reach state that no variable of their caller holds."""
-_WRITES: Final = {"STORE_ATTR", "STORE_GLOBAL", "STORE_NAME", "STORE_DEREF", "DELETE_ATTR", "DELETE_GLOBAL"}
+_LOCAL_KINDS: Final = (Kind.LOCAL, Kind.COPY, Kind.RAISE, Kind.RETURN, Kind.RETURN_NONE)
 _REFLECTIVE_NAMES: Final = {"setattr", "delattr", "vars", "globals", "__dict__", "__setattr__"}
 """Code that uses these can write attributes and globals without a visible store instruction."""
 _SUBCLASS_CHECKS: Final = {"__subclasshook__", "_check_methods"}
@@ -90,40 +49,27 @@ class SchedulingPoints:
     def __init__(self, code: CodeType) -> None:
         self.code = code
         self.location = f"{code.co_filename}:{code.co_firstlineno}"
+        self.outline = build_outline(code)
         self.unconditional: set[int] = set()
         """Instructions that call something, or that may read or change a shared object."""
         self.reads: dict[int, str] = {}
         """Instructions that only read an attribute or a non-local variable, with its name."""
-        self.writes: dict[int, str] = {}
-        """Instructions that assign or delete an attribute or a non-local variable, with its name."""
-        self.names: dict[int, str] = {}
-        """All instructions that read or write an attribute or a non-local variable, with its name."""
-        self.truth_tests: set[int] = set()
-        """Instructions that test a truth value. For a shared container, that reads whether it is empty."""
-        self.hides_state = False
+        # In a function that uses reflection, the written names are not known, so reads are unconditional.
+        is_reflective = not _REFLECTIVE_NAMES.isdisjoint(code.co_names)
         follows_read = False
-        for instruction in dis.get_instructions(code):
-            name, offset = instruction.opname, instruction.offset
-            if name in ("TO_BOOL", "UNARY_NOT") or "_IF_TRUE" in name or "_IF_FALSE" in name:
-                self.truth_tests.add(offset)
+        for instruction in self.outline.instructions:
+            kind, offset = instruction.kind, instruction.offset
+            if kind is Kind.TRUTH_TEST:
                 # `if self.items:` also reads the content of the container. Another client can change that
                 # without assigning `items`, so the test is a scheduling point even if the read is none.
                 if follows_read:
                     self.unconditional.add(offset)
-            follows_read = name in _READS
-            # In a function that uses reflection, the written names are not known. Its reads therefore go to
-            # the second branch, and are unconditional.
-            if name in _READS and not _REFLECTIVE_NAMES.intersection(code.co_names):
-                self.reads[offset] = str(instruction.argval)
-            elif name not in _LOCAL_OPCODES and not name.startswith(_LOCAL_OPCODE_PREFIXES):
+            elif kind is Kind.READ and not is_reflective:
+                self.reads[offset] = instruction.name
+            elif kind not in _LOCAL_KINDS:
                 self.unconditional.add(offset)
-            self.hides_state |= name == "IMPORT_NAME" or (
-                name in _GLOBAL_READS and instruction.argval in OPAQUE_BUILTINS
-            )
-            if name in _READS or name in _WRITES:
-                self.names[offset] = str(instruction.argval)
-            if name in _WRITES:
-                self.writes[offset] = str(instruction.argval)
+            if kind is not Kind.COPY:  # `self.items or default` tests a copy
+                follows_read = kind is Kind.READ
         # A function that only reads might have no scheduling point, and its calls could then never overlap
         # another call. So its first read is always one.
         if self.reads and not self.unconditional:
@@ -159,6 +105,9 @@ class TraceScope:
         self.namespaces: dict[int, dict[str, Any]] = {}
         """The globals of the traced functions, by id."""
         self.hides_state = False
+        self.has_unknown_bytecode = False
+        self.has_unknown_accesses = False
+        """Whether a traced function has neither known bytecode nor a source."""
         self._prepare = prepare
         self._included: set[str] = set()
         self._cache: dict[int, tuple[SchedulingPoints | None, CodeType]] = {}
@@ -184,13 +133,27 @@ class TraceScope:
         points = SchedulingPoints(code) if is_traced else None
         self._cache[id(code)] = points, code
         if points:
-            if get_package(frame) not in sys.stdlib_module_names:
-                self.module_state.watch(frame, set(points.writes.values()))
-            self.used_names |= dict.fromkeys((code.co_name, *code.co_names))
-            self.function_names.add(code.co_name)
-            self.namespaces[id(frame.f_globals)] = frame.f_globals
-            self.hides_state |= points.hides_state
+            self._add_function(frame, points)
         return points
+
+    def _add_function(self, frame: FrameType, points: SchedulingPoints) -> None:
+        code, outline = points.code, points.outline
+        if get_package(frame) not in sys.stdlib_module_names:
+            written = outline.writes.values() if outline.has_known_bytecode else code.co_names
+            self.module_state.watch(frame, set(written))
+        self.used_names |= dict.fromkeys((code.co_name, *code.co_names))
+        self.function_names.add(code.co_name)
+        self.namespaces[id(frame.f_globals)] = frame.f_globals
+        self.hides_state |= outline.hides_state
+        self.has_unknown_accesses |= not outline.has_accesses
+        if self.has_unknown_bytecode:
+            points.unconditional.update(points.reads)
+        elif not outline.has_known_bytecode:
+            self.has_unknown_bytecode = True
+            self.written_names.add(points.location)  # this restarts the search
+            for earlier, _ in self._cache.values():
+                if earlier:
+                    earlier.unconditional.update(earlier.reads)
 
     def discover(self, frame: FrameType, *_: object) -> None:
         """A function for `sys.settrace` that prepares the package of each new frame, and traces nothing."""

@@ -34,13 +34,12 @@ from math import inf
 from threading import get_ident
 from typing import Any, Final
 
-from dscheck.testing.concurrency.scheduling.schedules import SLEEPER
+from dscheck.testing.concurrency.scheduling.actors import FACTORY, SLEEPER, Actor, Role, current_actor
 from dscheck.testing.concurrency.scheduling.threads import (
     Abandoned,
     Action,
     ScheduledThread,
     ThreadScheduler,
-    current_actor,
     never,
     run_traced,
 )
@@ -50,7 +49,10 @@ _STEPS_PER_TIMER: Final = 10
 """Tasks that spin are limited like timers, with this many callbacks counting as one timer."""
 _MAX_CLEANUP_STEPS: Final = 200
 _TIMEOUT_WORDS: Final = ("timeout", "cancel", "release_waiter")
-"""A timer counts as a timeout if the name of its callback contains one of these."""
+"""A timer counts as a timeout if the name of its callback contains one of these.
+
+Nothing else shows that before the callback has run. Outside of asyncio it is a guess, which is reported.
+"""
 
 
 class ScheduledLoop(asyncio.BaseEventLoop):
@@ -71,6 +73,8 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         self.tasks: list[asyncio.Task[Any]] = []
         self.parked_tasks: list[asyncio.Task[Any]] = []
         """The tasks of the parked clients, which must not run even if they are woken. The caller sets it."""
+        self.assumptions: set[str] = set()
+        """For the account, the guesses about which timers are timeouts."""
         self._timers: list[asyncio.TimerHandle] = []
         """Sorted by time, then by creation."""
         self._yielded: set[int] = set()
@@ -99,6 +103,8 @@ class ScheduledLoop(asyncio.BaseEventLoop):
 
     def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:  # type: ignore[override]
         timer = asyncio.TimerHandle(when, callback, args, self, context)
+        if not _is_from_asyncio(callback):
+            self.assumptions.add(_describe_guess(timer))
         insort(self._timers, timer, key=asyncio.TimerHandle.when)
         return timer
 
@@ -354,15 +360,31 @@ def _get_task(handle: Any) -> object:
     return getattr(handle._callback, "__self__", None)
 
 
-def _get_actor(handle: Any) -> str:
-    """Return the client or thread that scheduled a callback, or "" if the object's constructor did."""
-    return str(handle._context.get(current_actor, ""))
+def _get_actor(handle: Any) -> Actor:
+    """Return the actor that scheduled a callback."""
+    actor: Actor = handle._context.get(current_actor, FACTORY)
+    return actor
 
 
 def _is_client_timeout(timer: Any) -> bool:
     name = getattr(timer._callback, "__name__", "").lower()
     is_timeout = not _is_asyncio_sleep(timer) and any(word in name for word in _TIMEOUT_WORDS)
-    return is_timeout and _get_actor(timer).startswith("client")
+    return is_timeout and _get_actor(timer).role is Role.CLIENT
+
+
+def _is_from_asyncio(callback: Any) -> bool:
+    """Return whether a callback is one with which asyncio implements its own sleeps and timeouts."""
+    is_private = getattr(callback, "__name__", "").startswith("_")
+    return is_private and str(getattr(callback, "__module__", "")).startswith("asyncio.")
+
+
+def _describe_guess(timer: Any) -> str:
+    name = getattr(timer._callback, "__qualname__", type(timer._callback).__name__)
+    if _is_client_timeout(timer):
+        return f"the timer that calls {name} is a timeout (it is named like one)"
+    if _is_sleep(timer):
+        return f"the timer that calls {name} may expire at any moment (it is not named like a timeout)"
+    return f"the timer that calls {name} expires only when no task can run (a guess from its name)"
 
 
 def _get_wake_time(timer: asyncio.TimerHandle) -> float:
@@ -377,9 +399,9 @@ def _is_asyncio_sleep(timer: Any) -> bool:
 def _is_sleep(timer: Any) -> bool:
     """Return whether a timer is a sleep or periodic work of the object, and so cannot be a timeout.
 
-    A timer counts as periodic work if no actor set it, and its callback has a name without `_TIMEOUT_WORDS`.
+    A timer counts as periodic work if the factory set it, and its callback is named without `_TIMEOUT_WORDS`.
     """
     if _is_asyncio_sleep(timer):
         return True
     name = getattr(timer._callback, "__qualname__", "timeout").lower()
-    return not timer._context.get(current_actor) and not any(word in name for word in _TIMEOUT_WORDS)
+    return _get_actor(timer) == FACTORY and not any(word in name for word in _TIMEOUT_WORDS)

@@ -22,7 +22,7 @@ from _thread import allocate_lock
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from contextvars import Context, ContextVar
+from contextvars import Context
 from functools import partial
 from math import inf
 from threading import get_ident
@@ -32,6 +32,7 @@ from typing import Any, Final, NoReturn
 
 from dscheck.common.errors import ControlFlow
 from dscheck.testing.concurrency.budget import RunTooLong, convert_steps
+from dscheck.testing.concurrency.scheduling.actors import EVENT, SLEEPER, Actor, Role, current_actor
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.gil import SwitchLog
 from dscheck.testing.concurrency.scheduling.long_calls import (
@@ -40,7 +41,7 @@ from dscheck.testing.concurrency.scheduling.long_calls import (
     DescribeState,
     LongCall,
 )
-from dscheck.testing.concurrency.scheduling.schedules import EVENT, SLEEPER, Choices
+from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.scheduling.scheduling_points import ATOMIC_FUNCTIONS, TraceScope
 from dscheck.testing.concurrency.scheduling.stack_frames import find_location
 from dscheck.testing.concurrency.scheduling.thread_pool import PooledThread
@@ -60,9 +61,6 @@ _QUEUE_READS: Final = (queue.Queue.get.__code__, queue._PySimpleQueue.get.__code
 """The functions in which a worker takes its next job. A sequential run may switch threads there too."""
 
 Action = Callable[[], object]
-
-current_actor: Final[ContextVar[str]] = ContextVar("current_actor", default="")
-"""The name of the running client or thread in reports. A task inherits its creator's."""
 
 
 class Abandoned(ControlFlow):
@@ -107,9 +105,9 @@ class ThreadScheduler:
         """Whether calls draw from the shared generator of `random`, because one of them has seeded it."""
         self.may_time_out_early = False
         """Whether the schedule may let a client's timeout expire while others can run."""
-        self.on_timeout: Callable[[str, bool], None] = lambda actor, is_early: None
-        """Called with a client's name when its timeout expires, and with whether others could run."""
-        self.parked_actors: set[str] = set()
+        self.on_timeout: Callable[[Actor, bool], None] = lambda actor, is_early: None
+        """Called with a client when its timeout expires, and with whether others could run."""
+        self.parked_actors: set[Actor] = set()
         """The parked clients, which must neither run nor time out."""
         self.current = self.main
         self._is_paused = False
@@ -239,7 +237,7 @@ class ThreadScheduler:
             self.is_over, runnable = True, [self.main]
         picked = 0
         if len(runnable) > 1:
-            picked = self.choices.pick(len(runnable), list(map(_name_option, runnable)))
+            picked = self.choices.pick(len(runnable), list(map(_identify_option, runnable)))
         self._switch(thread, runnable[picked])
 
     def _switch(self, thread: ScheduledThread, chosen: ScheduledThread) -> None:
@@ -306,7 +304,7 @@ class ThreadScheduler:
         return runnable if self.is_sequential else runnable + sleepers
 
 
-def _name_option(thread: ScheduledThread) -> str:
+def _identify_option(thread: ScheduledThread) -> Actor:
     if thread.is_ready is None or thread.is_ready():
         return thread.actor
     return SLEEPER if thread.is_asleep else EVENT
@@ -326,7 +324,7 @@ class ScheduledThread:
     ) -> None:
         self.scheduler = scheduler
         self.is_background = is_background
-        self.actor = f"thread {scheduler.background_count + 1}" if is_background else current_actor.get()
+        self.actor = Actor(Role.THREAD, scheduler.background_count) if is_background else current_actor.get()
         self.is_ready: Callable[[], bool] | None = None
         """The condition that it is blocked on, if any."""
         self.wake_time = inf
@@ -433,7 +431,8 @@ class ScheduledThread:
                 return self._trace_atomic_call
             return None
         # `trace_step` runs for every instruction, so what it needs is put in local variables.
-        steps, reads, writes = points.unconditional, points.reads, points.writes
+        outline = points.outline
+        steps, reads, writes = points.unconditional, points.reads, outline.writes
         written, lines = scheduler.scope.written_names, scheduler.lines
         on_instruction = scheduler.choices.on_instruction
         repeated = self._repeated_lines[id(code)]
@@ -457,9 +456,9 @@ class ScheduledThread:
                 if on_instruction:
                     on_instruction(frame, points)
                 if lines:
-                    lines[-1] = lines[-1].add_access(frame, points)
+                    lines[-1] = lines[-1].add_access(frame, outline)
                     if self.long_call is None:
-                        self.switches.note_instruction(frame, lines, is_point=is_point)
+                        self.switches.note_instruction(frame, outline, lines, is_point=is_point)
             elif event == "line":  # these events are on only in a long call, or to log lines
                 call = self.long_call
                 # The fast path is for a line that has lost its scheduling points.
@@ -470,7 +469,7 @@ class ScheduledThread:
                     and not frame.f_trace_opcodes
                 ):
                     call.free_lines -= 1
-                elif call and not self._pass_line(call, frame):
+                elif call and not self._pass_line(call, frame, outline.loop_heads):
                     repeated[frame.f_lasti], frame.f_trace_opcodes = call, False
                 else:
                     frame.f_trace_opcodes = True
@@ -492,11 +491,11 @@ class ScheduledThread:
         for outer, _ in walk_stack(frame):
             outer.f_trace_lines = True
 
-    def _pass_line(self, call: LongCall, frame: FrameType) -> bool:
+    def _pass_line(self, call: LongCall, frame: FrameType, loop_heads: set[int]) -> bool:
         has_points = call.count_line(frame)
         if call.is_slice_over:
             self.scheduler.end_slice(self)
-        if call.samples and self.is_preemptible and call.is_spinning(frame):
+        if call.samples and self.is_preemptible and call.is_spinning(frame, loop_heads):
             try:
                 self.wait(never, _SPIN_SECONDS, is_sleep=True)
             finally:
@@ -517,7 +516,7 @@ class ScheduledThread:
             self._resumed_line = self._log_line(frame, lines)
 
     def _log_line(self, frame: FrameType, lines: list[ExecutedLine]) -> ExecutedLine:
-        line = ExecutedLine(current_actor.get() or "own task", frame.f_code.co_filename, frame.f_lineno or 0)
+        line = ExecutedLine(current_actor.get(), frame.f_code.co_filename, frame.f_lineno or 0)
         self.current_line = line
         lines.append(line)
         return line

@@ -7,7 +7,7 @@ The call is cut into *segments*, which end at each point:
         self.items.append(key)   segment 2 changes `items`
 
 A point then has the accesses of all segments before it, and those of all segments after it. Accesses are
-known by the names in the bytecode, and by comparing the fingerprints before and after the call.
+known by the names in the code, and by comparing the fingerprints before and after the call.
 """
 
 from __future__ import annotations
@@ -20,11 +20,18 @@ from itertools import accumulate
 from types import FrameType
 from typing import Final, NamedTuple
 
+from dscheck.testing.concurrency.scheduling.actors import Actor
 from dscheck.testing.concurrency.scheduling.scheduling_points import SchedulingPoints
 from dscheck.testing.concurrency.search.fingerprints import UNNAMED, Fingerprint, Lock
 from dscheck.testing.concurrency.search.footprints import Accesses, Footprint, Point
 from dscheck.testing.concurrency.search.operands import Operands, find_operands
-from dscheck.testing.concurrency.search.pairs import SECOND_CLIENT, Observe, PairChoices, Preemption
+from dscheck.testing.concurrency.search.pairs import (
+    FIRST_CLIENT,
+    SECOND_CLIENT,
+    Observe,
+    PairChoices,
+    Preemption,
+)
 
 _REFLECTIVE_NAMES: Final = frozenset(
     """
@@ -74,12 +81,12 @@ class ProbeChoices(PairChoices):
         self._seen_points: list[_SeenPoint] = []
         self._is_alone = True
 
-    def choose(self, options: int, actors: Sequence[str]) -> int:
+    def choose(self, options: int, actors: Sequence[Actor]) -> int:
         option = super().choose(options, actors)
         if self.has_begun:
             # Any further option, such as a background thread or a timeout, is a preemption that `points`
             # lacks. So are those beyond the limit.
-            self._is_alone &= options == 2 and sorted(actors) == ["client 1", SECOND_CLIENT]
+            self._is_alone &= options == 2 and set(actors) == {FIRST_CLIENT, SECOND_CLIENT}
             self._is_alone &= len(self._seen_points) < _MAX_POINTS
             if SECOND_CLIENT in actors and len(self._seen_points) < _MAX_POINTS:
                 start = self._note_locks()

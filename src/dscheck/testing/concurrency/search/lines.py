@@ -19,10 +19,10 @@ from dscheck.common.formatting import plural
 from dscheck.testing.concurrency.execution.concurrent import run_concurrently
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.introspection import is_under_test
-from dscheck.testing.concurrency.objects.operations import CallRecord, Program, name_client
+from dscheck.testing.concurrency.objects.operations import CallRecord, Program
+from dscheck.testing.concurrency.scheduling.actors import Actor, client_actor, current_actor
 from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.scheduling.scheduling_points import SchedulingPoints
-from dscheck.testing.concurrency.scheduling.threads import current_actor
 
 _MAX_FUNCTIONS_SHOWN: Final = 5
 _MAX_RANGES_SHOWN: Final = 4
@@ -39,8 +39,8 @@ class LineCoverage:
 
     def run(self, program: Program, choices: Choices) -> list[CallRecord]:
         """Run a program, and fill in `CallRecord.instructions`."""
-        executed: defaultdict[tuple[str, int], set[_Instruction]] = defaultdict(set)
-        """By the name of the actor, and the number of calls that all clients together had begun by then."""
+        executed: defaultdict[tuple[Actor, int], set[_Instruction]] = defaultdict(set)
+        """By the actor, and the number of calls that all clients together had begun by then."""
         earlier_hook, count = choices.on_instruction, 0
 
         def note(frame: FrameType, points: SchedulingPoints) -> None:
@@ -58,7 +58,9 @@ class LineCoverage:
             self._executed |= instructions
             # `calls` is in order of invocation, so the instructions belong to the actor's last call among the
             # first `begun`. Background work has no call, and counts as overlapping.
-            call = next((call for call in reversed(calls[:begun]) if actor == name_client(call.client)), None)
+            call = next(
+                (call for call in reversed(calls[:begun]) if actor == client_actor(call.client)), None
+            )
             if call:
                 call.instructions |= instructions
             if not call or (

@@ -18,11 +18,13 @@ from threading import get_ident
 from typing import Final, NamedTuple
 
 from dscheck.testing.concurrency.objects.operations import CallRecord
-from dscheck.testing.concurrency.scheduling.schedules import EVENT, SLEEPER, GuidedChoices
+from dscheck.testing.concurrency.scheduling.actors import EVENT, SLEEPER, Actor, client_actor
+from dscheck.testing.concurrency.scheduling.schedules import GuidedChoices
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.concurrency.search.fingerprints import Fingerprint, Locks
 
-SECOND_CLIENT: Final = "client 2"
+FIRST_CLIENT: Final = client_actor(0)
+SECOND_CLIENT: Final = client_actor(1)
 
 Observe = Callable[[object, Locks], Fingerprint]
 """Returns a fingerprint of an object, and adds its locks to `Locks`."""
@@ -55,7 +57,7 @@ class PairChoices(GuidedChoices):
         self._locks = Locks()
         self._point = -1
         """The index of the latest choice since the call at `position` began; -1 before that."""
-        self._preempting: str | None = None
+        self._preempting: Actor | None = None
         """After the preemption, the client or thread to keep running. `EVENT` means the default order."""
 
     def start(self, instance: object, operations: Sequence[CallRecord]) -> None:
@@ -72,7 +74,7 @@ class PairChoices(GuidedChoices):
         """Whether the call at `position`, or one of client 2, has begun."""
         return len(self.operations) > self._position or any(call.client for call in self.operations)
 
-    def choose(self, options: int, actors: Sequence[str]) -> int:
+    def choose(self, options: int, actors: Sequence[Actor]) -> int:
         """Return the index of the option to take. The three cases are at, after and before the preemption."""
         if self.has_begun:
             self._point += 1
@@ -96,12 +98,12 @@ class PairChoices(GuidedChoices):
             ]
         return option
 
-    def _delay(self, actors: Sequence[str]) -> int:
+    def _delay(self, actors: Sequence[Actor]) -> int:
         """Return the first option that keeps client 2 waiting, or the default, 0, if it need not wait."""
         if any(call.client for call in self.operations):
             return 0
         has_first_returned = self.has_begun and self.operations[-1].completed is not None
         # Client 1 is between calls and cannot run, so it has ended.
-        if has_first_returned and "client 1" not in actors:
+        if has_first_returned and FIRST_CLIENT not in actors:
             return 0
         return next((option for option, actor in enumerate(actors) if actor not in (SECOND_CLIENT, EVENT)), 0)

@@ -114,6 +114,11 @@ class CallStatistics:
         return max(self._overlaps, self.schedules - self.programs) < _MIN_SCHEDULES
 
     @property
+    def has_only_none(self) -> bool:
+        """Whether calls have returned, but none of them a value."""
+        return not self._has_values and self._calls.total() > self._raised.total() + self._blocked.total()
+
+    @property
     def has_raised(self) -> bool:
         return bool(self._last_errors)
 
