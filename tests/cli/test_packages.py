@@ -82,6 +82,11 @@ LAYOUTS = {
         {"src/__init__.py": "", "src/shop/near.py": ABSOLUTE, "src/shop/limits.py": "STOCK = 1"},
     ),
     "through a neighbour": ("shop/model.py", "from near import STOCK", {**PACKAGE, "shop/near.py": ABSOLUTE}),
+    "beside a library's name": (
+        "shop/model.py",
+        f"from sched import scheduler\n{RELATIVE}",
+        {**PACKAGE, "shop/sched.py": ""},
+    ),
     "named like a library": (
         "json/model.py",
         RELATIVE,
@@ -141,7 +146,7 @@ def test_a_failed_import_is_reported_with_its_place(
 ) -> None:
     write(files)
     result = dscheck("explore", "shop.model")
-    assert result.exit_code in (2, 4)
+    assert result.exit_code == (4 if files else 2)
     assert re.search(message, " ".join(result.output.split())), result.output
 
 
@@ -183,7 +188,7 @@ def test_types_mappings_systems_and_workloads_can_be_in_a_package(write: Write, 
     write({**PACKAGE, "shop/parts.py": OTHERS, "run.jsonl": "\n".join(map(json.dumps, history))})
     assert dscheck("verify", "run.jsonl", "--model", f"{file}:Stock").exit_code == 1
     assert load_mapping(f"{file}:read").__name__ == "read"
-    assert resolve_system(file)[0].__name__ == "Till"
+    assert resolve_system(f"{file}:Till")[0].__name__ == "Till"
     assert load_workload_class(file) is find_workload(file).workload_class
 
 

@@ -92,6 +92,19 @@ def test_imports_and_declarations_choose_the_place_and_text_does_not(head, body,
 
 @pytest.mark.exhaustive
 @supervised
+def test_program_imports_a_class_of_a_package(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "stores").mkdir()
+    (tmp_path / "stores/__init__.py").write_text("from .own_system import Own")
+    (tmp_path / "stores/limits.py").write_text("SIZE = 1")
+    write_class(tmp_path / "stores", "from .limits import SIZE")
+    assert simulate("stores.own_system:Own", into="run").verdict is Verdict.HOLDS
+    assert json.loads(Path("run/plan.json").read_text())["system"]["client_program"]
+    assert "it repeated exactly" in dscheck("replay", "run").stdout
+
+
+@pytest.mark.exhaustive
+@supervised
 def test_native_client_moves_to_the_program_despite_an_unused_import(tmp_path):
     result = simulate(write_class(tmp_path, IMPORT, base="Native"), start_timeout=2)
     assert result.verdict is Verdict.HOLDS, str(result)

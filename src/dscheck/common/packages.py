@@ -66,10 +66,11 @@ def find_top_after(error: ImportError, file: Path) -> Path | None:
     """Return the top folder with which a failed import may work; None if the error has another cause."""
     frame = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.filename[:1] != "<"][-1]
     importer = Path(frame.filename)
-    for node in ast.walk(_parse(importer)):
-        if isinstance(node, _Import) and node.lineno == frame.lineno:
-            return _find_top(node, importer, file)
-    return None
+    imports = (node for node in ast.walk(_parse(importer)) if isinstance(node, _Import))
+    tops = [_find_top(node, importer, file) for node in imports if node.lineno == frame.lineno]
+    # Outside of its package, a neighbour such as `statistics.py` may have hidden a library from the file.
+    tops += [_find_top(node, file, file) for node in _parse(file).body if isinstance(node, _Import)]
+    return next(filter(None, tops), None)
 
 
 def find_top_for_functions(file: Path) -> Path | None:
