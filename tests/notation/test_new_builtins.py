@@ -54,7 +54,7 @@ class Config(Model):
 def test_states_hold_frozendicts_and_sentinels() -> None:
     model = load(FROZEN).Config()
     assert count_states(model) == 7
-    assert explore(model, deadlock=False, symmetry="on").states == 4
+    assert explore(model, deadlock=False, symmetry="on").to_json()["symmetry"]["visited"] == 4
 
 
 def test_a_trace_with_frozendicts_is_shown_saved_and_followed(tmp_path: Path) -> None:

@@ -323,6 +323,8 @@ def _find_assignable(value: object) -> str | None:
     cls: Any = type(value)
     if getattr(vars(cls).get("__dataclass_params__"), "frozen", False):
         return None  # the common case needs no probing
+    if cls.__module__ == "urllib.parse":
+        return None  # from Python 3.15 on, its tuples have a private attribute that only it assigns
     for name, part in inspect_type(cls).attributes(value):
         if cls.__setattr__ is object.__setattr__:
             return name
