@@ -14,6 +14,7 @@ import pytest
 
 from dscheck import DscheckError, HiddenState, ModelError, Verdict, explore, follow
 from dscheck._compat.bytecode import Access, list_accesses
+from dscheck.checker.notation.bytecode import outline_code
 from dscheck.checker.rules.audits.reachable import Reachable
 from dscheck.common import interpreter
 from plain_python.comparison import Comparison, load_model
@@ -27,7 +28,7 @@ RECOGNISED = sorted(
             r'"([A-Z_]+)"',
             Path(importlib.import_module(f"dscheck.{package}.bytecode").__file__).read_text("utf-8"),
         )
-        if name in opcode.opmap
+        if opcode.opmap.get(name, 256) < 256  # not a pseudo-instruction
     }
 )
 
@@ -212,6 +213,11 @@ def test_assigned_variables_outside_the_state_are_watched(either_bytecode):
 
 def test_a_node_is_copied_without_a_frame_of_the_module_copy():
     assert search("return self.peer.__copy__() is not self.peer and len(self.log) < 5")[0] is Verdict.HOLDS
+
+
+def test_mutation_notices_an_edited_integer(either_bytecode):
+    one, same, two = (outline_code(compile(f"lambda x: x * 7 + {n}", "", "eval")) for n in (1, 1, 2))
+    assert one == same != two
 
 
 def test_a_set_is_no_key(either_bytecode):

@@ -305,7 +305,7 @@ def identify_code(code: CodeType) -> Hashable:
 
 def outline_code(code: CodeType) -> object:
     """Return the names and integers of a function. If they differ, so does its source."""
-    outline = []
+    outline: list[object] = []
     for nested in nested_codes(code):
         integers = [one for one in nested.co_consts if isinstance(one, int)]
         if not is_bytecode_known():

@@ -49,7 +49,7 @@ def _read_source(frame: FrameType) -> str:
                 ast.Assign(targets=[target, *_]) | ast.AnnAssign(target=target) | ast.NamedExpr(target=target)
             ):
                 name = getattr(target, "id", None) or getattr(target, "attr", "")
-                return name if child is parent.value else ""
+                return str(name) if child is parent.value else ""
             case ast.BoolOp(values=[*_, last]) | ast.IfExp(orelse=last) if last is child:
                 continue
         break
