@@ -84,12 +84,16 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int | None:
 
 @pytest.fixture(scope="session")
 def needs_supervisor() -> None:
-    """Skip where programs cannot be supervised, unless all systems are required."""
+    """Skip where programs cannot be supervised in exact runs, unless all systems are required."""
     from dscheck.simulation.machines.program import Program
+    from dscheck.simulation.machines.restrictions import explain
     from dscheck.simulation.machines.supervised import SupervisedHost, UnsupportedError
 
     try:
-        SupervisedHost(Program.resolve(["sh"])).close()
+        host = SupervisedHost(Program.resolve(["sh"]))
+        host.close()
+        if failures := list(filter(None, (host.layout_failure, host.isolation_failure))):
+            raise UnsupportedError(explain(*failures))
     except UnsupportedError as error:
         if os.environ.get("DSCHECK_REQUIRE_SYSTEMS"):
             raise

@@ -44,6 +44,8 @@ _CODE_PATTERNS: Final = (
     "node_modules",
 )
 """What a script may import from its own folder; see `_find_own_files`."""
+_NO_CACHES: Final = {"PYTHONDONTWRITEBYTECODE": "1"}
+"""For a machine that can write the host's files. A cache would make the first run differ from later ones."""
 _ABSOLUTE_PATH: Final = re.compile(r"""/[^\s:;,"'\0]+""")
 _SUPERVISOR_ENDED: Final = "its supervisor ended unexpectedly; the system may be out of memory or processes"
 
@@ -152,7 +154,8 @@ class SupervisedHost(Host):
         aliases = dict(self.aliases) if self.is_isolated else {}
         configuration = (os.sched_getaffinity(0), self.is_isolated, self._folders, visible, aliases)
         machine = machine_class(program, launcher.Connection(own_end), configuration)
-        machine.aliases, machine.common_folder = aliases, self.working_folder
+        machine.aliases, machine.is_isolated = aliases, self.is_isolated
+        machine.common_folder = self.working_folder
         if self.logs_calls:
             machine.log_calls()
         self._machines = [*(other for other in self._machines if not other.is_closed), machine]
@@ -173,6 +176,7 @@ class SupervisedMachine(Machine):
 
     aliases: Mapping[str, str]
     """Those of its host, which apply to its commands and their environments."""
+    is_isolated: bool
     common_folder: str
     """The `working_folder` of its host."""
     layout_failure: FailedCall | None = None
@@ -221,7 +225,11 @@ class SupervisedMachine(Machine):
         hidden = dict.fromkeys(self.aliases.values(), "") | {folder: folder for folder in self.aliases}
         if any(replace_paths(word, hidden) != word for word in program.command):
             raise DscheckError(f"cannot start {program.command[0]}: an alias hides one of its files")
-        variables = {"TMPDIR": self._folder, **program.environment}
+        variables = {
+            "TMPDIR": self._folder,
+            **({} if self.is_isolated else _NO_CACHES),
+            **program.environment,
+        }
         entries = [f"{name}={value}" for name, value in sorted(variables.items())]
         command, environment = (
             [os.fsencode(replace_paths(text, self.aliases)) for text in texts]
@@ -279,10 +287,9 @@ class SupervisedMachine(Machine):
         """End the program, and complete `call_log`."""
         self.kill()
         log: bytes = self._request("log a node's system calls", ("take_call_log", ()))
-        # Without isolation, the folder's path would always be the first difference between two logs.
-        self.call_log += log.replace(
-            os.fsencode(self._folder), os.fsencode(os.path.dirname(self.common_folder))
-        )
+        if not self.is_isolated:  # these paths would always be the first difference between two logs
+            log = re.sub(rb"/proc/\d+", b"/proc/PID", log.replace(os.fsencode(self._folder), b"$TMPDIR"))
+        self.call_log += log
 
     def read_files(self) -> dict[str, bytes]:
         self.finish()
