@@ -20,7 +20,8 @@ mod util;
 
 use pyo3::prelude::*;
 
-#[pymodule]
+/// The engine relies on the GIL, so a free-threaded Python enables it on import.
+#[pymodule(gil_used = true)]
 fn _engine(module: &Bound<'_, PyModule>) -> PyResult<()> {
     util::memory::limit_arenas();
     python::register(module)
