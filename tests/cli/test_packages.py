@@ -200,3 +200,35 @@ def test_a_search_of_a_package_is_resumed_and_replayed(write: Write, tmp_path: P
     with temporary_imports(tmp_path):
         assert_violated("explore", "./shop/model.py", "--checkpoint", "saved", "--json", "result.json")
     assert_violated("replay", "result.json")
+
+
+WITH_ENUM = """
+from enum import Enum
+from dscheck import Model, action, always, var
+import shop.checks
+
+class Stock(Enum):
+    LEFT = 0
+    OVERSOLD = 1
+
+class Shop(Model):
+    stock = var(Stock.LEFT)
+
+    @action
+    def sell(self):
+        self.stock = Stock.OVERSOLD
+
+    @always
+    def never_oversold(self):
+        return not shop.checks.is_oversold(self.stock)
+"""
+
+
+@pytest.mark.parametrize(("first", "later"), [("import shop.model", "pass"), ("", "import shop.model")])
+def test_a_module_that_imports_the_file_back_gets_the_same_classes(
+    write, tmp_path, monkeypatch, first, later
+):
+    checks = f"{first}\ndef is_oversold(stock):\n    {later}\n    return stock is shop.model.Stock.OVERSOLD"
+    write({**PACKAGE, "shop/model.py": WITH_ENUM, "shop/checks.py": checks})
+    monkeypatch.syspath_prepend(tmp_path)
+    assert_violated("explore", "./shop/model.py")

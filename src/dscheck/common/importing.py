@@ -122,10 +122,32 @@ def _import_alone(file: Path, name: str) -> ModuleType:
     module = module_from_spec(spec)
     sys.modules[name] = module  # annotations and dataclasses are looked up there
     sys.path.insert(0, str(file.parent))
+    loaded = set(sys.modules)
     spec.loader.exec_module(module)
-    if "." not in name and (top := find_top_for_functions(file)):
+    if "." in name:
+        return module
+    if top := find_top_for_functions(file):
         _join_package(module, file, top)
+    return _share_with_package(module, file, loaded)
+
+
+def _share_with_package(module: ModuleType, file: Path, loaded: Container[str]) -> ModuleType:
+    """Return the one copy of a file that its imported package gets too. Another would have other classes."""
+    tops = (top for top in file.parents if str(top) in _list_folders(sys.modules.get(top.name)))
+    if (top := next(tops, None)) is None:
+        return module
+    name = format_module_name(file, top, top.name)
+    if (imported := sys.modules.get(name)) and imported.__name__ == name:
+        return module if name in loaded else imported  # an earlier import may be of an older text
+    package, _, member = name.rpartition(".")
+    if package in sys.modules and getattr(sys.modules[package], member, imported) is imported:
+        setattr(sys.modules[package], member, module)
+    sys.modules[name] = module
     return module
+
+
+def _list_folders(package: ModuleType | None) -> Iterator[str]:
+    return map(os.path.realpath, getattr(package, "__path__", ()))
 
 
 def _join_package(module: ModuleType, file: Path, top: Path) -> None:
