@@ -52,7 +52,8 @@ class Own({base}):
     {body}
 """
 FETCH = """def fetch(self, *request):
-        with recording.open_connection(self.network.hosts[0], self.address, self.port) as connection:
+        connect = getattr(recording, "open_connection")
+        with connect(self.network.hosts[0], self.address, self.port) as connection:
             connection.sendall(format_request(*request))
             return connection.makefile("rb").read().partition(b"\\r\\n\\r\\n")[2]
 
@@ -81,6 +82,10 @@ def write_class(folder, head, body="pass", base="Urllib"):
         ("", '"""Unlike open_connection, it has a pool."""', True),
         (f"NOTE = {IMPORT!r}", "pass", True),
         ("from asyncio import open_connection", "pass", True),
+        ("import asyncio", "def f(self): asyncio.open_connection()", True),
+        ("from dscheck import recording", "def f(self): recording.open_connection()", False),
+        ("", f"def f(self): {IMPORT}", False),
+        ("", "def f(self): self.network.hosts[0].connect()", False),
         (IMPORT, "pass", False),
         (f"{IMPORT} as connect", "pass", False),
         (IMPORT, "driver = 'ctypes'", True),

@@ -17,8 +17,8 @@ from dscheck.recording.systems.system import System, resolve_level
 from dscheck.simulation.servers.client_program.choice import (
     MOVE_CLASS,
     find_declared_need,
-    imports_open_connection,
     locate_class,
+    uses_open_connection,
 )
 from dscheck.simulation.servers.files import SetupResults
 from dscheck.simulation.settings import FAULTS, RESTARTS
@@ -70,7 +70,7 @@ class SimulatedSystem:
             return declared
         if self.was_in_program is not None:
             return self.was_in_program
-        return not imports_open_connection(self.system_class)
+        return not uses_open_connection(self.system_class)
 
     def check(self, faults: Sequence[str]) -> None:
         """Raise DscheckError if the class shows that it cannot be simulated with these faults."""

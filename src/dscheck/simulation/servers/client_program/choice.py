@@ -6,15 +6,17 @@ where a run begins:
 
 1. The class's `driver`, or a built-in base class.
 2. In a replay, the place of the saved run.
-3. Whether the class's modules have imported `open_connection`.
+3. Whether the code of the class's modules refers to `open_connection`.
 
 A run that begins in dscheck's process begins again in the program if the class connects by itself.
 """
 
 from __future__ import annotations
 
+import ast
 import inspect
 import sys
+import warnings
 from functools import cache
 from types import FunctionType, ModuleType
 from typing import Final, NamedTuple
@@ -52,10 +54,12 @@ def find_declared_need(system: type[System]) -> bool | None:
 
 
 @cache
-def imports_open_connection(system: type[System]) -> bool:
-    """Return whether the modules of the class, or the user's modules that they import, have that function."""
+def uses_open_connection(system: type[System]) -> bool:
+    """Return whether the modules of the class, or the user's modules that they import, use that function."""
     modules = [module for base in _list_bases(system) if (module := inspect.getmodule(base))]
     for module in modules:
+        if any(map(_connects, ast.walk(_parse(module)))):
+            return True
         for value in list(vars(module).values()):
             if value is open_connection:
                 return True
@@ -65,6 +69,30 @@ def imports_open_connection(system: type[System]) -> bool:
                 if other and file and other not in modules and is_user_code(file):
                     modules.append(other)
     return False
+
+
+def _parse(module: ModuleType) -> ast.AST:
+    try:
+        with warnings.catch_warnings(action="ignore"):  # the import has shown them
+            return ast.parse(inspect.getsource(module))
+    except (OSError, TypeError, SyntaxError):
+        return ast.Module([], [])
+
+
+def _connects(node: ast.AST) -> bool:
+    """Recognise the uses that leave no global variable: a local import, or an attribute."""
+    match node:
+        case ast.ImportFrom(module=str(module), names=names) if module.partition(".")[0] == "dscheck":
+            return any(alias.name == "open_connection" for alias in names)
+        case ast.Attribute(attr="open_connection", value=owner):
+            return _get_last_name(owner) != "asyncio"
+        case ast.Attribute(attr="connect", value=ast.Subscript(value=owner) | owner):
+            return _get_last_name(owner) in ("host", "hosts")
+    return False
+
+
+def _get_last_name(node: ast.AST) -> str:
+    return node.id if isinstance(node, ast.Name) else node.attr if isinstance(node, ast.Attribute) else ""
 
 
 def _list_bases(system: type[System]) -> list[type[System]]:
