@@ -1,4 +1,5 @@
-# The steps of .ci/run and .ci/full. They need Python >= 3.11, Rust, and root on Debian to install missing packages.
+# The steps of .ci/run and .ci/full. They need the oldest Python that dscheck supports, Rust, and root on Debian to install
+# missing packages. The newest Python is the one on the PATH, or else comes from conda-forge, with micromamba.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -7,7 +8,10 @@ chmod 755 "$scratch" # MySQL is installed here, and runs as its own user
 checkout=$scratch/checkout
 trap clean_up EXIT
 
-unset PYTHONPATH
+NEWEST=3.15
+newest=$scratch/newest
+
+unset PYTHONPATH PYTHONDONTWRITEBYTECODE
 export PIP_QUIET=1
 export DSCHECK_BROWSER=1 DSCHECK_REQUIRE_SYSTEMS=1 # fail instead of skipping if the browser, a server or a compiler is missing
 export DSCHECK_CORPUS=${DSCHECK_CORPUS:-$PWD/../shared/corpus}
@@ -64,6 +68,27 @@ use_installation() {
 
 # pip takes the extras from the installed dscheck, so it builds nothing.
 extras() { pip install "dscheck[$1]"; }
+
+require_newest() {
+    command -v "python$NEWEST" micromamba >/dev/null && return
+    echo "the tests also run on Python $NEWEST. Put python$NEWEST on the PATH, or micromamba, which installs it." >&2
+    exit 2
+}
+
+# One wheel serves all versions. After the README's command, cargo has nothing left to compile for it.
+wheel() { "$checkout/.venv/bin/pip" wheel --no-deps --wheel-dir "$scratch" "$checkout"; }
+
+install_newest() {
+    local python=python$NEWEST
+    if ! "$python" -c '' 2>/dev/null; then
+        micromamba create --yes --quiet --prefix "$scratch/python" --override-channels --channel conda-forge "python=$NEWEST"
+        python=$scratch/python/bin/python
+    fi
+    "$python" -m venv "$newest"
+    "$newest/bin/pip" install "$(echo "$scratch"/dscheck-*.whl)[test]"
+}
+
+on_newest() { PATH="$newest/bin:$PATH" "$@"; }
 
 # Each argument is a Debian package, or PROGRAM=PACKAGE if the program may come from elsewhere.
 list_missing() {

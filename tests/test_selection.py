@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from source_tree import ROOT
+from tiers import ON_BOTH_VERSIONS
 
 TESTS = """\
 import pytest
@@ -92,3 +93,30 @@ def test_a_sampled_case_that_failed_is_run_again(tmp_path: Path) -> None:
 def test_a_wrong_sample_names_its_test(tmp_path: Path, arguments: str) -> None:
     output = run_pytest(tmp_path, TESTS.replace("3, ci=2", arguments), "-n0", exit_code=2)
     assert "test_some.py::test_many[0]: write sampled(N)" in output
+
+
+@pytest.mark.slow
+def test_the_two_shares_have_every_test_of_ci(tmp_path: Path) -> None:
+    (tmp_path / "tests/notation").mkdir(parents=True)
+    for file in ("test_other.py", "test_third.py", "notation/test_frames.py"):
+        (tmp_path / "tests" / file).write_text(TESTS)
+    oldest, newest = (
+        set(
+            re.findall(
+                r"^PASSED tests/(\S+)", run_pytest(tmp_path, TESTS, f"-n0 --ci --share {share}", 0), re.M
+            )
+        )
+        for share in ("oldest", "newest")
+    )
+
+    def name(file: str, tests: str) -> set[str]:
+        return {f"{file}.py::test_{test}" for test in tests.split()}
+
+    assert oldest & newest == name("notation/test_frames", CI)
+    assert oldest ^ newest == name("notation/test_frames", QUICK).union(
+        *(name(f"test_{file}", CI) for file in ("some", "other", "third"))
+    )
+
+
+def test_the_files_for_both_versions_exist() -> None:
+    assert [pattern for pattern in ON_BOTH_VERSIONS if not any((ROOT / "tests").glob(pattern))] == []

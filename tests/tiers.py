@@ -7,13 +7,17 @@
 Plain `pytest` runs the cases 0 and 10 of this test. `--ci` runs what `.ci/run` adds to them: the other even
 cases. `--thorough` runs all 20. A test that is named by its node id always runs.
 CONTRIBUTING.md lists the markers.
+
+`.ci/run` divides the test files between two versions of Python, with `--share oldest` and `--share newest`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from enum import IntEnum
+from pathlib import Path
 from typing import Any
+from zlib import crc32
 
 import pytest
 
@@ -27,6 +31,30 @@ class Tier(IntEnum):
 MARKER_TIERS = {"slow": Tier.CI, "exhaustive": Tier.FULL, "server": Tier.FULL, "cluster": Tier.FULL}
 """For each marker, the first tier that may run a test that has it."""
 
+ON_BOTH_VERSIONS = (
+    "notation/*",
+    "rules/*",
+    "testing/*",
+    "mutation/test_operators.py",
+    "plain_python/test_cases.py",
+    "plain_python/test_globals.py",
+    "plain_python/test_helpers.py",
+    "plain_python/test_introspection.py",
+    "cli/test_packages.py",
+    "compatibility/test_subclasses.py",
+    "differential/test_identity.py",
+    "differential/test_loop_filters.py",
+    "histories/test_recorder.py",
+    "histories/test_watch*.py",
+    "search/test_direct.py",
+    "search/test_loop_filters.py",
+    "search/test_mistakes.py",
+    "search/test_profile.py",
+    "search/test_warnings.py",
+    "traces/test_explain.py",
+)
+"""The tests of the code that looks at frames, bytecode, annotations or asyncio."""
+
 TIER = pytest.StashKey[Tier]()
 """The first tier that runs a test case."""
 LEFT_OUT = pytest.StashKey[int]()
@@ -36,6 +64,19 @@ LEFT_OUT = pytest.StashKey[int]()
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--ci", action="store_true", help="run the tests that .ci/run adds to the quick ones")
     parser.addoption("--thorough", action="store_true", help="run every test, with all its examples")
+    parser.addoption("--share", choices=("oldest", "newest"), help="with --ci, run the part for this Python")
+
+
+def is_on_both_versions(path: Path) -> bool:
+    return any(path.match(f"tests/{pattern}") for pattern in ON_BOTH_VERSIONS)
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Leave out the files of the other share. A checksum of its name gives each file its share."""
+    share = config.getoption("share")
+    if share is None or not collection_path.match("test_*.py") or is_on_both_versions(collection_path):
+        return None
+    return True if share != ("oldest", "newest")[crc32(collection_path.name.encode()) % 2] else None
 
 
 @pytest.hookimpl(wrapper=True)
@@ -81,11 +122,18 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     result = yield
     if not config.getoption("thorough"):
         wanted = Tier.CI if config.getoption("ci") else Tier.QUICK
-        others = {item for item in items if item.stash[TIER] != wanted and not is_named(item, config)}
+        others = {item for item in items if not is_wanted(item, wanted) and not is_named(item, config)}
         items[:] = [item for item in items if item not in others]
         config.hook.pytest_deselected(items=list(others))
         config.stash[LEFT_OUT] = sum(item.stash[TIER] > wanted for item in others)
     return result
+
+
+def is_wanted(item: pytest.Item, wanted: Tier) -> bool:
+    """The newest Python also repeats the quick tests of the files that run on both."""
+    if item.config.getoption("share") == "newest" and is_on_both_versions(item.path):
+        return item.stash[TIER] <= wanted
+    return item.stash[TIER] == wanted
 
 
 def is_named(item: pytest.Item, config: pytest.Config) -> bool:

@@ -28,5 +28,6 @@ jobs:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: apt-get update && apt-get install -y python3-dev python3-venv
+      - uses: mamba-org/setup-micromamba@v2 # for the newest Python, and some servers
       - run: rustup component add clippy rustfmt
       - run: ${{ (inputs.full || github.event_name == 'schedule') && '.ci/full' || '.ci/run' }}
