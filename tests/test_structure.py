@@ -73,6 +73,7 @@ BYTECODE_READERS = {
     "dscheck._compat.bytecode",
     "dscheck.checker.notation.bytecode",
     "dscheck.trace_validation.semantics.bytecode",
+    "dscheck.testing.concurrency.bytecode",
 }
 
 NON_REGISTERING_DECORATORS = {
@@ -175,13 +176,13 @@ def test_no_string_with_a_join_lacks_its_f() -> None:
 
 
 def test_one_module_of_a_package_reads_bytecode() -> None:
-    """These modules take a safe path on unknown bytecode; tests/rules/test_bytecode.py checks that."""
+    """These modules take a safe path if `is_bytecode_known` is false."""
     reads_bytecode = re.compile(r"^\s*(import|from) (dis|_?opcode)\b|\.co_code\b", re.MULTILINE)
     assert_no_violations(
         [
             f"{name} reads bytecode"
             for name, path in list_modules().items()
-            if name not in BYTECODE_READERS and not name.startswith("dscheck.testing.")
+            if name not in BYTECODE_READERS
             if reads_bytecode.search(path.read_text("utf-8"))
         ]
     )
