@@ -19,7 +19,6 @@ from __future__ import annotations
 import json
 from collections import defaultdict, deque
 from dataclasses import dataclass, field
-from itertools import count
 from random import Random
 from typing import Final, NamedTuple
 
@@ -44,7 +43,7 @@ class Services:
     def __init__(self, seed: int) -> None:
         self._seed = seed
         self._streams: dict[str, Random] = {}
-        self._timestamps = count()
+        self._next_timestamp = 0
         self._sequential = _SequentialStore(_SEQUENTIAL_VERSIONS)
         self._stores: dict[str, _SequentialStore | _LastWriteWinsStore] = {
             "lin-kv": _SequentialStore(visible_versions=1),
@@ -60,7 +59,8 @@ class Services:
     def handle(self, service: str, sender: str, body: Body, time: int) -> Body | None:
         """Return the body of the reply. As in Maelstrom, a message of an unknown type gets none."""
         if service == "lin-tso" and body.get("type") == "ts":
-            reply: Body = {"type": "ts_ok", "ts": next(self._timestamps)}
+            reply: Body = {"type": "ts_ok", "ts": self._next_timestamp}
+            self._next_timestamp += 1
         elif service in self._stores and body.get("type") in ("read", "write", "cas"):
             stream = f"{self._seed} {service} {sender} {time // _RESEED_NANOSECONDS}"
             if stream not in self._streams:
