@@ -7,9 +7,11 @@ import threading
 from pathlib import Path
 
 import pytest
+from hypothesis import settings
 
 from dscheck import testing
 from dscheck.common import interpreter
+from dscheck.common.outcome import CheckFailed
 from dscheck.testing.concurrency import bytecode
 from dscheck.testing.concurrency.outlines import build_outline
 from testing.checks import assert_fails, assert_passes
@@ -137,10 +139,11 @@ def test_race_is_found(cls, symptom):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.usefixtures("withheld")
 @pytest.mark.parametrize(("buggy", "fixed"), BUGGY_AND_FIXED)
-def test_bugs_are_found_and_their_fixes_pass(buggy, fixed):
-    assert "is not linearizable" in assert_fails(buggy, cancel=buggy is Desk)
+def test_bugs_are_found_and_their_fixes_pass(buggy, fixed, monkeypatch):
+    monkeypatch.setattr(interpreter, "is_bytecode_known", lambda: False)
+    with pytest.raises(CheckFailed, match="is not linearizable"):
+        testing.linearizable(buggy, settings=settings(max_examples=200), cancel=buggy is Desk)()
     assert_passes(fixed, cancel=buggy is Desk)
 
 

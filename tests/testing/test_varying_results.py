@@ -241,7 +241,9 @@ class Retries:
 @pytest.mark.slow
 @pytest.mark.parametrize("cls", [TimesContention, TimesInWorker, DrawsInWorkers, Retries])
 def test_input_that_only_a_concurrent_run_takes_is_masked(cls):
-    assert "any value of Record.extra is right" in assert_passes(cls, 1, **PAIR)
+    account = assert_passes(cls, 1, **PAIR)
+    assert "any value of Record.extra is right" in account
+    assert "too many orders" not in account
 
 
 class Polls:

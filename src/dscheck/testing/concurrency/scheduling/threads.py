@@ -21,6 +21,7 @@ import sys
 from _thread import allocate_lock
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures.thread import _worker
 from contextlib import contextmanager
 from contextvars import Context
 from functools import partial
@@ -424,7 +425,7 @@ class ScheduledThread:
             return None
         points = scheduler.scope.get_points(frame)
         if points is None:
-            if scheduler.is_sequential and self.is_background and code in _QUEUE_READS:
+            if scheduler.is_sequential and self.is_background and _takes_next_job(frame):
                 scheduler.schedule_next(self)
             if code.co_qualname in ATOMIC_FUNCTIONS:
                 self._is_in_atomic_call = True
@@ -520,6 +521,14 @@ class ScheduledThread:
         self.current_line = line
         lines.append(line)
         return line
+
+
+def _takes_next_job(frame: FrameType) -> bool:
+    # Since Python 3.12, an executor's worker first calls `get_nowait`, and `get` only if that has found
+    # nothing. A switch before both would multiply the sequential runs, and give no other result.
+    caller = frame.f_back and frame.f_back.f_code
+    is_retry = caller is _worker.__code__ and "get_nowait" in _worker.__code__.co_names
+    return frame.f_code in _QUEUE_READS and not is_retry
 
 
 def _abandon_in_handler(frame: FrameType, event: str, _: Any) -> Any:
