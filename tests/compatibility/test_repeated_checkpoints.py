@@ -13,10 +13,11 @@ import pytest
 from command import dscheck
 from compatibility import catalogue_checkpoints
 from compatibility.stored_files import answer
-from dscheck import explore
+from dscheck import explore, var
 from dscheck._engine import ModelChanged, read_level_sizes
 from dscheck.checker.search.checkpoint import _ENCODING, Checkpoint
 from dscheck.common.cluster import Cluster
+from plain_python.cases.crash_resets_nested_dict import Caches
 from search.test_checkpoint import mark_as_earlier_release, read_files, truncate_journal
 from search.test_disk import search_on_disk
 
@@ -139,3 +140,17 @@ def test_a_search_on_disk_or_on_a_cluster_is_repeated(storage: str, symmetry: st
     former = read_level_sizes(folder / "journal")
     assert len(former) > 3
     assert read_level_sizes(folder / "restarted" / "journal")[: len(former)] == former
+
+
+@pytest.mark.parametrize("replays", [True, False])
+def test_a_checkpoint_keeps_its_states_after_a_crash(replays, tmp_path, monkeypatch):
+    """Release 0.5.0 counted a state of this model twice."""
+    with monkeypatch.context() as patched:
+        patched.setattr(Checkpoint, "merges_resets", False)
+        former = explore(Caches(), checkpoint=tmp_path).states
+    manifest = json.loads((tmp_path / "search.json").read_text())
+    del manifest["merges_resets"], manifest["bytecode"]
+    (tmp_path / "search.json").write_text(json.dumps(manifest))
+    model = Caches if replays else type("Caches", (Caches,), {"unused": var(0)})
+    assert explore(model(), checkpoint=tmp_path).states == former > explore(model()).states
+    assert (tmp_path / "restarted").exists() is not replays

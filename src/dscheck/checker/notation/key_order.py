@@ -50,6 +50,8 @@ class KeyOrders:
         self.count = 0
         self.is_complete = True
         """Whether `variants` has all of them."""
+        self.merges_resets = True
+        """Whether a value that a crash restores is represented too. Release 0.5.0 kept its declared order."""
 
     def represent(self, packed: Packed) -> Packed:
         """Return the value that stands for all that differ from this one only in the order of keys."""

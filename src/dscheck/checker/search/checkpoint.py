@@ -65,6 +65,7 @@ _MANIFEST_SHAPE: Final = {
     "revision?": (int, None),
     "encoding?": int,
     "bytecode?": str,
+    "merges_resets?": bool,
     "expected_levels?": [int],
     "corrections?": {"*": int},
     "failed_properties?": [str],
@@ -151,6 +152,7 @@ class Checkpoint:
             "revision": find_revision(type(self.model)),
             "encoding": _ENCODING,
             "bytecode": _name_bytecode(),
+            "merges_resets": True,
             **fields,
         }
         if "expected_levels" in self._manifest and folder == self.folder:
@@ -273,6 +275,11 @@ class Checkpoint:
         return "encoding" not in self._manifest
 
     @property
+    def merges_resets(self) -> bool:
+        """False for a search of release 0.5.0 or earlier, which may count more states after a crash."""
+        return bool(self._manifest.get("merges_resets"))
+
+    @property
     def predates_node_copies(self) -> bool:
         """Whether the search began with release 0.2.0 or earlier, whose manifests name no revision.
 
@@ -350,7 +357,9 @@ class Checkpoint:
         # The sizes are comparable only with the same symmetry classes, properties and precision.
         names = ("exchanges", "failed_properties", "precision")
         kept = {name: self._manifest[name] for name in names if name in self._manifest}
-        self._open_subfolder(expected_levels=self._read_level_sizes(), **kept)
+        self._open_subfolder(
+            expected_levels=self._read_level_sizes(), merges_resets=self.merges_resets, **kept
+        )
         _log_warning(
             f"the search in {self.folder} is repeated from the start, because an earlier release or another "
             "version of Python saved it and numbered the values differently, or the model has changed. The "
