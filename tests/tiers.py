@@ -51,6 +51,9 @@ ON_BOTH_VERSIONS = (
     "search/test_mistakes.py",
     "search/test_profile.py",
     "search/test_warnings.py",
+    "simulation/test_containers.py",
+    "simulation/test_proxies.py",
+    "simulation/test_supervisor.py",
     "traces/test_explain.py",
 )
 """The tests of the code that looks at frames, bytecode, annotations or asyncio."""
