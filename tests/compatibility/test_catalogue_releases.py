@@ -30,7 +30,7 @@ def as_released(model, release):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=7)
 @each(checkpoints.list_names)
 def test_a_checkpoint_resumes_with_the_result_of_a_new_search(release, name, tmp_path):
     folder = checkpoints.extract(RELEASES / release, name, tmp_path)
@@ -51,7 +51,7 @@ def test_a_checkpoint_with_blind_updates_resumes_twice(tmp_path):
     assert explore("lamport_mutex", checkpoint=folder).levels == explore("lamport_mutex").levels
 
 
-@pytest.mark.sampled(404, ci=2)
+@pytest.mark.sampled(404, ci=7)
 @each(counterexamples.list_names)
 def test_a_counterexample_replays_step_by_step(release, name):
     saved = counterexamples.read(RELEASES / release, name)
@@ -61,7 +61,7 @@ def test_a_counterexample_replays_step_by_step(release, name):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=9)
 @each(subclasses.read)
 def test_a_subclass_has_the_same_states_and_its_overrides_are_called(release, name, tmp_path):
     record = RECORDS[release][name]

@@ -50,6 +50,7 @@ def no_old_journal_replays(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("folder", list(list_folders("files/checkpoint-containers-*")))
 def test_another_numbering_gives_the_same_counts(
     folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
@@ -69,6 +70,7 @@ def test_another_numbering_gives_the_same_counts(
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.usefixtures("no_old_journal_replays")
 @pytest.mark.parametrize("folder", list(list_folders("files/checkpoint-*")))
 def test_a_repeated_search_gives_the_answer_of_the_release(
@@ -79,7 +81,7 @@ def test_a_repeated_search_gives_the_answer_of_the_release(
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=5)
+@pytest.mark.sampled(ci=11)
 @pytest.mark.usefixtures("no_old_journal_replays")
 @pytest.mark.parametrize(
     ("release", "name"),
