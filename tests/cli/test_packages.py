@@ -36,6 +36,7 @@ class Shop(Model):
 """
 PACKAGE = {"shop/__init__.py": "", "shop/limits.py": "STOCK = 1"}
 RELATIVE, ABSOLUTE = "from .limits import STOCK", "from shop.limits import STOCK"
+NEEDS_LAZY_IMPORTS = pytest.mark.skipif(sys.version_info < (3, 15), reason="needs lazy imports")
 
 Write = Callable[[dict[str, str]], None]
 
@@ -231,4 +232,31 @@ def test_a_module_that_imports_the_file_back_gets_the_same_classes(
     checks = f"{first}\ndef is_oversold(stock):\n    {later}\n    return stock is shop.model.Stock.OVERSOLD"
     write({**PACKAGE, "shop/model.py": WITH_ENUM, "shop/checks.py": checks})
     monkeypatch.syspath_prepend(tmp_path)
+    assert_violated("explore", "./shop/model.py")
+
+
+@pytest.mark.parametrize("is_importable", [True, False])
+@pytest.mark.parametrize("is_lazy", [False, pytest.param(True, marks=NEEDS_LAZY_IMPORTS)])
+def test_a_module_that_is_imported_late_gets_the_same_classes(
+    write, tmp_path, monkeypatch, is_lazy, is_importable
+):
+    checks = "import shop.model\ndef is_oversold(stock): return stock is shop.model.Stock.OVERSOLD"
+    late = WITH_ENUM.replace("import shop.checks", "").replace("return", "import shop.checks; return")
+    text = WITH_ENUM.replace("import shop", "lazy import shop") if is_lazy else late
+    write({**PACKAGE, "shop/model.py": text, "shop/checks.py": checks})
+    if is_importable:
+        monkeypatch.syspath_prepend(tmp_path)
+    assert_violated("explore", "./shop/model.py")
+
+
+@pytest.mark.parametrize("statement", [RELATIVE, ABSOLUTE])
+@pytest.mark.parametrize("caught", ["ImportError", ""])
+def test_a_fallback_is_not_taken_if_the_package_has_the_module(write, statement, caught):
+    write({**PACKAGE, "shop/model.py": model(f"try: {statement}\nexcept {caught}: STOCK = 0")})
+    assert_violated("explore", "./shop/model.py")
+
+
+def test_a_fallback_is_taken_if_the_package_fails(write):
+    imports = f"try: {RELATIVE}\nexcept ImportError: from limits import STOCK"
+    write({**PACKAGE, "shop/__init__.py": "raise RuntimeError", "shop/model.py": model(imports)})
     assert_violated("explore", "./shop/model.py")

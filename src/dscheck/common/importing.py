@@ -7,7 +7,8 @@ Whatever goes wrong becomes a DscheckError that names the user's line:
 The file's folder stays on `sys.path`, so that the file can import its neighbours.
 
 A file is first imported by itself, as a script is, so no `__init__.py` runs. If that fails at an import of
-the file's own package, relative or absolute, the file is imported again as a module of that package.
+the file's own package, relative or absolute, the file is imported again as a module of that package. If the
+file would catch that failure, the package is tried first.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ import sys
 import traceback
 from contextlib import contextmanager, suppress
 from importlib import import_module
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
@@ -27,14 +28,15 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.packages import (
     add_to_path,
     find_top_after,
-    find_top_for_functions,
+    find_top_for_guarded,
+    find_top_for_late_imports,
     format_module_name,
     is_importable,
 )
 from dscheck.common.user_frames import last_frame_in
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator
+    from collections.abc import Container, Iterator, Sequence
     from types import ModuleType
 
 T = TypeVar("T")
@@ -55,6 +57,43 @@ class _Member(NamedTuple):
 
 
 _members: Final[dict[Path, _Member]] = {}
+
+
+class _ImportedFiles:
+    """Gives an import of a user's file, under any name, the module that was already made from it.
+
+    A second copy would have other classes, so that `is` and `isinstance` would fail in silence.
+    """
+
+    _modules: Final[dict[Path, ModuleType]] = {}
+
+    def __init__(self, module: ModuleType) -> None:
+        self._module = module
+
+    @classmethod
+    def register(cls, file: Path, module: ModuleType) -> None:
+        former = cls._modules.get(file)
+        for name in [name for name, value in list(sys.modules.items()) if former and value is former]:
+            del sys.modules[name]  # the file may have been edited since
+        cls._modules[file] = module
+        if cls not in sys.meta_path:
+            sys.meta_path.insert(0, cls)
+
+    @classmethod
+    def find_spec(cls, name: str, path: Sequence[str] | None, target: object = None) -> ModuleSpec | None:
+        for file, module in cls._modules.items():
+            is_loaded = sys.modules.get(module.__name__) is module
+            if target is None and is_loaded and file.stem == name.rpartition(".")[2]:
+                spec = PathFinder.find_spec(name, path)
+                if spec and _is_from_file(spec.origin, file):
+                    return ModuleSpec(name, cls(module), origin=spec.origin)  # type: ignore[arg-type]
+        return None
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        return None
+
+    def exec_module(self, placeholder: ModuleType) -> None:
+        sys.modules[placeholder.__name__] = self._module
 
 
 def import_shadowed_modules(folder: Path) -> None:
@@ -101,6 +140,12 @@ def _import_alone_or_in_package(file: Path, name: str) -> ModuleType:
             return member.module
         top = member.top
         _forget_modules(top, kept=())
+    if top is None and (guarded := find_top_for_guarded(file)):
+        loaded, search_path = set(sys.modules), list(sys.path)
+        with suppress(Exception, SystemExit):  # the file may be meant to work without its package
+            return _import_in_package(file, guarded)
+        sys.path[:] = search_path
+        _forget_modules(guarded, kept=loaded)
     while True:
         loaded, search_path = set(sys.modules), list(sys.path)
         try:
@@ -124,40 +169,26 @@ def _import_alone(file: Path, name: str) -> ModuleType:
     sys.path.insert(0, str(file.parent))
     loaded = set(sys.modules)
     spec.loader.exec_module(module)
-    if "." in name:
-        return module
-    if top := find_top_for_functions(file):
+    for other in (sys.modules[new] for new in sys.modules.keys() - loaded):
+        if _is_from_file(getattr(other, "__dict__", {}).get("__file__"), file):
+            return other  # a module has imported the file back, and uses the classes of that copy
+    if "." not in name and (top := find_top_for_late_imports(file)):
         _join_package(module, file, top)
-    return _share_with_package(module, file, loaded)
-
-
-def _share_with_package(module: ModuleType, file: Path, loaded: Container[str]) -> ModuleType:
-    """Return the one copy of a file that its imported package gets too. Another would have other classes."""
-    tops = (top for top in file.parents if str(top) in _list_folders(sys.modules.get(top.name)))
-    if (top := next(tops, None)) is None:
-        return module
-    name = format_module_name(file, top, top.name)
-    if (imported := sys.modules.get(name)) and imported.__name__ == name:
-        return module if name in loaded else imported  # an earlier import may be of an older text
-    package, _, member = name.rpartition(".")
-    if package in sys.modules and getattr(sys.modules[package], member, imported) is imported:
-        setattr(sys.modules[package], member, module)
-    sys.modules[name] = module
+    _ImportedFiles.register(file, module)
     return module
 
 
-def _list_folders(package: ModuleType | None) -> Iterator[str]:
-    return map(os.path.realpath, getattr(package, "__path__", ()))
+def _is_from_file(origin: object, file: Path) -> bool:
+    return isinstance(origin, str) and origin.endswith(file.name) and Path(origin).resolve() == file
 
 
 def _join_package(module: ModuleType, file: Path, top: Path) -> None:
-    """Let the functions of a module import from its package, which is not imported until they do."""
+    """Let a module import from its package later. The package is not imported until then."""
     add_to_path(top.parent)
     if is_importable(top):
         spec = spec_from_file_location(format_module_name(file, top, top.name), file)
         assert spec is not None
         module.__spec__, module.__package__ = spec, spec.parent
-        sys.modules.setdefault(spec.name, module)  # a second copy would have other classes
         _members[file] = _Member(module, top, file.read_bytes())
 
 

@@ -13,9 +13,10 @@ import re
 import sys
 import traceback
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from importlib.util import find_spec
+from itertools import chain
 from pathlib import Path
 
 _Import = ast.Import | ast.ImportFrom
@@ -73,15 +74,26 @@ def find_top_after(error: ImportError, file: Path) -> Path | None:
     return next(filter(None, tops), None)
 
 
-def find_top_for_functions(file: Path) -> Path | None:
-    """Return the top folder without which an import in one of a file's functions would fail, if any."""
-    tops = []
-    for function in ast.walk(_parse(file)):
-        if isinstance(function, ast.FunctionDef | ast.AsyncFunctionDef):
-            for node in _list_required_imports(function):
-                if (top := _find_top(node, file, file)) and (_level_of(node) or not is_importable(top)):
-                    tops.append(top)
-    return min(tops, default=None)
+def find_top_for_late_imports(file: Path) -> Path | None:
+    """Return the top folder without which a lazy import, or one in a function, would fail, if any."""
+    tree = _parse(file)
+    nodes = list(ast.walk(tree))
+    functions = (node for node in nodes if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef))
+    are_lazy = any(isinstance(node, ast.Name) and node.id == "__lazy_modules__" for node in nodes)
+    lazy = (node for node in _list_required_imports(tree) if are_lazy or getattr(node, "is_lazy", False))
+    return _find_missing_top(chain(lazy, *map(_list_required_imports, functions)), file)
+
+
+def find_top_for_guarded(file: Path) -> Path | None:
+    """Return the top folder without which the file would catch the failure of an import, if any."""
+    blocks = (node.body for node in ast.walk(_parse(file)) if isinstance(node, ast.Try) and _is_guard(node))
+    nodes = (node for block in blocks for statement in block for node in ast.walk(statement))
+    return _find_missing_top((node for node in nodes if isinstance(node, _Import)), file)
+
+
+def _find_missing_top(imports: Iterable[_Import], file: Path) -> Path | None:
+    found = ((node, top) for node in imports if (top := _find_top(node, file, file)))
+    return min((top for node, top in found if _level_of(node) or not is_importable(top)), default=None)
 
 
 def _list_required_imports(parent: ast.AST) -> Iterator[_Import]:
@@ -89,13 +101,15 @@ def _list_required_imports(parent: ast.AST) -> Iterator[_Import]:
     for node in ast.iter_child_nodes(parent):
         if isinstance(node, _Import):
             yield node
-        elif not (isinstance(node, ast.Try) and any(map(_handles_import_error, node.handlers))):
+        elif not (isinstance(node, ast.Try) and _is_guard(node)):
             yield from _list_required_imports(node)
 
 
-def _handles_import_error(handler: ast.ExceptHandler) -> bool:
-    names = {node.id for node in ast.walk(handler.type or ast.Pass()) if isinstance(node, ast.Name)}
-    return not names.isdisjoint(("ImportError", "ModuleNotFoundError"))
+def _is_guard(block: ast.Try) -> bool:
+    """Return whether a `try` statement catches the failure of an import."""
+    types = (handler.type or ast.Name("BaseException") for handler in block.handlers)
+    names = {node.id for caught in types for node in ast.walk(caught) if isinstance(node, ast.Name)}
+    return not names.isdisjoint(("ImportError", "ModuleNotFoundError", "Exception", "BaseException"))
 
 
 def _level_of(statement: _Import) -> int:
