@@ -605,6 +605,11 @@ IS_ABSENT = final(None, "get", key="d/b")
         ("kept", [put("u", 1), put("u"), put_unknown("w", if_version=1), KILL, HAS_W]),
         ("doubt", [put("u", 1), put("v"), put_unknown("w", if_version=1), KILL, HAS_W]),
         ("kept", [put("u", 1), put_unknown("w", if_version=2), put_unknown("v", if_version=1), KILL, HAS_W]),
+        ("lost", [put("u", 1), put("v", 2, if_version=1), put("w", 2, if_version=1), KILL, HAS_W]),
+        (
+            "kept",
+            [put("u", 1), put("v", 2, if_version=1), DELETE, put("x", 1), put("w", 2, if_version=1), HAS_W],
+        ),
         ("lost", [put("u", 1), put_unknown("w", if_present=True), DELETE, KILL, HAS_W]),
         ("kept", [put("u", 1), put_unknown("w", if_present=True), KILL, HAS_W]),
         ("lost", [put("u", 1), call("delete", {"if_version": 7}, False, key="d/b"), KILL, IS_ABSENT]),
@@ -627,3 +632,10 @@ def test_results_that_were_not_compared_with_all_choices_cause_a_warning(
     updates = [call("add", amount, **UNKNOWN) for amount in range(1, 8)]
     story = [*updates, call("add_and_get", 1, 22), KILL, final(total)]
     assert summarize(check(write_story(tmp_path, "counter", story), "durable")) == expected
+
+
+@pytest.mark.parametrize(("rule", "verdict"), [("tags", Verdict.VIOLATED), ("reusable", Verdict.UNDECIDED)])
+def test_the_rule_for_versions_decides_whether_one_may_come_back(rule, verdict, tmp_path):
+    story = [put("u", 1), put("v"), put_unknown("w", if_version=1), KILL, HAS_W]
+    path = write_story(tmp_path, "versioned-kv", story, one_node=True)
+    assert verify(path, consistency="durable", model=f"versioned-kv:versions={rule}").verdict is verdict

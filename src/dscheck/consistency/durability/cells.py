@@ -410,6 +410,7 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
             if "value" in entry and entry["key"] in cells:
                 cells[entry["key"]].reads.append(_read_entry(step.row, entry))
     for cell in cells.values():
+        _show_replaced_values(cell)
         final_values = [read.value for read in cell.reads if read.row in final_rows]
         is_unseen = bool(final_values) and all(value is UNSEEN for value in final_values)
         if is_unseen or any(write.value is UNSEEN for write in cell.writes):  # only existence can be compared
@@ -418,6 +419,19 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
                     one._replace(value=None if one.value is None else UNSEEN, shows=()) for one in accesses
                 )
         yield cell
+
+
+def _show_replaced_values(cell: Cell) -> None:
+    """If every put returned its version, `if_version` shows a value just as `if_value` does."""
+    puts = [write for write in cell.writes if write.value is not None]
+    if any(write.version is None for write in puts):
+        return
+    values = defaultdict(list)
+    for write in puts:
+        values[write.version].append(write.value)
+    for index, write in enumerate(cell.writes):
+        if not write.shows and write.if_version != ABSENT_VERSION and len(values[write.if_version]) == 1:
+            cell.writes[index] = write._replace(shows=(values[write.if_version][0],))
 
 
 def _write_entry(step: _Step, argument: Mapping[str, Any], result: Mapping[str, Any]) -> Access:

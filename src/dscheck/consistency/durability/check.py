@@ -185,6 +185,8 @@ def check_durability(
     promise = find_promise(history, decisions.datatype, levels)
     if replicas_may_reorder:
         promise = promise._replace(permits_reordering=True, orders_writes=False, keeps_process_order=False)
+    if getattr(decisions.specification, "versions", None) in (None, "reusable"):
+        promise = promise._replace(permits_reused_versions=True)
     finder = LossFinder(history, cells, promise, is_bank=decisions.datatype == "bank")
     durability = _check_cells(history, cells, finder)
     return durability._replace(left_out=_leave_out(obstacle)) if obstacle else durability

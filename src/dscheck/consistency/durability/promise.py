@@ -36,6 +36,8 @@ class Promise(NamedTuple):
     """Whether all replicas have one order of the writes. Otherwise each may go by its own clock."""
     keeps_process_order: bool = False
     """Whether, in spite of `permits_reordering`, the writes of one process take effect in their order."""
+    permits_reused_versions: bool = False
+    """Whether a version of a key may come back with another value."""
 
     def qualify(self, explanation: str) -> str:
         """Add to the explanation of a missing write that the levels permit it, or how to name one."""

@@ -68,7 +68,8 @@ class RegisterLosses:
         writers = _group_writers(cell)
         sources = self._find_sources(cell, writers)
         last_start = self._timeline.invoked[required[-1].row]
-        last_values = list_last_values(cell, self._timeline.returned, last_start, reuses_versions=True)
+        may_reuse = self._promise.permits_reused_versions
+        last_values = list_last_values(cell, self._timeline.returned, last_start, reuses_versions=may_reuse)
         for value in sources.keys() - last_values:
             sources[value] = min(sources[value], sources[value]._replace(end=last_start))
         # For each read that is too old, the write that replaced its value, and the call that confirms that.
