@@ -138,7 +138,6 @@ types() {
 }
 
 engine() {
-    renice -n 19 -p "$BASHPID" >/dev/null # so it uses the core that the build and the quick tests leave idle
     cd engine
     PYO3_PYTHON=$(python3 -c 'import sys; print(sys.executable)')
     LD_LIBRARY_PATH=$(python3 -c 'import sysconfig; print(sysconfig.get_config_var("LIBDIR"))')
