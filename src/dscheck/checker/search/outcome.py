@@ -195,11 +195,14 @@ class ModelOutcome(Outcome):
         return _HEADER_PIXELS + _STEP_PIXELS * (len(trace.steps) if trace is not None else 0)
 
     def _header_json(self, format: Format) -> dict[str, Any]:
+        request = asdict(self.request)
+        if omission := request["omission"]:
+            del omission["qualifier"], omission["field_names"]  # only histories have them
         return {
             **format.header(self.verdict, self.warnings),
             "exit_code": self.exit_code,
             "model": {**asdict(self.origin), "params": dict(self.params)},
-            "request": asdict(self.request),
+            "request": request,
             "sentence": self.sentence(),
             "account": self.account.to_json(),
             "stop": self.stop,
