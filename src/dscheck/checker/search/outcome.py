@@ -196,7 +196,7 @@ class ModelOutcome(Outcome):
 
     def _header_json(self, format: Format) -> dict[str, Any]:
         request = asdict(self.request)
-        if omission := request["omission"]:
+        if omission := request.get("omission"):  # the request of a proof has none
             del omission["qualifier"], omission["field_names"]  # only histories have them
         return {
             **format.header(self.verdict, self.warnings),
