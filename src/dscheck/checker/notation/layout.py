@@ -31,7 +31,7 @@ from dscheck.checker.notation.held_objects import Target
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import FaultBudget
-from dscheck.checker.notation.precision import NeedsPrecision, Precision, requested
+from dscheck.checker.notation.precision import NeedsPrecision, Precision, label_variable, requested
 from dscheck.checker.notation.quantifiers import enumerate_range, suggest_finite_type, universe
 from dscheck.checker.notation.real_objects import load_links
 from dscheck.checker.notation.run import Collection, Place, Run, name_holder
@@ -193,6 +193,11 @@ class Layout:
                     "both; store a copy, such as deepcopy(...)",
                     Precision(keeps_sharing=True),
                 )
+
+    def has_real_object(self, owner: Any, name: str) -> bool:
+        """Return whether a container variable gives tracked runs a built-in container, and no proxy."""
+        real = self.precision.real
+        return self.precision.has_real_objects or (bool(real) and label_variable(owner, name) in real)
 
     def begin_run(self, run: Run) -> None:
         """Prepare what a method can use without reading a variable. Only real objects need that."""

@@ -9,17 +9,18 @@ caller starts again with the same model at a higher precision:
     a method whose result changes with the order of keys   that variable in `ordered`      (key_order.py)
     a change to a container that may be shared             `keeps_sharing`                 (real_objects.py)
     such a change, if a global shares the container        that global in `globals`        (global_objects.py)
-    a function such as `heapq.heappush` on a variable      `has_real_objects`              (real_objects.py)
+    a function such as `heapq.heappush` on a variable      that variable in `real`         (real_objects.py)
 
 The precision only grows, so there are few such restarts.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from operator import or_
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from dscheck.common.errors import ModelError
 
@@ -30,10 +31,12 @@ T = TypeVar("T")
 
 
 class Precision(NamedTuple):
+    """Each field is a flag or a set of names. A checkpoint stores them under these names."""
+
     ordered: frozenset[str] = frozenset()
     """The variables, as `Class.name`, and the message classes whose dicts keep their order of insertion."""
     has_real_objects: bool = False
-    """Whether tracked runs get built-in containers too, instead of proxies."""
+    """Whether tracked runs get built-in containers from all variables, as if all were in `real`."""
     keeps_sharing: bool = False
     """Whether states record which containers are one object."""
     keeps_all_orders: bool = False
@@ -41,20 +44,41 @@ class Precision(NamedTuple):
     never change their order; assigning one another order then raises `NeedsPrecision`."""
     globals: frozenset[str] = frozenset()
     """The names of the globals whose contents the states record. It needs `keeps_sharing`."""
+    real: frozenset[str] = frozenset()
+    """The variables that give tracked runs a built-in container instead of a proxy; see `label_variable`."""
+    classes: frozenset[str] = frozenset()
+    constants: frozenset[str] = frozenset()
+    changed_constants: frozenset[str] = frozenset()
 
     def keeps_order(self, label: str) -> bool:
         return self.keeps_all_orders or label in self.ordered
 
     def join(self, other: Precision) -> Precision:
         """Return the least precision that includes both. Sharing needs all else."""
-        keeps_sharing = self.keeps_sharing or other.keeps_sharing
-        return Precision(
-            self.ordered | other.ordered,
-            self.has_real_objects or other.has_real_objects or keeps_sharing,
-            keeps_sharing,
-            self.keeps_all_orders or other.keeps_all_orders or keeps_sharing,
-            self.globals | other.globals,
+        joined = Precision._make(map(or_, self, other))
+        if joined.keeps_sharing:
+            return joined._replace(has_real_objects=True, keeps_all_orders=True)
+        return joined
+
+    def to_json(self) -> dict[str, bool | list[str]]:
+        return {name: one if isinstance(one, bool) else sorted(one) for name, one in self._asdict().items()}
+
+    @classmethod
+    def from_json(cls, stored: Mapping[str, Any]) -> Precision:
+        """A field that an earlier release did not store has its default."""
+        return cls._make(
+            type(default)(stored.get(name, default)) for name, default in cls()._asdict().items()
         )
+
+
+def label_variable(owner: Any, name: str) -> str:
+    """Return the name of a variable in `Precision.real`: ``Raft.leaders`` or ``Raft.Server.log``.
+
+    It includes the model's class, since a model and the one that it refines may have nodes of one class.
+    """
+    model = owner.layout.model
+    label = f"{type(owner).__name__}.{name}"
+    return label if owner is model else f"{type(model).__name__}.{label}"
 
 
 class NeedsPrecision(ModelError):  # noqa: N818 - the model is not wrong

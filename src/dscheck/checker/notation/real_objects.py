@@ -1,7 +1,7 @@
 """Tracked runs on built-in containers instead of proxies, and the sharing between variables.
 
 A proxy lets a run read only a part of a container, but some functions reject it, as `heapq.heappush` does.
-With `Precision.has_real_objects`, a run loads each variable that it uses as a whole, into built-in objects.
+A run loads a variable in `Precision.real` as a whole, into built-in objects. The others keep their proxies.
 
 With `Precision.keeps_sharing`, the state has one more place, which holds None or `Links`: a second copy of
 the variables that share containers, packed together so that the sharing survives. A run takes these variables
@@ -91,7 +91,11 @@ def load(run: Run, target: Target, proxy: Any) -> Any:
 
 
 def assign(run: Run, target: Target, held: Any) -> None:
-    """Bind a variable to the built-in container behind `held`, a result of the variable's `coerce`."""
+    """Bind a variable to `held`, a result of its `coerce`, or to the built-in container behind that."""
+    if held.builtin is None:  # the proxy of another variable
+        run.bindings.real.pop(target, None)
+        run.bindings.set(target, held)
+        return
     run.bindings.borrow(held)
     run.bindings.real[target] = held.builtin.container
     run.bindings.changes[target.owner.layout] = CHANGED

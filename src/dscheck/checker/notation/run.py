@@ -459,8 +459,8 @@ class running(Generic[R]):  # noqa: N801 - it is used like a function
             bindings.report_changes()
             if error is None:
                 bindings.commit(self._run)
-            elif isinstance(error, Exception) and bindings.has_proxies:
-                _check_proxy_error(error)
+            elif isinstance(error, Exception) and (labels := bindings.list_proxies()):
+                _check_proxy_error(error, labels)
             if not isinstance(error, KeyboardInterrupt | MemoryError):
                 bindings.check_sharing()
         finally:
@@ -468,7 +468,7 @@ class running(Generic[R]):  # noqa: N801 - it is used like a function
             _current.reset(self._token)
 
 
-def _check_proxy_error(error: Exception) -> None:
+def _check_proxy_error(error: Exception, labels: frozenset[str]) -> None:
     """Raise `NeedsPrecision` if a function has rejected a proxy, or has tried to construct one."""
     receivers = (frame.f_locals.get("self") for frame, _ in walk_tb(error.__traceback__))
     is_in_proxy = isinstance(error, AttributeError) and any(isinstance(one, Proxy) for one in receivers)
@@ -477,7 +477,7 @@ def _check_proxy_error(error: Exception) -> None:
         raise NeedsPrecision(
             f"a function needs a built-in container, and is given a variable of the model ({error}); "
             "pass it a copy, and assign the copy afterwards",
-            Precision(has_real_objects=True),
+            Precision(real=labels),
         ) from error
 
 

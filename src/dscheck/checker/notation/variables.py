@@ -35,7 +35,7 @@ from dscheck.checker.notation.held_objects import CHANGED, Target, Write
 from dscheck.checker.notation.item_buffer import freeze_items
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.members import list_members
-from dscheck.checker.notation.precision import NeedsPrecision, Precision
+from dscheck.checker.notation.precision import NeedsPrecision, Precision, label_variable
 from dscheck.checker.notation.run import ABSENT, Place, Run, current_run, reject_cached_caller, require_run
 from dscheck.checker.notation.sequences import BorrowedSequence, TrackedDeque, TrackedList, TrackedSequence
 from dscheck.checker.notation.sets import TrackedSet
@@ -227,9 +227,11 @@ class ObjectVariable(Variable, ABC):
         if run.cached:
             reject_cached_caller(run.cached, self._target(owner, key))
         if key is None and self._is_real(run, owner):
-            if (target := self._target(owner, None)) not in run.bindings.real:
-                run.bindings.real[target] = real_objects.load(run, target, self.make_tracked(owner))
-            return run.bindings.real[target]
+            real, target = run.bindings.real, self._target(owner, None)
+            if target not in real and run.bindings.find(target) is None:
+                real[target] = real_objects.load(run, target, self.make_tracked(owner))
+            if target in real:  # otherwise it was assigned the proxy of another variable
+                return real[target]
         # A shortcut for a target that is already bound. The plain tuple equals its `Target`, and is faster to
         # build. Otherwise the last line binds the target to a new proxy, if it has none.
         if key is None and (held := run.bindings.find((owner, self, None, None))) is not None:
@@ -247,7 +249,7 @@ class ObjectVariable(Variable, ABC):
 
     def _is_real(self, run: Run, owner: Any) -> bool:
         """Return whether a run gets a built-in container from it. If so, load the shared ones first."""
-        is_real = owner.layout.precision.has_real_objects or run.bindings.merge is not None
+        is_real = owner.layout.has_real_object(owner, self.name) or run.bindings.merge is not None
         if is_real and not (self.holds_counters or run.needs_proxies(owner.layout)):
             real_objects.load_links(run, owner.layout)
             return True
@@ -306,7 +308,7 @@ class DictVariable(ObjectVariable):
         if isinstance(value, TrackedTable):  # its proxy cannot gain or lose keys
             raise NeedsPrecision(
                 f"{self._target(owner, key)} is assigned a table; write dict(...) around it",
-                Precision(has_real_objects=True),
+                Precision(real=frozenset([label_variable(value._owner, value._variable)])),
             )
         return super().coerce(owner, value, key)
 

@@ -70,11 +70,8 @@ _MANIFEST_SHAPE: Final = {
     "corrections?": {"*": int},
     "failed_properties?": [str],
     "precision?": {
-        "ordered": [str],
-        "has_real_objects": bool,
-        "keeps_sharing": bool,
-        "keeps_all_orders": bool,
-        "globals?": [str],
+        f"{name}?": bool if isinstance(default, bool) else [str]
+        for name, default in Precision()._asdict().items()
     },
     "exchanges?": {"classes": [[str]], "refused": [str]},
 }
@@ -228,19 +225,12 @@ class Checkpoint:
 
     @property
     def precision(self) -> Precision:
-        stored = self._manifest.get("precision", {"ordered": ()})
-        flags = {name: stored[name] for name in Precision._fields if name in stored}
-        return Precision(**flags)._replace(
-            ordered=frozenset(stored["ordered"]), globals=frozenset(stored.get("globals", ()))
-        )
+        return Precision.from_json(self._manifest.get("precision", {}))
 
     def restart_with(self, precision: Precision) -> None:
         """Start again, because the states lack something that the model depends on. The files of an earlier
         release are kept."""
-        stored = precision._asdict() | {
-            "ordered": sorted(precision.ordered),
-            "globals": sorted(precision.globals),
-        }
+        stored = precision.to_json()
         if self._manifest.get("encoding", 1) < _ENCODING:
             self._open_subfolder(precision=stored)
             return

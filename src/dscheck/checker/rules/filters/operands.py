@@ -201,7 +201,7 @@ class Scope:
         if type(declared) is Variable:
             place = self._layout.find_place(owner, declared.name)
             return self._read(place) if place else UNKNOWN
-        if type(declared) is TableVariable and not self._layout.precision.has_real_objects:
+        if type(declared) is TableVariable and not self._layout.has_real_object(owner, name):
             return declared.get(owner)  # a `TrackedTable`, which reads nothing until `read_item`
         if declared is UNKNOWN or isinstance(declared, Variable):
             return UNKNOWN
