@@ -11,11 +11,13 @@ import inspect
 import linecache
 import warnings
 from collections.abc import Iterator
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from types import CodeType, FrameType
 from typing import Any
 
 from dscheck.common.user_frames import nested_codes
+
+Function = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
 
 
 class Source:
@@ -25,6 +27,15 @@ class Source:
             self.codes = set(nested_codes(compile(tree, "", "exec", flags, dont_inherit=True)))
         self.parents = {child: node for node in ast.walk(tree) for child in ast.iter_child_nodes(node)}
         """The parent of each node, breadth first."""
+
+    @cached_property
+    def functions(self) -> dict[tuple[str, int], list[Function]]:
+        """The functions, by the name and first line of their code. Several lambdas may share these."""
+        functions: dict[tuple[str, int], list[Function]] = {}
+        for node in self.parents:
+            if isinstance(node, Function):
+                functions.setdefault(_locate_function(node), []).append(node)
+        return functions
 
     def ancestors(self, node: ast.AST) -> Iterator[ast.AST]:
         while node in self.parents:
@@ -67,15 +78,36 @@ def list_syntax(code: CodeType) -> list[ast.AST] | None:
     """Return all nodes of a function; None without source. Lambdas that begin on one line count as one."""
     if (source := _find_original(code)) is None:
         return None
-    position = code.co_name, code.co_firstlineno
-    definitions = [node for node in source.parents if _locate_function(node) == position]
+    definitions = source.functions.get((code.co_name, code.co_firstlineno), [])
     return [node for definition in definitions for node in ast.walk(definition)] or None
 
 
-def _locate_function(node: ast.AST) -> tuple[str, int] | None:
-    if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
-        return node.name, min(part.lineno for part in (node, *node.decorator_list))
-    return ("<lambda>", node.lineno) if isinstance(node, ast.Lambda) else None
+def find_definition(code: CodeType) -> tuple[Function, str] | None:
+    """Return a function's definition, and the name of the class around it or an empty one.
+
+    Return None without source, or for lambdas that share a line if Python keeps no columns.
+    """
+    if (source := _find_original(code)) is None:
+        return None
+    definitions = source.functions.get((code.co_name, code.co_firstlineno), [])
+    if len(definitions) > 1:
+        definitions = [node for node in definitions if isinstance(node, ast.Lambda) and _has_body(node, code)]
+    if not definitions:
+        return None
+    classes = (node.name for node in source.ancestors(definitions[0]) if isinstance(node, ast.ClassDef))
+    return definitions[0], next(classes, "")
+
+
+def _has_body(function: ast.Lambda, code: CodeType) -> bool:
+    """Return whether an instruction of the code stands for this whole body, as the one for its value does."""
+    body = function.body
+    return (body.lineno, body.end_lineno, body.col_offset, body.end_col_offset) in code.co_positions()
+
+
+def _locate_function(node: Function) -> tuple[str, int]:
+    if isinstance(node, ast.Lambda):
+        return "<lambda>", node.lineno
+    return node.name, min(part.lineno for part in (node, *node.decorator_list))
 
 
 def find_running_syntax(frame: FrameType) -> list[ast.AST] | None:

@@ -28,6 +28,13 @@ from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.dict_order import DictOrderAudit, Scope
 from dscheck.checker.rules.audits.hidden_state import audit
 from dscheck.checker.rules.audits.identity import IdentityAudit
+from dscheck.checker.rules.audits.set_order import (
+    Dependence,
+    SearchReport,
+    SetOrderAudit,
+    StoredSearch,
+    assume_order,
+)
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.compiled_model import CompiledModel
 from dscheck.checker.rules.direct.policy import Direct
@@ -82,6 +89,8 @@ class System(CompiledModel):
         self.direct = DirectRunner(self, direct, self.dict_order_audit)
         """Pass it to a breadth-first search, to run methods directly where footprints do not pay."""
         self.identity_audit = IdentityAudit(self, self.direct)
+        self.set_order_dependences: list[Dependence] = []
+        """What `audit_set_order` has found."""
         self._only, self._seed = only, seed
         self._permutations: PermutationTables | None = None
         self._add(fixed_steps(model))
@@ -149,12 +158,32 @@ class System(CompiledModel):
         if self.spec is not None:
             self.spec.dict_order_audit.run((), states, budget, mode=mode)
 
+    def audit_set_order(
+        self, report: SearchReport, stored: StoredSearch | None, budget: Budget, mode: str = "sample"
+    ) -> None:
+        """Find the methods that depend on the order of a set: in the counterexample, or else in the search.
+
+        Call it after the other audits, since its runs may meet values that no state has. `stored` is None
+        if the search has not kept its states.
+        """
+        audit = SetOrderAudit(self, budget, is_exhaustive=mode == "all")
+        self.set_order_dependences = audit.dependences
+        if report.finding is not None:
+            audit.check_counterexample(report.trace, report.finding)
+            return
+        audit.check_search(report.states, stored)
+        if self.spec is not None:
+            abstract = SetOrderAudit(self.spec, budget, is_exhaustive=mode == "all")
+            abstract.check_search(report.states, None)
+            self.set_order_dependences += abstract.dependences
+
     def list_assumptions(self) -> list[str]:
         """Return where the search may differ from Python, as far as it has not ruled that out."""
         abstract = self.spec.list_assumptions() if self.spec else []
         uses_of_type = self.encoding.layout.type_substitutes.list_assumptions()
         unwatched = self.surroundings.list_assumptions() if self.surroundings else []
-        return [*self.dict_order_audit.describe_assumption(), *uses_of_type, *unwatched, *abstract]
+        orders = [*self.dict_order_audit.describe_assumption(), *assume_order(self.set_order_dependences)]
+        return [*orders, *uses_of_type, *unwatched, *abstract]
 
     # -- queries of the engine
 

@@ -1,10 +1,11 @@
 """The audit after a search, which tests whether the model depends on more than its state.
 
-The search reuses each footprint in other states. `Auditor` repeats some method runs in three ways:
+The search reuses each footprint in other states. `Auditor` repeats some method runs in four ways:
 
     as they were                           another outcome raises HiddenState
     with other objects for equal values    finds methods that apply `is`
     with dicts in other orders             raises NeedsPrecision if a method depends on the order of keys
+    with sets in other orders              finds the lines that depend on the order of a set
 """
 
 from __future__ import annotations
@@ -17,7 +18,9 @@ from typing import TYPE_CHECKING, Final
 from dscheck._engine import Report, Search
 from dscheck.checker.rules.audits.dict_order import Scope, StoredStates
 from dscheck.checker.rules.audits.identity_search import IDENTITY_ADVICE, IdentitySearch
+from dscheck.checker.rules.audits.set_order import StoredSearch
 from dscheck.checker.rules.system import System
+from dscheck.checker.search.lint.mistakes import are_mistakes_skipped
 from dscheck.checker.search.request import Request
 from dscheck.common.limits import Budget
 
@@ -56,8 +59,10 @@ class Auditor:
         """`search` has the states of an explicit search, if it keeps them."""
         audit = self._request.audit
         scope: Scope = "reachable"
+        stored = None
         if search is not None and isinstance(report, Report):
             scope = StoredStates(sum(report.stored), search.state)
+            stored = StoredSearch(search, scope.size)
         try:
             system.audit_precision(report.trace, report.states, self._budget, audit, scope)
         except KeyboardInterrupt:  # the verdict lists what is untested as an assumption
@@ -72,6 +77,8 @@ class Auditor:
                 AUDIT_SAMPLE_SIZE if audit == "sample" else None, self._budget.seconds_left
             )
             self._audit_identity(system, report)
+            if not (self.needs_tracked_runs or are_mistakes_skipped()):
+                system.audit_set_order(report, stored, self._budget, audit)
         except KeyboardInterrupt:  # the result of the search remains valid
             return
         self.footprints, self.is_complete = footprints, not self._budget.is_expired

@@ -12,6 +12,7 @@ from dscheck.checker.notation.inheritance import explain_violation
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
+from dscheck.checker.rules.audits.set_order import warn_of_order
 from dscheck.checker.rules.profiler import MethodCost, list_costs
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.auditing import Auditor
@@ -194,9 +195,10 @@ class FinishedSearch:
         return Finding("sometimes", name, location=locate(goal.function))
 
     def _list_warnings(self, report: Report | SymbolicReport, finding: Finding | None) -> tuple[str, ...]:
+        of_order = warn_of_order(self.system.set_order_dependences)
         if finding:
-            return ()
-        return (*self.auditor.identity_warnings, *self._find_mistakes(report))
+            return of_order
+        return (*of_order, *self.auditor.identity_warnings, *self._find_mistakes(report))
 
     def _find_mistakes(self, report: Report | SymbolicReport) -> tuple[str, ...]:
         mistakes = find_mistakes(

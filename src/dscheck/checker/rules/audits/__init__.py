@@ -11,6 +11,10 @@ random number. That is *hidden state*.
     hidden_state.py      afterwards, repeats a sample of the footprints
     dict_order.py        repeats some runs with the keys of dicts in other orders, and with shared containers
     variations.py        compares the outcomes of one such run
+    set_order.py         repeats some runs with sets in other orders, and warns of a dependence
+    set_uses.py          leaves out the methods that cannot depend on it
+    set_iteration.py     selects the orders
+    instrumenting.py     recompiles the model's functions, so that they iterate over any set through it
     identity.py          repeats some runs with equal values as one object, and as separate objects
     object_run.py        the method run for that
     identity_search.py   if that matters, compares the search with what Python's own objects give

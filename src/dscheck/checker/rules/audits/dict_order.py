@@ -15,7 +15,7 @@ one of these. A large search is audited on a sample, and its verdict lists that 
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain, islice, zip_longest
 from math import inf
@@ -107,6 +107,12 @@ class DictOrderAudit:
 
     def sample_batch(self, batch: DirectBatch) -> None:
         self._direct_runs.offer(len(batch), batch.describe)
+
+    def list_sampled_runs(self, selected: Container[int]) -> Iterator[tuple[int, State]]:
+        """Yield the tree and the state of each kept run of some trees."""
+        for sample in self._samples.values():
+            for trees, state in sample.kept:
+                yield from ((tree, state) for tree in trees if tree in selected)
 
     def describe_assumption(self) -> Iterator[str]:
         """Yield what the verdict assumes, if the audit has left out some runs."""

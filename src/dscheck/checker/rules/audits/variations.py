@@ -49,8 +49,11 @@ class Evaluation(NamedTuple):
 
 
 def evaluate_tree(system: CompiledModel, tree: int, state: State) -> Evaluation:
-    """Run a method. Its outcome is the set of those of its enabled combinations of choices."""
-    footprints = list(system.runs(tree, state))
+    return summarize_runs(system, tree, state, list(system.runs(tree, state)))
+
+
+def summarize_runs(system: CompiledModel, tree: int, state: State, footprints: list[Footprint]) -> Evaluation:
+    """A method's outcome is the set of those of its enabled combinations of choices."""
     outcomes = frozenset(_to_outcome(system, tree, state, footprint) for footprint in footprints)
     return Evaluation(
         outcomes - {None}, tuple(_to_branch(system, tree, footprint) for footprint in footprints)

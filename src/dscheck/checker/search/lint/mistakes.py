@@ -42,6 +42,10 @@ def skip_mistakes() -> Iterator[None]:
         _is_skipped.reset(token)
 
 
+def are_mistakes_skipped() -> bool:
+    return _is_skipped.get()
+
+
 def find_mistakes(
     system: System,
     store: StateStore | None,
@@ -55,7 +59,7 @@ def find_mistakes(
     `store` is None after random walks, and `stored` is its number of states if it is an explicit search.
     `selected` is None for all properties. `is_complete` says whether all reachable states were visited.
     """
-    if _is_skipped.get():
+    if are_mistakes_skipped():
         return
     yield from describe_namesakes(type(system.model))  # methods that may override by accident
     excluded = find_excluded_values(system, store, stored)

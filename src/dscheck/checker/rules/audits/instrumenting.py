@@ -1,0 +1,303 @@
+"""Recompiles the functions that a model runs, so that the audit decides the order of every set.
+
+A built-in set, such as the result of `alive - {me}`, does not show that it is being iterated. So each place
+that may iterate over one becomes a call of a `Site`:
+
+    for p in peers: ...       for p in site.iterate(peers): ...
+    first, *rest = peers      first, *rest = site.iterate(peers)
+    max(peers, key=load)      site.bind(max)(peers, key=load)
+    self.ring.owner           see(see(self.ring).owner)
+
+`see` returns its argument, and instruments it if it is a function, or else its class. So the instrumentation
+spreads from the model's methods to the helpers and installed packages that they use. A function keeps its
+identity: only its `__code__` is replaced, until the audit ends. One without source stays as it is.
+"""
+
+from __future__ import annotations
+import __future__
+
+import ast
+import sys
+import warnings
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from copy import copy
+from functools import cached_property, lru_cache, partial, partialmethod
+from types import CodeType, FunctionType, MethodType
+from typing import Any, Final, cast
+
+from dscheck.checker.rules.audits.set_iteration import Site, may_consume
+from dscheck.common.annotations import list_attributes
+from dscheck.common.syntax import Function, find_definition
+from dscheck.common.user_frames import is_user_code, nested_codes
+
+_PLACEHOLDER: Final = "<dscheck: constant {}>"
+"""A string that stands for an object during compilation."""
+_REDUCTIONS: Final = ("any", "all", "sum", "len", "min", "max", "sorted", "set", "frozenset")
+"""With one argument, these give the same result for any order of it."""
+_COMPREHENSIONS: Final = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
+_UNCHANGED: Final = (ast.Name, ast.Constant, ast.expr_context, ast.pattern)
+_is_user_code: Final = lru_cache(maxsize=256)(is_user_code)
+_FUTURE_FLAGS: Final = __future__.annotations.compiler_flag
+_WRAPPERS: Final[dict[type, tuple[str, ...]]] = {
+    MethodType: ("__func__", "__self__"),
+    property: ("fget", "fset"),
+    **dict.fromkeys((staticmethod, classmethod), ("__func__",)),
+    **dict.fromkeys((partial, partialmethod, cached_property), ("func",)),
+}
+"""The attributes through which the objects of these classes call functions."""
+
+
+class Instrumentation:
+    """The functions that have been given other code."""
+
+    def __init__(self) -> None:
+        self.originals: dict[FunctionType, CodeType] = {}
+        self.plain_classes: set[type] = set()
+        """The classes whose instances need no further look."""
+        self._seen: set[FunctionType | type] = set()
+
+    def add(self, value: Any) -> None:
+        cls = type(value)
+        if cls is FunctionType:
+            self._add_function(value)
+        elif cls in _WRAPPERS:
+            for name in _WRAPPERS[cls]:
+                self.add(getattr(value, name))
+        elif issubclass(cls, type):
+            self.add_class(value)
+        elif cls not in self.plain_classes:
+            self.plain_classes.add(cls)
+            self.add_class(cls)
+
+    def add_class(self, cls: type) -> None:
+        """Add the properties and special methods, which run without being named in a call."""
+        if cls in self._seen:
+            return
+        self._seen.add(cls)
+        for base in cls.__mro__:
+            if is_model_code(base.__module__):
+                for name, member in list_attributes(base):
+                    is_special = name.startswith("__") and type(member) is FunctionType
+                    if is_special or type(member) in (property, cached_property):
+                        self.add(member)
+
+    def _add_function(self, function: FunctionType) -> None:
+        if function in self._seen:
+            return
+        self._seen.add(function)
+        self.add(vars(function).get("__wrapped__"))
+        code = function.__code__
+        # A function that instrumented code has defined is instrumented already.
+        if not is_model_code(function.__globals__.get("__name__")) or is_instrumented(code):
+            return
+        if (instrumented := _instrument(code, code.co_filename)) is not None:
+            self.originals[function] = code
+            function.__code__ = instrumented
+
+
+_current: ContextVar[Instrumentation | None] = ContextVar("the instrumented functions", default=None)
+
+
+@contextmanager
+def instrumenting() -> Iterator[Instrumentation]:
+    """Give all functions their own code again at the end of the block."""
+    token = _current.set(instrumentation := Instrumentation())
+    try:
+        yield instrumentation
+    finally:
+        for function, code in instrumentation.originals.items():
+            function.__code__ = code
+        _current.reset(token)
+
+
+def _see(value: Any) -> Any:
+    instrumentation = _current.get()
+    if instrumentation is not None and type(value) not in instrumentation.plain_classes:
+        instrumentation.add(value)
+    return value
+
+
+def is_instrumented(code: CodeType) -> bool:
+    return any(constant is _see or type(constant) is Site for constant in code.co_consts)
+
+
+def is_model_code(module: object) -> bool:
+    """Return whether a module is the user's, an installed package's, or in the catalogue."""
+    package = str(module).partition(".")[0]
+    if package == "dscheck":
+        return str(module).startswith("dscheck.models")
+    if package not in sys.stdlib_module_names:
+        return True
+    file = getattr(sys.modules.get(package), "__file__", None)  # a user's file may have such a name
+    return file is not None and _is_user_code(file)
+
+
+@lru_cache(maxsize=1024)
+def _instrument(code: CodeType, file: str) -> CodeType | None:
+    """Return a function's instrumented code; None without its source. Equal codes may differ in `file`."""
+    if (found := find_definition(code)) is None:
+        return None
+    definition, class_name = found
+    rewriter = _Rewriter(file)
+    try:
+        module = _enclose(rewriter.rewrite_function(definition), code.co_freevars, class_name)
+        with warnings.catch_warnings(action="ignore"):  # they were shown when the file was loaded
+            compiled = compile(module, file, "exec", code.co_flags & _FUTURE_FLAGS, dont_inherit=True)
+    except (SyntaxError, RecursionError):
+        return None
+    # The first three are those of the module, and of the class and function that `_enclose` has added.
+    inner = [*nested_codes(compiled)][3]
+    if inner.co_freevars != code.co_freevars:  # it gets the function's closure
+        return None
+    return _insert(inner, rewriter.constants).replace(co_name=code.co_name, co_qualname=code.co_qualname)
+
+
+def list_site_kinds(function: Function) -> frozenset[str]:
+    """Return the methods of `Site` that a function would call, and "consume" for a call such as `list(x)`."""
+    rewriter = _Rewriter("")
+    with suppress(RecursionError):
+        rewriter.rewrite_function(function)
+    return frozenset(rewriter.kinds)
+
+
+def _enclose(function: ast.stmt, free_names: tuple[str, ...], class_name: str) -> ast.Module:
+    """Put a function into scopes in which it has these free variables, and its private names their class."""
+    # The name `_` mangles nothing.
+    module: Any = ast.parse(f"class {class_name or '_'}:\n def outer({', '.join(free_names)}): pass")
+    module.body[0].body[0].body = [function]
+    return cast(ast.Module, module)
+
+
+def _insert(code: CodeType, constants: dict[str, object]) -> CodeType:
+    def convert(constant: object) -> object:
+        if isinstance(constant, CodeType):
+            return _insert(constant, constants)
+        return constants.get(constant, constant) if type(constant) is str else constant
+
+    return code.replace(co_consts=tuple(map(convert, code.co_consts)))
+
+
+class _Rewriter:
+    """Builds the instrumented syntax of one function. The original is shared, and stays as it is."""
+
+    def __init__(self, file: str) -> None:
+        self._file = file
+        self.constants: dict[str, object] = {_PLACEHOLDER.format("see"): _see}
+        self.kinds: set[str] = set()
+
+    def rewrite_function(self, function: Function) -> ast.stmt:
+        """Leave out what the function object has already: its decorators, defaults and annotations."""
+        new, old = copy(function), function.args
+        new.args = ast.arguments(
+            posonlyargs=list(map(_strip_annotation, old.posonlyargs)),
+            args=list(map(_strip_annotation, old.args)),
+            vararg=old.vararg and _strip_annotation(old.vararg),
+            kwonlyargs=list(map(_strip_annotation, old.kwonlyargs)),
+            kw_defaults=[None] * len(old.kwonlyargs),
+            kwarg=old.kwarg and _strip_annotation(old.kwarg),
+            defaults=[],
+        )
+        new.body = self._rewrite(function.body)
+        if isinstance(new, ast.Lambda):
+            return ast.copy_location(ast.Expr(new), new)
+        # With its own name, a recursive call would refer to the enclosing scope instead of the global one.
+        vars(new).update(name="<function>", decorator_list=[], returns=None, type_params=[])
+        return new
+
+    def _rewrite(self, node: Any) -> Any:
+        if type(node) is list:
+            return list(map(self._rewrite, node))
+        if not isinstance(node, ast.AST) or isinstance(node, _UNCHANGED):
+            return node
+        if isinstance(node, ast.Call):
+            return self._rewrite_call(node)
+        if isinstance(node, _COMPREHENSIONS):
+            return self._rewrite_comprehension(node, is_reduced=isinstance(node, ast.SetComp))
+        new = self._rewrite_children(node)
+        match new:
+            case ast.Attribute(ctx=ast.Load()) | ast.Subscript(ctx=ast.Load()):
+                new.value = self._see_name(new.value)
+                return self._see(new)
+            case ast.For():
+                new.iter = self._unpack_items(new.target, self._call_site("iterate", new.iter))
+            case (
+                ast.Starred(ctx=ast.Load())
+                | ast.YieldFrom()
+                | ast.AugAssign(op=ast.Add())
+                | ast.Assign(targets=[ast.Tuple() | ast.List() | ast.Subscript(slice=ast.Slice())])
+            ) if not isinstance(new.value, ast.Constant | ast.Tuple | ast.List):
+                new.value = self._call_site("iterate", new.value)
+        return new
+
+    def _rewrite_children(self, node: Any) -> Any:
+        new = type(node).__new__(type(node))
+        for name, child in vars(node).items():
+            setattr(new, name, child if name in ("annotation", "returns") else self._rewrite(child))
+        return new
+
+    def _rewrite_call(self, call: ast.Call) -> ast.expr:
+        new = copy(call)
+        match call:
+            case ast.Call(ast.Name(name), [argument], []) if name in _REDUCTIONS and isinstance(
+                argument, ast.GeneratorExp | ast.ListComp
+            ):
+                new.args = [self._rewrite_comprehension(argument, is_reduced=True)]
+                return new
+        new.args = [self._see_name(self._rewrite(argument)) for argument in call.args]
+        if may_consume(call):
+            self.kinds.add("consume")
+        new.keywords = self._rewrite(call.keywords)
+        for keyword in new.keywords:
+            keyword.value = self._see_name(keyword.value)
+        new.func = self._call_site("bind", self._see_name(self._rewrite(call.func)), line=call.lineno)
+        return new
+
+    def _rewrite_comprehension(self, node: Any, *, is_reduced: bool) -> Any:
+        """With `is_reduced`, the order of the elements is lost, so only the loop's effects can show it."""
+        new = self._rewrite_children(node)
+        first = node.generators[0].iter
+        parts = set(ast.walk(node)).difference(ast.walk(first)) if is_reduced else ()
+        if not is_reduced or any(isinstance(part, ast.NamedExpr) for part in parts):
+            method = "iterate"
+        elif any(isinstance(part, ast.Call) for part in parts):
+            method = "iterate_in_step"
+        else:
+            method = ""
+        for generator in new.generators:
+            iterable = self._call_site(method, generator.iter) if method else generator.iter
+            generator.iter = self._unpack_items(generator.target, iterable)
+        return new
+
+    def _unpack_items(self, target: ast.expr, iterable: ast.expr) -> ast.expr:
+        """The items in ``for a, b in links`` may be sets too."""
+        is_unpacked = isinstance(target, ast.Tuple | ast.List)
+        return self._call_site("iterate_items", iterable) if is_unpacked else iterable
+
+    def _see_name(self, node: ast.expr) -> ast.expr:
+        return self._see(node) if isinstance(node, ast.Name) else node
+
+    def _see(self, node: ast.expr) -> ast.expr:
+        return _call(_locate(ast.Constant(_PLACEHOLDER.format("see")), node), node)
+
+    def _call_site(self, method: str, node: ast.expr, line: int = 0) -> ast.expr:
+        self.kinds.add(method)
+        name = _PLACEHOLDER.format(len(self.constants))
+        self.constants[name] = Site(self._file, line or node.lineno)
+        site = _locate(ast.Constant(name), node)
+        return _call(_locate(ast.Attribute(site, method, ast.Load()), node), self._see_name(node))
+
+
+def _call(function: ast.expr, argument: ast.expr) -> ast.expr:
+    return _locate(ast.Call(function, [argument], []), argument)
+
+
+def _locate(new: ast.expr, old: ast.expr) -> ast.expr:
+    new.lineno, new.col_offset = old.lineno, old.col_offset
+    new.end_lineno, new.end_col_offset = old.end_lineno, old.end_col_offset
+    return new
+
+
+def _strip_annotation(parameter: ast.arg) -> ast.arg:
+    return ast.copy_location(ast.arg(parameter.arg), parameter)

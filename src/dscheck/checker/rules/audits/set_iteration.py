@@ -1,0 +1,210 @@
+"""Iteration over sets in an order that the audit selects.
+
+Instrumented code (instrumenting.py) passes whatever it iterates over to a `Site`. Under a `SetOrders`, that
+replaces a set by a list of its members:
+
+>>> with ordering_sets(SetOrders({0: 1})):
+...     Site("model.py", 7).iterate({"b", "c", "a"}), Site("model.py", 8).bind(list)({2, 1})
+(['c', 'b', 'a'], [1, 2])
+
+An order belongs to a set, and not to a site: Python iterates twice over an unchanged set in the same order,
+as `zip(s, s)` needs. Equal sets may differ in order, so the sets of a run are numbered by their first use.
+"""
+
+from __future__ import annotations
+
+import ast
+import heapq
+import itertools
+from collections import Counter, OrderedDict, deque
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
+from functools import partial, reduce
+from types import BuiltinFunctionType, MethodDescriptorType, MethodType, MethodWrapperType
+from typing import Any, Final, NamedTuple
+
+from dscheck._compat.catalogue import relies_on_canonical_order
+from dscheck.checker.notation.codec import SortedSet
+from dscheck.checker.notation.sets import TrackedSet
+from dscheck.checker.notation.values import in_order
+from dscheck.common.errors import ModelError
+
+_FIRST: Final = slice(1)
+_SECOND: Final = slice(1, 2)
+_ALL: Final = slice(None)
+_CONSUMERS: Final[dict[Any, slice]] = {
+    **dict.fromkeys((list, tuple, iter, enumerate, dict, bytes, bytearray), _FIRST),
+    **dict.fromkeys((deque, Counter, OrderedDict, min, max, sorted, sum), _FIRST),
+    **dict.fromkeys((filter, reduce, heapq.nsmallest, heapq.nlargest), _SECOND),
+    **dict.fromkeys((zip, heapq.merge), _ALL),
+    map: slice(1, None),
+    **{
+        getattr(itertools, name): arguments
+        for names, arguments in (
+            ("accumulate batched combinations combinations_with_replacement cycle groupby", _FIRST),
+            ("islice pairwise permutations tee", _FIRST),
+            ("dropwhile filterfalse starmap takewhile", _SECOND),
+            ("chain compress product zip_longest", _ALL),
+        )
+        for name in names.split()
+        if hasattr(itertools, name)
+    },
+}
+"""The functions of Python whose result shows the order of some arguments, with the positions of these."""
+_CONSUMER_IDS: Final = {id(function): arguments for function, arguments in _CONSUMERS.items()}
+_CONSUMING_METHODS: Final = ("join", "extend", "extendleft", "fromkeys", "from_iterable")
+_CONSUMER_NAMES: Final = {*(one.__name__ for one in _CONSUMERS), *_CONSUMING_METHODS, "pop", "__iter__"}
+_METHOD_CLASSES: Final = (BuiltinFunctionType, MethodType, MethodWrapperType, MethodDescriptorType)
+_LIBRARIES: Final = ("dscheck.checker", "collections")
+_SET_ITERATORS: Final = (set.__iter__, frozenset.__iter__, SortedSet.__iter__, TrackedSet.__iter__)
+
+
+class SetOrders:
+    """Selects the order of each set in the runs of one method in one state."""
+
+    def __init__(
+        self, picks: Mapping[int, int], only: Site | None = None, *, is_read_only: bool = False
+    ) -> None:
+        """`picks` has an order for some sets, by their numbers; the others have the canonical order 0.
+
+        With `only`, all other sites get the canonical order.
+        """
+        self._picks, self._only, self.is_read_only = picks, only, is_read_only
+        self.has_met_set = False
+        self.counts: dict[int, int] = {}
+        """The number of orders of each set that has several."""
+        self.sites: dict[Site, None] = {}
+        """Those that have iterated over a set in one of the picked orders."""
+        self._numbers: dict[int, tuple[int, object]] = {}
+        """The number of each set of this run, by its id. Holding the set keeps the id valid."""
+
+    def begin_run(self) -> None:
+        self._numbers.clear()
+
+    def arrange(self, members: Any, site: Site) -> list[Any]:
+        """Return a set's members, in a rotation of the canonical order or of its reverse.
+
+        These put each member first and last, and are all the orders of three members.
+        """
+        self.has_met_set = True
+        listed = _list_canonically(members)
+        if (size := len(listed)) < 2 or relies_on_canonical_order(site.file):
+            return listed
+        identity = _identify(members)
+        number, _ = self._numbers.setdefault(id(identity), (len(self._numbers), identity))
+        self.counts[number] = max(self.counts.get(number, 0), 2 * size if size > 2 else 2)
+        if number not in self._picks or self._only not in (None, site):
+            return listed
+        self.sites[site] = None
+        shift, is_reversed = divmod(self._picks[number] % (2 * size), 2)
+        rotated = listed[shift:] + listed[:shift]
+        return rotated[::-1] if is_reversed else rotated
+
+
+_current: ContextVar[SetOrders | None] = ContextVar("the orders of sets", default=None)
+
+
+@contextmanager
+def ordering_sets(orders: SetOrders) -> Iterator[SetOrders]:
+    token = _current.set(orders)
+    try:
+        yield orders
+    finally:
+        _current.reset(token)
+
+
+class Site(NamedTuple):
+    """A line that may iterate over a set."""
+
+    file: str
+    line: int
+
+    def iterate(self, iterable: Any) -> Any:
+        if _is_set(iterable) and (orders := _current.get()) is not None:
+            return orders.arrange(iterable, self)
+        return iterable
+
+    def iterate_in_step(self, iterable: Any) -> Any:
+        """For a loop such as ``any(try_send(p) for p in peers)``, whose order shows only in its effects."""
+        orders = _current.get()
+        return iterable if orders is None or orders.is_read_only else self.iterate(iterable)
+
+    def iterate_items(self, iterable: Any) -> Iterator[Any]:
+        return map(self.iterate, iterable)
+
+    def bind(self, function: Any) -> Any:
+        """Return a function that is about to be called, or one that first arranges the sets that it gets."""
+        if (positions := _CONSUMER_IDS.get(id(function))) is not None:
+            return partial(self._consume, function, positions)
+        if type(function) not in _METHOD_CLASSES:
+            return function
+        name, owner = getattr(function, "__name__", ""), getattr(function, "__self__", None)
+        if function is set.pop:
+            return self._pop
+        if type(function) is MethodType and not str(function.__module__).startswith(_LIBRARIES):
+            return function  # it is instrumented itself
+        if name == "pop" and _is_set(owner):
+            return partial(self._pop, owner)
+        if name == "__iter__" and _is_set(owner):
+            return lambda: iter(self.iterate(owner))
+        if name in _CONSUMING_METHODS:
+            return partial(self._consume, function, _SECOND if owner is None else _FIRST)
+        return function
+
+    def _consume(self, function: Callable[..., Any], positions: slice, /, *given: Any, **options: Any) -> Any:
+        arguments = list(given)
+        if _shows_order(function, given, options):
+            arguments[positions] = map(self.iterate, given[positions])
+        if arguments and function is map:  # as in `map(list, sets)`
+            arguments[0] = self.bind(arguments[0])
+        elif arguments and function == itertools.chain.from_iterable:
+            arguments[0] = self.iterate_items(arguments[0])
+        return function(*arguments, **options)
+
+    def _pop(self, members: Any) -> Any:
+        if not (listed := self.iterate(members)) or listed is members:
+            return members.pop()
+        members.remove(listed[0])
+        return listed[0]
+
+
+def is_consumer(value: object) -> bool:
+    return id(value) in _CONSUMER_IDS
+
+
+def may_consume(call: ast.Call) -> bool:
+    """Return whether a call looks like one that `Site.bind` would intercept."""
+    name = getattr(call.func, "attr", None) or getattr(call.func, "id", None)
+    if name in ("min", "max", "sorted"):
+        return bool(call.keywords)
+    if name == "sum":
+        return len(call.args) + len(call.keywords) > 1
+    return name in _CONSUMER_NAMES
+
+
+def _shows_order(function: object, arguments: tuple[Any, ...], options: Mapping[str, Any]) -> bool:
+    if function is min or function is max or function is sorted:  # only members with equal keys can swap
+        return len(arguments) == 1 and options.get("key") is not None
+    return function is not sum or len(arguments) + len(options) > 1  # a start may be a tuple or list
+
+
+def _is_set(value: object) -> bool:
+    """A subclass with its own `__iter__` defines its order."""
+    cls: Any = type(value)
+    return cls is TrackedSet or (issubclass(cls, (set, frozenset)) and cls.__iter__ in _SET_ITERATORS)
+
+
+def _identify(members: Any) -> object:
+    if type(members) is not TrackedSet:
+        return members
+    return members.builtin.container if members.builtin else members._collection
+
+
+def _list_canonically(members: Any) -> list[Any]:
+    if type(members) is TrackedSet or type(members) is SortedSet:
+        return list(iter(members))
+    try:
+        return in_order(members)
+    except (TypeError, ModelError):  # a local set may have members that are not values
+        return list(members)

@@ -1,0 +1,378 @@
+"""Finds the lines at which a method depends on the order of a set.
+
+Python leaves that order open: it changes with the hash seed, and with the order of insertion. The search
+tries only one. So the audit repeats runs with other orders (set_iteration.py), and compares their outcomes:
+
+1. It repeats the search's own runs, to find the methods that iterate over a set in a way that may show its
+   order. ``sum(s)`` and ``choose(s)`` do not; ``for x in s`` and ``list(s)`` may.
+2. It runs those methods in the stored states. The search's runs would not do: ``next(iter(s))`` reads only
+   the first member, so its footprint from the state with {a} also serves the one with {a, b}.
+
+Unlike the order of keys, no state can record this order. So a dependence is a warning and an assumption.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, nullcontext
+from functools import cached_property
+from itertools import chain, pairwise
+from math import inf
+from operator import itemgetter
+from random import Random
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
+
+from dscheck._engine import Search
+from dscheck.checker.notation.precision import NeedsPrecision
+from dscheck.checker.notation.source import format_line
+from dscheck.checker.notation.views import VIEW
+from dscheck.checker.rules.audits.dict_order import SMALL_SEARCH
+from dscheck.checker.rules.audits.instrumenting import instrumenting
+from dscheck.checker.rules.audits.set_iteration import SetOrders, Site, ordering_sets
+from dscheck.checker.rules.audits.set_uses import SetUses, list_entry_points
+from dscheck.checker.rules.audits.variations import Branch, Evaluation, summarize_runs
+from dscheck.checker.rules.instances import CONTINUATION, STEPS, SYMMETRY_CHECK
+from dscheck.checker.rules.slot import State, pad_state
+from dscheck.common.errors import ModelError
+from dscheck.common.formatting import join_with_and
+from dscheck.common.limits import Budget, raise_if_out_of_memory
+
+if TYPE_CHECKING:
+    from dscheck._engine import Finding as EngineFinding
+    from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.system import System
+
+
+class _Effort(NamedTuple):
+    probes: float
+    """The runs of each method in phase 1."""
+    runs: float
+    """The runs of each method in phase 2."""
+    states: float
+    """The stored states for phase 2."""
+
+
+_FOR_SMALL_SEARCH: Final = _Effort(300, 1_000, SMALL_SEARCH)
+_FOR_LARGE_SEARCH: Final = _Effort(30, 150, 500)
+_FOR_ALL: Final = _Effort(inf, inf, inf)
+
+
+class Dependence(NamedTuple):
+    site: Site
+    method: str
+
+
+class SearchReport(Protocol):
+    """What the reports of the explicit and the symbolic search have in common."""
+
+    @property
+    def states(self) -> int: ...
+    @property
+    def finding(self) -> EngineFinding | None: ...
+    @property
+    def trace(self) -> Sequence[EngineStep]: ...
+
+
+class StoredSearch(NamedTuple):
+    search: Search
+    size: int
+
+
+class _Subject(NamedTuple):
+    """A method in a state, or a step property on a transition."""
+
+    tree: int
+    state: State
+    after: State | None = None
+
+
+def warn_of_order(dependences: Iterable[Dependence]) -> tuple[str, ...]:
+    methods: defaultdict[Site, list[str]] = defaultdict(list)
+    for site, method in sorted(set(dependences)):
+        methods[site].append(method)
+    return tuple(
+        f"{join_with_and(names)} ({format_line(*site)}): the outcome depends on the order of a set, which "
+        "Python leaves open, and only one order was tried; write choose(...) for any member, or sorted(...) "
+        "or min(...) for a fixed order"
+        for site, names in methods.items()
+    )
+
+
+def assume_order(dependences: Iterable[Dependence]) -> Iterator[str]:
+    for site in sorted({site for site, _ in dependences}):
+        yield f"one order of the set in {format_line(*site)}"
+
+
+class SetOrderAudit:
+    def __init__(self, system: System, budget: Budget, *, is_exhaustive: bool) -> None:
+        self._system, self._budget, self._is_exhaustive = system, budget, is_exhaustive
+        self.dependences: list[Dependence] = []
+        self._run_count = 0
+        self._methods = _select_methods(system)
+        """The trees of each method that may show the order of a set."""
+
+    def check_counterexample(self, path: Sequence[EngineStep], finding: EngineFinding) -> None:
+        """Audit the steps of a path, and what is wrong at its end."""
+        system, (kind, violated, _) = self._system, finding
+        states = [state for _, _, state in path]
+        subjects = [_Subject(tree, before) for (_, _, before), (tree, _, _) in pairwise(path)]
+        if kind == "deadlock":
+            subjects += [_Subject(tree, state) for state in states[-1:] for tree in system.trees(*STEPS)]
+        elif kind == "refines":
+            subjects += [_Subject(tree, state) for state in states[-2:] for tree in system.trees("refines")]
+        elif system.instances[violated].step_observations is not None:
+            subjects += [_Subject(violated, *transition) for transition in pairwise(states[-2:])]
+        else:
+            subjects += [_Subject(violated, state) for state in states[-1:]]
+        if subjects := [one for one in subjects if system.instances[one.tree].name in self._methods]:
+            with self._instrumenting():
+                for subject in subjects:
+                    self._compare(
+                        subject, _Memo(system.rules.slot_count()), self._run_count + _FOR_LARGE_SEARCH.runs
+                    )
+
+    def check_search(self, state_count: int, stored: StoredSearch | None) -> None:
+        effort = _FOR_SMALL_SEARCH if state_count <= SMALL_SEARCH else _FOR_LARGE_SEARCH
+        effort = _FOR_ALL if self._is_exhaustive else effort
+        if not self._methods:
+            return
+        samples = self._group_samples()
+        with self._instrumenting():
+            # The search's runs of a step property have only one of its two states, so they are no use here.
+            suspects = [
+                name
+                for name in self._methods
+                if self._is_step_property(name) or self._probe(samples[name], effort)
+            ]
+        if not suspects:
+            return
+        is_reduced = self._system.has_symmetry or bool(self._system.trees(VIEW))
+        states = _States(stored or self._search_again(), effort, is_reduced=is_reduced)
+        with self._instrumenting():
+            for name in suspects:
+                if not self._is_step_property(name) or self._probe(self._list_subjects(name, states), effort):
+                    self._check_method(chain(self._list_subjects(name, states), samples[name]), effort)
+
+    @contextmanager
+    def _instrumenting(self) -> Iterator[None]:
+        """Instrument the model for a block, in which no other thread runs a model."""
+        system = self._system
+        exclusively = system.surroundings.preserve() if system.surroundings else nullcontext()
+        with exclusively, instrumenting() as instrumentation:
+            instances = (system.instances[tree] for trees in self._methods.values() for tree in trees)
+            for root in (system.model, *system.model.layout.nodes, *list_entry_points(instances)):
+                instrumentation.add(root)
+            yield
+
+    # -- what is repeated
+
+    def _group_samples(self) -> dict[str, list[_Subject]]:
+        """Return the kept runs of each method, early and late states alike."""
+        samples: dict[str, list[_Subject]] = {name: [] for name in self._methods}
+        by_tree = {
+            tree: samples[name]
+            for name, trees in self._methods.items()
+            for tree in trees
+            if not self._is_step_property(name)
+        }
+        for tree, state in self._system.dict_order_audit.list_sampled_runs(by_tree):
+            by_tree[tree].append(_Subject(tree, state))
+        for subjects in samples.values():
+            Random(0).shuffle(subjects)
+        return samples
+
+    def _is_step_property(self, name: str) -> bool:
+        return self._system.instances[self._methods[name][0]].kind == "every_step"
+
+    def _search_again(self) -> StoredSearch:
+        """Return the first states, for a search that has kept none."""
+        system, calls = self._system, self._system.python_calls
+        spec = system.spec and (system.spec.rules, system.spec, system.spec.initial)
+        search = Search(system.rules, system, system.initial, spec=spec)
+        report = search.breadth_first(states=SMALL_SEARCH, seconds=self._budget.seconds_left)
+        system.python_calls = calls
+        return StoredSearch(search, sum(report.stored))
+
+    def _list_subjects(self, name: str, states: _States) -> Iterator[_Subject]:
+        trees = self._methods[name]
+        if self._is_step_property(name):
+            return (_Subject(tree, *pair) for pair in states.transitions for tree in trees)
+        return (_Subject(tree, state) for state in states.selected for tree in trees)
+
+    # -- the two phases
+
+    def _probe(self, subjects: Iterable[_Subject], effort: _Effort) -> bool:
+        """Return whether one of these runs may show the order of a set."""
+        memo, limit = _Memo(self._system.rules.slot_count()), self._run_count + effort.probes
+        for subject in memo.filter(subjects):
+            if self._is_over(limit):
+                break
+            evaluation, orders = self._evaluate(subject, {})
+            if orders.has_met_set:
+                return True
+            memo.add(subject, self._list_slots([evaluation]))
+        return False
+
+    def _check_method(self, subjects: Iterable[_Subject], effort: _Effort) -> None:
+        memo, limit = _Memo(self._system.rules.slot_count()), self._run_count + effort.runs
+        for subject in memo.filter(subjects):
+            if self._is_over(limit) or self._compare(subject, memo, limit):
+                return
+
+    def _compare(self, subject: _Subject, memo: _Memo, limit: float) -> bool:
+        """Try the other orders of each set, and of all sets at once. Return whether an outcome differs."""
+        expected, orders = self._evaluate(subject, {})
+        counts, evaluations = orders.counts, [expected]
+        variations = [{number: pick} for number, count in counts.items() for pick in range(1, count)]
+        variations.sort(key=lambda picks: max(picks.values()))
+        if len(counts) > 1:
+            variations.insert(len(counts), dict.fromkeys(counts, 1))
+        for picks in variations:
+            if self._is_over(limit):
+                break
+            varied, orders = self._evaluate(subject, picks)
+            if _differs(varied, expected) and orders.sites:
+                # Several lines may iterate over the set. Name those that make a difference on their own.
+                sites = list(orders.sites)
+                alone = [one for one in sites if _differs(self._evaluate(subject, picks, one)[0], expected)]
+                name = self._system.instances[subject.tree].name
+                self.dependences += [Dependence(site, name) for site in alone or sites]
+                return True
+            evaluations.append(varied)
+        memo.add(subject, self._list_slots(evaluations))
+        return False
+
+    def _is_over(self, limit: float) -> bool:
+        return self._run_count >= limit or self._budget.is_expired
+
+    def _evaluate(
+        self, subject: _Subject, picks: dict[int, int], only: Site | None = None
+    ) -> tuple[Evaluation, SetOrders]:
+        system, (tree, state, after) = self._system, subject
+        orders = SetOrders(picks, only, is_read_only=system.instances[tree].kind not in STEPS)
+        self._run_count += 1
+        try:
+            with ordering_sets(orders):
+                if after is not None:
+                    return self._check_step(tree, state, after), orders
+                footprints = []
+                for footprint in system.runs(tree, state):
+                    footprints.append(footprint)
+                    orders.begin_run()
+        except NeedsPrecision:
+            return _UNKNOWN, orders
+        except ModelError:
+            return Evaluation(ModelError), orders
+        self._run_count += len(footprints) - 1
+        return summarize_runs(system, tree, state, footprints), orders
+
+    def _check_step(self, tree: int, before: State, after: State) -> Evaluation:
+        with self._system.reading_step(before, after) as run:
+            try:
+                outcome: object = bool(self._system.instances[tree].perform(run))
+            except NeedsPrecision:
+                raise
+            except (Exception, SystemExit) as error:
+                raise_if_out_of_memory(error)
+                outcome = type(error)
+        observations = frozenset(observation for observation, _ in (*run.earlier.path, *run.path))
+        return Evaluation(outcome, (Branch(observations, outcome, frozenset()),))
+
+    def _list_slots(self, evaluations: Sequence[Evaluation]) -> set[int] | None:
+        """Return the slots that decide whether these have the same outcome; None if they are not known."""
+        if not all(evaluation.branches for evaluation in evaluations):
+            return None
+        branches = [branch for evaluation in evaluations for branch in evaluation.branches]
+        observations = frozenset().union(*(branch.observations for branch in branches))
+        slots = set().union(*map(self._system.encoding.slots.observed_slots, observations))
+        # Different effects may give the same state, as the removals of two absent members do.
+        if len({frozenset(branch.result for branch in one.branches) for one in evaluations}) > 1:
+            slots.update(*(branch.written for branch in branches))
+        return slots
+
+
+def _select_methods(system: System) -> dict[str, list[int]]:
+    trees: defaultdict[str, list[int]] = defaultdict(list)
+    for tree, instance in enumerate(system.instances):
+        if instance.kind not in (CONTINUATION, SYMMETRY_CHECK):
+            trees[instance.name].append(tree)
+    uses = SetUses(system)
+    return {
+        name: own for name, own in trees.items() if uses.may_show_order([system.instances[t] for t in own])
+    }
+
+
+_UNKNOWN: Final = Evaluation(NeedsPrecision)
+"""The evaluation of a run whose successor the states cannot represent."""
+
+
+def _differs(first: Evaluation, second: Evaluation) -> bool:
+    return first.outcome != second.outcome and _UNKNOWN not in (first, second)
+
+
+class _States:
+    """A seeded sample of the stored states, in random order."""
+
+    def __init__(self, stored: StoredSearch, effort: _Effort, *, is_reduced: bool) -> None:
+        """With `is_reduced`, a stored state stands for others, so it may not be the real result of a step."""
+        self._search, self._effort, self._is_reduced = stored.search, effort, is_reduced
+        self._indexes = Random(0).sample(range(stored.size), int(min(stored.size, effort.states)))
+
+    @cached_property
+    def selected(self) -> list[State]:
+        return list(map(self._search.state, self._indexes))
+
+    @cached_property
+    def transitions(self) -> list[tuple[State, State]]:
+        """The steps from these states or, where the engine does not know them, the step to each."""
+        search = self._search
+        transitions: list[tuple[State, State]] = []
+        for index in self._indexes:
+            if len(transitions) >= self._effort.runs:
+                break
+            if steps := () if self._is_reduced else search.successors(index):
+                before = search.state(index)
+                transitions += [(before, search.state(target)) for _, _, target in steps]
+            else:
+                transitions += pairwise(state for _, _, state in search.path(index)[-2:])
+        return transitions
+
+
+class _Memo:
+    """Recognises a run that would repeat an earlier one, whose slots have the same values in its state."""
+
+    def __init__(self, slot_count: int) -> None:
+        self._slot_count = slot_count
+        self._known: defaultdict[int, dict[tuple[int, ...], _Projections]] = defaultdict(dict)
+        """For each tree, and the slots that one of its runs has used: their values in such runs."""
+
+    def filter(self, subjects: Iterable[_Subject]) -> Iterator[_Subject]:
+        previous = _Subject(-1, ())
+        vector = self._to_vector(previous)
+        for subject in subjects:
+            if subject.state is not previous.state or subject.after is not previous.after:
+                previous, vector = subject, self._to_vector(subject)
+            for project, values in self._known[subject.tree].values():
+                if project(vector) in values:
+                    break
+            else:
+                yield subject
+
+    def add(self, subject: _Subject, slots: set[int] | None) -> None:
+        if slots is None:
+            return
+        used = sorted(slot for slot in slots if slot < self._slot_count)  # later ones are in no state
+        if subject.after is not None:
+            used += [self._slot_count + slot for slot in used]
+        project: _Project = itemgetter(*used) if used else lambda _: ()
+        _, values = self._known[subject.tree].setdefault(tuple(used), (project, set()))
+        values.add(project(self._to_vector(subject)))
+
+    def _to_vector(self, subject: _Subject) -> list[int]:
+        vector = pad_state(subject.state, self._slot_count)
+        return vector if subject.after is None else vector + pad_state(subject.after, self._slot_count)
+
+
+_Project = Callable[[State], Hashable]
+_Projections = tuple[_Project, set[Hashable]]

@@ -1,0 +1,327 @@
+"""A method that depends on the order of a set gets a warning with its line, and no other method does."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from textwrap import dedent, indent
+
+import pytest
+
+from dscheck import Verdict, explore, prove
+from dscheck.checker.catalogue import load_class, model_class
+
+TEMPLATE = """
+import heapq
+from collections import deque
+from dataclasses import dataclass, field
+from functools import reduce
+from itertools import chain, islice
+from typing import Literal
+
+from dscheck import *
+
+Name = Literal["a", "b", "c"]
+NAMES = frozenset("abc")
+
+
+@dataclass
+class Group:
+    members: set = field(default_factory=set)
+
+    @property
+    def head(self):
+        return next(iter(self.__others()), None)  # head
+
+    def __others(self):
+        return self.members - {{"c"}}
+
+
+@dataclass
+class Ring(Group):
+    def __iter__(self):
+        yield from self.members  # ring
+
+
+def first(items):
+    for item in items:  # first
+        return item
+
+
+class Hello(Message):
+    names: object
+
+
+class Peer(Node):
+    pass
+
+
+class Subject(Model):
+    network = {network!r}
+    finite: set[Name] = var(set())
+    open: set[str] = var(set())
+    frozen: frozenset[str] = var(frozenset())
+    table: dict[bool, set[str]] = var(each(set()))
+    nested: dict = var({{}})
+    group: Group = var(Group())
+    ring: Ring = var(Ring())
+    log: list = var([])
+    counts: dict = var({{}})
+    result: object = var(None)
+    is_done: bool = var(False)
+
+    def setup(self):
+        self.p, self.q = self.make(Peer, 2, "p")
+        self.constant = set("abc")
+
+    @action
+    def add(self, name: Name):
+        require(not self.is_done)
+        {add}
+
+    @action
+    def use(self):
+        require(not self.is_done)
+        self.is_done = True
+{use}
+
+    @receive
+    def on_hello(self, peer: Peer, m: Hello):
+{handler}
+
+    @always
+    def is_typed(self):
+        return self.is_done in (True, False)
+
+{members}
+"""
+ADDITIONS = {
+    "finite": "self.finite.add(name)",
+    "open": "self.open.add(name)",
+    "frozen": "self.frozen |= {name}",
+    "table[True]": "self.table[True].add(name)",
+    "nested.get(0, ())": "self.nested.setdefault(0, set()).add(name)",
+    "group": "self.group.members.add(name)",
+    "ring": "self.ring.members.add(name)",
+}
+
+
+def write_model(folder: Path, use="pass", *, handler="pass", members="", network="set"):
+    """Write a model whose action `add` fills the sets that the other parts name."""
+    named = [line for name, line in ADDITIONS.items() if f"self.{name}" in use + members]
+    text = TEMPLATE.format(
+        add="; ".join(named) or "pass",
+        use=indent(use, " " * 8),
+        handler=indent(handler, " " * 8),
+        members=indent(dedent(members), " " * 4),
+        network=network,
+    )
+    (path := folder / "subject.py").write_text(text)
+    return load_class(path, "Subject")()
+
+
+def list_dependences(folder: Path, result) -> list[tuple[str, str]]:
+    """Return the methods and the text of the line of each warning."""
+    lines = (folder / "subject.py").read_text().splitlines()
+    pattern = r"(.*) \(subject.py, line (\d+)\): the outcome depends on the order of a set"
+    matches = filter(None, (re.match(pattern, warning) for warning in result.warnings))
+    return [(match[1], lines[int(match[2]) - 1].strip()) for match in matches]
+
+
+def search(folder: Path, model, **options) -> list[tuple[str, str]]:
+    return list_dependences(folder, explore(model, deadlock=False, **options))
+
+
+PICK = "self.result = next(iter(self.finite), None)"
+
+
+def test_a_dependence_is_a_warning_and_an_assumption_and_changes_no_count(tmp_path):
+    model = write_model(tmp_path, PICK)
+    code = type(model).use.__code__
+    result, unaudited = explore(model, deadlock=False), explore(model, deadlock=False, audit="none")
+    assert list_dependences(tmp_path, result) == [("use", PICK)]
+    assert re.fullmatch(r"one order of the set in subject.py, line \d+", result.account.assumptions[-1])
+    assert (result.verdict, result.states) == (Verdict.HOLDS, unaudited.states)
+    assert type(model).use.__code__ is code
+
+
+def test_a_dependence_is_undecided_under_strict(tmp_path):
+    send = "\nself.p.send(self.q, Hello(names=0))"
+    assert (
+        explore(write_model(tmp_path, PICK + send), deadlock=False, strict=True).verdict is Verdict.UNDECIDED
+    )
+    (tmp_path := tmp_path / "fixed").mkdir()
+    fixed = write_model(tmp_path, "self.result = min(self.finite, default=None)" + send)
+    assert explore(fixed, deadlock=False, strict=True).verdict is Verdict.HOLDS
+
+
+@pytest.mark.sampled(8, ci=2)
+@pytest.mark.parametrize(
+    "use",
+    [
+        "self.result = next(iter(self.finite - {'c'}), None)",
+        "self.result = next(iter(self.open), None)",
+        "self.result = next(iter(self.frozen), None)",
+        "self.result = next(iter(self.table[True]), None)",
+        "self.result = next(iter(self.nested.get(0, ())), None)",
+        "self.result = next(iter(self.group.members), None)",
+        "self.result = next(iter(NAMES))",
+        "self.result = next(iter(self.constant))",
+        "self.result = next(iter({'a': 1, 'b': 2}.keys() - ()))",
+        "self.result = next(iter({port for port in (8000, 8008)}))",
+        "self.result = next((name for name in self.finite if name != 'a'), None)",
+        "self.result = self.finite.pop() if self.finite else None",
+        "self.result = set(self.open).pop() if self.open else None",
+        "self.result = self.group.members.pop() if self.group.members else None",
+        "self.result = list(self.finite)[:1]",
+        "self.result = len(self.finite) == 3 and list(self.finite)[0] == 'b'",
+        "self.result = max(self.finite, key=len, default=None)",
+        "self.result = sorted(self.open, key=len)",
+        "self.result = ','.join(self.open)",
+        "self.result = [*self.frozen]",
+        "self.result, *_ = self.finite or 'x'",
+        "self.result = [x for x, _ in [frozenset('ab')]]",
+        "self.result = tuple(islice(self.finite, 1))",
+        "self.result = reduce(str.__add__, self.open, '')",
+        "self.result = list(chain.from_iterable([self.open]))",
+        "self.result = list(map(tuple, [self.frozen]))",
+        "self.result = {name: n for n, name in enumerate(self.open)}",
+        "self.result = deque(self.open)",
+        "self.result = any(self.log.append(name) is None for name in self.finite)",
+        "self.log.extend(self.finite)",
+        "self.log += self.open",
+        "for name in self.finite: self.log.append(name)",
+        "for name in self.open: self.result = name; break",
+        "require(next(iter(self.finite), 'a') == 'a')",
+        "heapq.heappush(self.log, next(iter(self.finite), 'a'))",
+    ],
+)
+def test_a_step_that_shows_the_order_is_named(tmp_path, use):
+    assert search(tmp_path, write_model(tmp_path, use)) == [("use", use)]
+
+
+@pytest.mark.sampled(6, ci=2)
+@pytest.mark.parametrize(
+    "use",
+    [
+        "self.result = choose(list(self.finite))",
+        "self.result = choose(self.finite - {'a'})",
+        "self.result = sum(map(ord, self.open))",
+        "self.result = any(name.islower() for name in self.frozen)",
+        "self.result = sorted(self.finite), min(self.finite, default=0)",
+        "self.result = max(self.finite, key=ord, default=None)",
+        "self.result = max(self.frozen, NAMES, key=len)",
+        "self.result = all(x == y for x, y in zip(self.finite, self.finite))",
+        "self.result = dict(zip(self.frozen, [name.upper() for name in self.frozen]))",
+        "self.result = next(iter(self.finite)) if len(self.finite) == 1 else None",
+        "self.result = 0\nwhile self.finite: self.result += ord(self.finite.pop())",
+        "self.result = len(list({first, len, object()}))",
+        "for name in self.finite: self.counts[name] = 1",
+        "for name in self.open: self.p.send(self.q, Hello(names=name))",
+        "for name in self.finite:\n    if choose((True, False)): self.open.add(name)",
+    ],
+)
+def test_a_step_whose_outcome_is_the_same_in_any_order_is_not(tmp_path, use):
+    result = explore(write_model(tmp_path, use), deadlock=False)
+    assert result.verdict is Verdict.HOLDS
+    assert not [text for text in (*result.warnings, *result.account.assumptions) if "of a set" in text]
+
+
+@pytest.mark.sampled(3)
+@pytest.mark.parametrize(
+    ("use", "comment"),
+    [
+        ("self.result = self.group.head", "# head"),
+        ("self.result = first(self.finite)", "# first"),
+        ("self.result = list(self.ring)", "# ring"),
+        ("for name in self.open: self.counts[name] = 1\nself.result = list(self.open)  # second", "# second"),
+    ],
+)
+def test_the_line_is_where_the_order_matters(tmp_path, use, comment):
+    [(method, line)] = search(tmp_path, write_model(tmp_path, use))
+    assert method == "use"
+    assert line.endswith(comment)
+
+
+@pytest.mark.slow
+def test_a_fifo_channel_shows_the_order_of_sending(tmp_path):
+    use = "for name in self.finite: self.p.send(self.q, Hello(names=name))"
+    assert search(tmp_path, write_model(tmp_path, use, network="fifo")) == [("use", use)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("names", "network"), [("set('ab')", "set"), ("frozenset('ab')", "fifo")])
+def test_a_handler_may_depend_on_a_set_in_its_message(tmp_path, names, network):
+    handler = "self.result = next(iter(m.names))"
+    model = write_model(
+        tmp_path, f"self.p.send(self.q, Hello(names={names}))", handler=handler, network=network
+    )
+    assert search(tmp_path, model) == [("on_hello", handler)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("decorator", "result"),
+    [
+        ("always", "list(self.finite) == sorted(self.finite)"),
+        ("always", "list(self.finite) == list(self.open)"),
+        ("sometimes", "list(self.finite) == ['b', 'a']"),
+        ("every_step", "before(lambda: list(self.finite)) != ['b', 'a']"),
+        (
+            "temporal",
+            "always(lambda: self.is_done is not None) & always(lambda: [*self.finite] != ['b', 'a'])",
+        ),
+    ],
+)
+def test_a_property_may_depend_on_the_order(tmp_path, decorator, result):
+    model = write_model(tmp_path, members=f"@{decorator}\ndef checked(self):\n    return {result}")
+    assert search(tmp_path, model) == [("checked", f"return {result}")]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("wrong", "expected"), [("len(self.finite) == 2", [("use", PICK)]), ("True", [])])
+def test_a_counterexample_has_the_warning_only_if_it_depends_on_the_order(tmp_path, wrong, expected):
+    members = f"@always\ndef checked(self):\n    return not (self.result == 'a' and {wrong})"
+    result = explore(write_model(tmp_path, PICK, members=members), deadlock=False)
+    assert result.verdict is Verdict.VIOLATED
+    assert list_dependences(tmp_path, result) == expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"direct": "on"},
+        {"direct": "off", "workers": 2},
+        {"engine": "symbolic"},
+        {"walks": 20},
+        {"audit": "all"},
+    ],
+    ids=str,
+)
+def test_every_kind_of_search_gives_the_warning(tmp_path, options):
+    assert search(tmp_path, write_model(tmp_path, PICK), **options) == [("use", PICK)]
+
+
+@pytest.mark.slow
+def test_a_proof_gives_the_warning(tmp_path):
+    pytest.importorskip("z3")
+    proof = prove(write_model(tmp_path, PICK))
+    assert (proof.verdict, list_dependences(tmp_path, proof)) == (Verdict.HOLDS, [("use", PICK)])
+
+
+@pytest.mark.slow
+def test_a_model_with_shared_containers_gives_the_warning(tmp_path):
+    members = """
+        @action
+        def share(self):
+            require(not self.is_done and not self.nested)
+            self.nested[0] = self.nested[1] = self.group.members
+    """
+    use = "self.result = next(iter(self.nested.get(1, ())), None)"
+    assert search(tmp_path, write_model(tmp_path, use, members=members)) == [("use", use)]
+
+
+@pytest.mark.slow
+def test_a_released_model_that_is_defined_by_the_canonical_order_stays_strict():
+    assert explore(model_class("cursor_pagination")(rows=3), strict=True).verdict is Verdict.HOLDS
