@@ -8,7 +8,7 @@ The file's folder stays on `sys.path`, so that the file can import its neighbour
 
 A file is first imported by itself, as a script is, so no `__init__.py` runs. If that fails at an import of
 the file's own package, relative or absolute, the file is imported again as a module of that package. If the
-file would catch that failure, the package is tried first.
+file would catch that failure, the package is tried first; if that fails, the file gets a warning.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.fallbacks import add_import_warning
 from dscheck.common.packages import (
     add_to_path,
     find_top_after,
@@ -32,10 +33,13 @@ from dscheck.common.packages import (
     find_top_for_late_imports,
     format_module_name,
     is_importable,
+    list_guarded_imports,
+    parse_file,
 )
-from dscheck.common.user_frames import last_frame_in
+from dscheck.common.user_frames import frames_of, last_frame_in
 
 if TYPE_CHECKING:
+    import ast
     from collections.abc import Container, Iterator, Sequence
     from types import ModuleType
 
@@ -48,15 +52,19 @@ _ON_DEMAND: Final = (
 """Standard modules that dscheck may first import after a user's file, to keep start-up fast."""
 
 
-class _Member(NamedTuple):
-    """A user's file that was imported as a module of its package."""
-
+class _Imported(NamedTuple):
     module: ModuleType
-    top: Path
+    top: Path | None
+    """The top folder of its package; None if it needs none."""
     source: bytes
 
+    @property
+    def is_loaded(self) -> bool:
+        return sys.modules.get(self.module.__name__) is self.module
 
-_members: Final[dict[Path, _Member]] = {}
+
+_imported: Final[dict[Path, _Imported]] = {}
+"""The latest import of each of the user's files."""
 
 
 class _ImportedFiles:
@@ -65,28 +73,31 @@ class _ImportedFiles:
     A second copy would have other classes, so that `is` and `isinstance` would fail in silence.
     """
 
-    _modules: Final[dict[Path, ModuleType]] = {}
-
     def __init__(self, module: ModuleType) -> None:
         self._module = module
 
     @classmethod
-    def register(cls, file: Path, module: ModuleType) -> None:
-        former = cls._modules.get(file)
-        for name in [name for name, value in list(sys.modules.items()) if former and value is former]:
-            del sys.modules[name]  # the file may have been edited since
-        cls._modules[file] = module
+    def register(cls, file: Path, module: ModuleType, top: Path | None) -> None:
+        if file in _imported and _imported[file].module is not module:
+            cls.forget(file)
+        _imported[file] = _Imported(module, top, file.read_bytes())
         if cls not in sys.meta_path:
             sys.meta_path.insert(0, cls)
 
+    @staticmethod
+    def forget(file: Path) -> None:
+        """Remove the module of a file, under all its names. The file may have been edited since."""
+        former = _imported.pop(file).module
+        for name in [name for name, value in list(sys.modules.items()) if value is former]:
+            del sys.modules[name]
+
     @classmethod
     def find_spec(cls, name: str, path: Sequence[str] | None, target: object = None) -> ModuleSpec | None:
-        for file, module in cls._modules.items():
-            is_loaded = sys.modules.get(module.__name__) is module
-            if target is None and is_loaded and file.stem == name.rpartition(".")[2]:
+        for file, imported in _imported.items():
+            if target is None and imported.is_loaded and file.stem == name.rpartition(".")[2]:
                 spec = PathFinder.find_spec(name, path)
                 if spec and _is_from_file(spec.origin, file):
-                    return ModuleSpec(name, cls(module), origin=spec.origin)  # type: ignore[arg-type]
+                    return ModuleSpec(name, cls(imported.module), origin=spec.origin)  # type: ignore[arg-type]
         return None
 
     def create_module(self, spec: ModuleSpec) -> None:
@@ -130,26 +141,71 @@ def import_file(path: Path, name: str) -> ModuleType:
 
 def find_top_folder(module: ModuleType) -> Path | None:
     """Return the top folder of the package that `import_file` gave a module; None if it needed none."""
-    return next((member.top for member in _members.values() if member.module is module), None)
+    return next((imported.top for imported in _imported.values() if imported.module is module), None)
 
 
 def _import_alone_or_in_package(file: Path, name: str) -> ModuleType:
-    top, tried = None, set()
-    if (member := _members.get(file)) and sys.modules.get(member.module.__name__) is member.module:
-        if member.source == file.read_bytes():  # other modules of the package may refer to its classes
-            return member.module
-        top = member.top
+    top = None
+    if (former := _imported.get(file)) and former.top and former.is_loaded:
+        if former.source == file.read_bytes():  # other modules of the package may refer to its classes
+            return former.module
+        top = former.top
+        _ImportedFiles.forget(file)
         _forget_modules(top, kept=())
-    if top is None and (guarded := find_top_for_guarded(file)):
+    tree, module, warning = parse_file(file), None, ""
+    if top is None and (guarded := find_top_for_guarded(tree, file)):
         loaded, search_path = set(sys.modules), list(sys.path)
-        with suppress(Exception, SystemExit):  # the file may be meant to work without its package
-            return _import_in_package(file, guarded)
-        sys.path[:] = search_path
-        _forget_modules(guarded, kept=loaded)
+        try:
+            module = _import_in_package(file, guarded)
+        except (Exception, SystemExit) as error:  # the file may be meant to work without its package
+            warning = _describe_fallback(file, guarded, error)
+            sys.path[:] = search_path
+            _forget_modules(guarded, kept=loaded)
+    module = module or _import_with_needed_top(file, name, tree, top)
+    if warning := warning or _find_caught_failure(module, file, tree):
+        add_import_warning(module, warning)
+    return module
+
+
+def _find_caught_failure(module: ModuleType, file: Path, tree: ast.Module) -> str:
+    """Repeat the file's guarded imports, and return a warning if a module of its package raises an error.
+
+    An import that has succeeded runs no code again. A module that is merely absent gives no warning, since
+    that is what a fallback is for.
+    """
+    for top, imports in list_guarded_imports(tree, file):
+        namespace = {name: getattr(module, name, None) for name in ("__name__", "__package__", "__spec__")}
+        try:
+            exec(compile(imports, "<guarded imports>", "exec", dont_inherit=True), namespace)
+        except (Exception, SystemExit) as error:
+            if _find_failed_file(error, top):
+                return _describe_fallback(file, top, error)
+    return ""
+
+
+def _find_failed_file(error: BaseException, top: Path) -> Path | None:
+    """Return the innermost file of a package that an error comes from."""
+    names = [error.filename or ""] if isinstance(error, SyntaxError) else []
+    names += [frame.filename for frame in frames_of(error)]
+    files = (Path(name).resolve() for name in names if name.endswith(".py"))
+    return next((file for file in files if top in file.parents), None)
+
+
+def _describe_fallback(file: Path, top: Path, error: BaseException) -> str:
+    cause = f"{_locate(error, _find_failed_file(error, top) or file)}: {_describe(error)}"
+    return (
+        f"{file} uses its fallback, since its package {top.name} fails: {cause}; "
+        "fix that, or remove the import of the package if the fallback is what you want to check"
+    )
+
+
+def _import_with_needed_top(file: Path, name: str, tree: ast.Module, top: Path | None) -> ModuleType:
+    """Import a file with the top folder `top`, if any, and then with each one that an error calls for."""
+    tried = set()
     while True:
         loaded, search_path = set(sys.modules), list(sys.path)
         try:
-            return _import_alone(file, name) if top is None else _import_in_package(file, top)
+            return _import_alone(file, name, tree) if top is None else _import_in_package(file, top)
         except ImportError as error:
             tried.add(top)
             needed = find_top_after(error, file)
@@ -160,7 +216,7 @@ def _import_alone_or_in_package(file: Path, name: str) -> ModuleType:
         top = needed
 
 
-def _import_alone(file: Path, name: str) -> ModuleType:
+def _import_alone(file: Path, name: str, tree: ast.Module) -> ModuleType:
     spec = spec_from_file_location(name, file)
     assert spec is not None
     assert spec.loader is not None
@@ -172,9 +228,9 @@ def _import_alone(file: Path, name: str) -> ModuleType:
     for other in (sys.modules[new] for new in sys.modules.keys() - loaded):
         if _is_from_file(getattr(other, "__dict__", {}).get("__file__"), file):
             return other  # a module has imported the file back, and uses the classes of that copy
-    if "." not in name and (top := find_top_for_late_imports(file)):
-        _join_package(module, file, top)
-    _ImportedFiles.register(file, module)
+    top = None if "." in name else find_top_for_late_imports(tree, file)
+    has_joined = top is not None and _join_package(module, file, top)
+    _ImportedFiles.register(file, module, top if has_joined else None)
     return module
 
 
@@ -182,14 +238,15 @@ def _is_from_file(origin: object, file: Path) -> bool:
     return isinstance(origin, str) and origin.endswith(file.name) and Path(origin).resolve() == file
 
 
-def _join_package(module: ModuleType, file: Path, top: Path) -> None:
-    """Let a module import from its package later. The package is not imported until then."""
+def _join_package(module: ModuleType, file: Path, top: Path) -> bool:
+    """Let a module import from its package later, and return whether it can. This imports nothing."""
     add_to_path(top.parent)
-    if is_importable(top):
-        spec = spec_from_file_location(format_module_name(file, top, top.name), file)
-        assert spec is not None
-        module.__spec__, module.__package__ = spec, spec.parent
-        _members[file] = _Member(module, top, file.read_bytes())
+    if not is_importable(top):
+        return False
+    spec = spec_from_file_location(format_module_name(file, top, top.name), file)
+    assert spec is not None
+    module.__spec__, module.__package__ = spec, spec.parent
+    return True
 
 
 def _import_in_package(file: Path, top: Path) -> ModuleType:
@@ -198,7 +255,7 @@ def _import_in_package(file: Path, top: Path) -> ModuleType:
     add_to_path(file.parent)
     package = top.name if is_importable(top) else _import_hidden_package(top)
     module = import_module(format_module_name(file, top, package))
-    _members[file] = _Member(module, top, file.read_bytes())
+    _ImportedFiles.register(file, module, top)
     return module
 
 

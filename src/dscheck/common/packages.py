@@ -16,7 +16,7 @@ import warnings
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from importlib.util import find_spec
-from itertools import chain
+from itertools import chain, takewhile
 from pathlib import Path
 
 _Import = ast.Import | ast.ImportFrom
@@ -67,16 +67,15 @@ def find_top_after(error: ImportError, file: Path) -> Path | None:
     """Return the top folder with which a failed import may work; None if the error has another cause."""
     frame = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.filename[:1] != "<"][-1]
     importer = Path(frame.filename)
-    imports = (node for node in ast.walk(_parse(importer)) if isinstance(node, _Import))
+    imports = (node for node in ast.walk(parse_file(importer)) if isinstance(node, _Import))
     tops = [_find_top(node, importer, file) for node in imports if node.lineno == frame.lineno]
     # Outside of its package, a neighbour such as `statistics.py` may have hidden a library from the file.
-    tops += [_find_top(node, file, file) for node in _parse(file).body if isinstance(node, _Import)]
+    tops += [_find_top(node, file, file) for node in parse_file(file).body if isinstance(node, _Import)]
     return next(filter(None, tops), None)
 
 
-def find_top_for_late_imports(file: Path) -> Path | None:
+def find_top_for_late_imports(tree: ast.Module, file: Path) -> Path | None:
     """Return the top folder without which a lazy import, or one in a function, would fail, if any."""
-    tree = _parse(file)
     nodes = list(ast.walk(tree))
     functions = (node for node in nodes if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef))
     are_lazy = any(isinstance(node, ast.Name) and node.id == "__lazy_modules__" for node in nodes)
@@ -84,11 +83,21 @@ def find_top_for_late_imports(file: Path) -> Path | None:
     return _find_missing_top(chain(lazy, *map(_list_required_imports, functions)), file)
 
 
-def find_top_for_guarded(file: Path) -> Path | None:
+def find_top_for_guarded(tree: ast.Module, file: Path) -> Path | None:
     """Return the top folder without which the file would catch the failure of an import, if any."""
-    blocks = (node.body for node in ast.walk(_parse(file)) if isinstance(node, ast.Try) and _is_guard(node))
+    blocks = (node.body for node in ast.walk(tree) if isinstance(node, ast.Try) and _is_guard(node))
     nodes = (node for block in blocks for statement in block for node in ast.walk(statement))
     return _find_missing_top((node for node in nodes if isinstance(node, _Import)), file)
+
+
+def list_guarded_imports(tree: ast.Module, file: Path) -> Iterator[tuple[Path, ast.Module]]:
+    """Yield the imports that begin a guarded block at the top level, with the top folder that they need."""
+    for block in tree.body:
+        if isinstance(block, ast.Try) and _is_guard(block):
+            imports = list(takewhile(lambda node: isinstance(node, _Import), block.body))
+            tops = (_find_top(node, file, file) for node in imports if isinstance(node, _Import))
+            if top := min(filter(None, tops), default=None):
+                yield top, ast.Module(imports, [])
 
 
 def _find_missing_top(imports: Iterable[_Import], file: Path) -> Path | None:
@@ -136,7 +145,8 @@ def _provides(folder: Path, name: str) -> bool:
     return package == folder.name and any((folder / entry).exists() for entry in entries)
 
 
-def _parse(file: Path) -> ast.Module:
+def parse_file(file: Path) -> ast.Module:
+    """Return the syntax tree of a file, which is empty if the file cannot be read or parsed."""
     try:
         with warnings.catch_warnings(action="ignore"):  # the import has shown them
             return ast.parse(file.read_bytes())

@@ -8,6 +8,7 @@ from typing import Annotated, Any
 
 from dscheck.common.account import Account, check_strictness
 from dscheck.common.cluster import Cluster
+from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.options import Option
 from dscheck.common.packages import expand_dotted_name
 from dscheck.common.shared_options import ALLOW_VACUOUS, CLUSTER, CONSISTENCY, DISK, MEMORY, STRICT, TIME
@@ -66,4 +67,5 @@ class Request:
 
     @property
     def account(self) -> Account:
-        return Account(allow_vacuous=self.allow_vacuous, strict=self.strict)
+        warnings = list_import_warnings(self.model)
+        return Account(warnings=warnings, allow_vacuous=self.allow_vacuous, strict=self.strict)

@@ -23,6 +23,7 @@ from typing import Any, Final
 from dscheck._compat import aliases
 from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
+from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.files import create_folder
 from dscheck.common.redaction import redact
 from dscheck.common.stored import RUN
@@ -307,7 +308,7 @@ class Run:
             warnings = (NO_FINAL_READ,) if self.faults and not rules.has_final_read else ()
             account = redact_account(account, self._redact) + Account(
                 assumptions=list_assumptions(type(database)),
-                warnings=warnings,
+                warnings=(*warnings, *list_import_warnings(self.database, self.workload)),
                 allow_vacuous=self.allow_vacuous,
             )
             store_account(account, history, failures, findings)

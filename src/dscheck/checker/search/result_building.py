@@ -35,6 +35,7 @@ from dscheck.checker.search.reduction.symmetry import SymmetryReduction
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result
 from dscheck.common.account import Doubt
+from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.limits import Budget
 from dscheck.common.verdict import Verdict
 
@@ -195,10 +196,10 @@ class FinishedSearch:
         return Finding("sometimes", name, location=locate(goal.function))
 
     def _list_warnings(self, report: Report | SymbolicReport, finding: Finding | None) -> tuple[str, ...]:
-        of_order = warn_of_order(self.system.set_order_dependences)
+        always = (*list_import_warnings(self.system.model), *warn_of_order(self.system.set_order_dependences))
         if finding:
-            return of_order
-        return (*of_order, *self.auditor.identity_warnings, *self._find_mistakes(report))
+            return always
+        return (*always, *self.auditor.identity_warnings, *self._find_mistakes(report))
 
     def _find_mistakes(self, report: Report | SymbolicReport) -> tuple[str, ...]:
         mistakes = find_mistakes(

@@ -18,6 +18,7 @@ from typing import Final, Literal
 
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.errors import DscheckError
+from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.formatting import format_duration, join_first, plural
 from dscheck.common.option_names import format_option
 from dscheck.harness.account import NO_FINAL_READ, explain_failed_step, warn_of_few_writes
@@ -161,7 +162,11 @@ class Tally:
             left_out=tuple(self._list_omissions()),
             assumptions=(*_list_assumptions(runner, self.caveats), *self._assumptions),
             untested=tuple(self._list_doubts(runner)),
-            warnings=(*self._list_warnings(runner), *_describe_caveats(self.caveats, runner)),
+            warnings=(
+                *list_import_warnings(*runner.setup.list_classes()),
+                *self._list_warnings(runner),
+                *_describe_caveats(self.caveats, runner),
+            ),
             allow_vacuous=self._allow_vacuous,
         )
 

@@ -188,6 +188,10 @@ class Setup:
         """The start of the name of a run's folder."""
         return self.workload.name
 
+    def list_classes(self) -> list[type]:
+        """Return the classes that may come from a user's file."""
+        return [self.workload.workload_class]
+
     def describe_clients(self) -> str:
         """Compare the number of clients with Maelstrom's default, which is one for each node."""
         option, settings = format_option("concurrency"), self.settings

@@ -26,6 +26,7 @@ from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.search.diagnostics.accounting import find_revision_omissions
 from dscheck.checker.search.omissions import FAILED_ADVISORY
 from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
@@ -175,6 +176,7 @@ def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
 
 def _list_warnings(attempt: Attempt, goal: Snapshot) -> Iterator[str]:
     request, reader = attempt.request, attempt.reader
+    yield from list_import_warnings(attempt.model, request.mapping)
     # Unshown messages are expected if the option `until` has cut the log short.
     if request.complete_sends and goal.unshown and request.until is None:
         count = plural(len(goal.unshown), "message")

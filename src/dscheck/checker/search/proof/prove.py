@@ -43,6 +43,7 @@ from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.trace import Trace
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.errors import ModelError
+from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.options import from_arguments
@@ -329,7 +330,7 @@ class _Prover:
         of_order = warn_of_order(self._system.set_order_dependences) if self._is_prepared else ()
         return Proof(
             verdict=verdict,
-            mistakes=(*of_order, *dict.fromkeys(mistakes)),
+            mistakes=(*list_import_warnings(self._model), *of_order, *dict.fromkeys(mistakes)),
             account=account,
             origin=find_origin(type(self._model)),
             params=self._model.params,
