@@ -12,11 +12,13 @@ from pathlib import Path
 
 import pytest
 
-from dscheck import DscheckError, HiddenState, ModelError, Verdict, explore, follow
+from dscheck import DscheckError, HiddenState, ModelError, Verdict, explore, follow, mutate
 from dscheck._compat.bytecode import Access, list_accesses
+from dscheck.checker.catalogue import load_class
 from dscheck.checker.notation.bytecode import outline_code
 from dscheck.checker.rules.audits.reachable import Reachable
 from dscheck.common import interpreter
+from dscheck.common.jobs import temporary_imports
 from plain_python.comparison import Comparison, load_model
 
 READERS = ("checker.notation", "_compat", "trace_validation.semantics")
@@ -326,3 +328,39 @@ def test_a_subclass_without_source_is_refused_only_if_it_names_the_attribute():
         assert list_accesses(code, {"y"}) == []
         with pytest.raises(DscheckError, match="uses `x`"):
             list_accesses(code, {"x"})
+
+
+MUTATED = """
+from dscheck import *
+
+class Tally(Model):
+    seen: set[int] = var(set())
+    count: int = var(0)
+
+    @action
+    def add(self, n: range(2)):
+        require(self.count < 2)
+        both = {n}
+        both |= self.seen
+        self.seen = both
+        self.count += 1
+
+    @sometimes
+    def has_one(self):
+        return len(self.seen) >= 0
+"""
+
+
+@pytest.mark.slow
+def test_a_mutant_whose_operator_is_unknown_is_not_killed(tmp_path):
+    file = tmp_path / "tally.py"
+    file.write_text(MUTATED, "utf-8")
+    with temporary_imports(tmp_path):
+        cls = load_class(file, "")
+        known = {mutant.mutation.key: mutant.status for mutant in mutate(cls(), workers=1).mutants}
+        with withholding():
+            report = mutate(cls(), workers=1)
+    assert "survived" in known.values()
+    for mutant in report.mutants:
+        assert mutant.status in (known[mutant.mutation.key], "undecided"), mutant.explanation
+    assert report.verdict is not Verdict.HOLDS

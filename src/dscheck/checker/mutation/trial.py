@@ -5,7 +5,7 @@
     loops       a step exceeds the limit of loop iterations
     raises      the model raises an exception
     caught      a property fails
-    undecided   the search reached a limit
+    undecided   the search reached a limit, or cannot run the mutant on this version of Python
     unchanged   the mutated code never ran, or the state graph is the original's
     survived    the state graph differs, although no property fails
 
@@ -24,6 +24,7 @@ from dscheck.checker.mutation.comparison import Difference, Graph
 from dscheck.checker.mutation.mutations import Mutations, Patch
 from dscheck.checker.mutation.outcome import Mutant
 from dscheck.checker.mutation.switch import EndlessLoop, NotApplicable
+from dscheck.checker.notation.bytecode import UnknownOperator
 from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.search.auditing import audit_direct_runs
@@ -97,6 +98,8 @@ class Trial:
                 return None
             except EndlessLoop as error:
                 return replace(mutant, status="loops", explanation=str(error))
+            except UnknownOperator as error:  # edited code has no source; that is no fault of the mutant
+                return replace(mutant, status="undecided", explanation=f"it cannot be run: {error}")
             except Exception as error:  # such as from a specification that gets an unexpected value
                 # An unexpected exception that dscheck's own code raised is a bug in dscheck.
                 if not isinstance(error, ModelError) and is_dscheck(frames_of(error)[0].filename):

@@ -40,6 +40,10 @@ _BINDING_OPCODES: Final = {
 }
 
 
+class UnknownOperator(ModelError):  # noqa: N818 - it names a finding
+    """Neither bytecode nor source shows a running operator. The model may be valid on another Python."""
+
+
 def _list_instructions(code: CodeType) -> list[dis.Instruction]:
     return [one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"]
 
@@ -80,7 +84,7 @@ def _find_running_node(frame: FrameType, advice: str) -> ast.AST:
     from dscheck.common.syntax import find_running_syntax  # seldom needed
 
     if (nodes := find_running_syntax(frame)) is None:
-        raise ModelError(
+        raise UnknownOperator(
             f"{frame.f_code.co_filename}, line {frame.f_lineno}: dscheck does not know the bytecode of "
             f"Python {sys.version.split()[0]}, and finds no source that shows the operator here; {advice}"
         )
