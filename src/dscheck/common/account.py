@@ -100,6 +100,17 @@ class Omission:
     def __str__(self) -> str:
         return f"{self.what} ({self.reason})"
 
+    def to_json(self) -> dict[str, Any]:
+        """Return the stored fields."""
+        return {
+            "what": self.what,
+            "count": self.count,
+            "reason": self.reason,
+            "remedy": str(self.remedy),  # it may be of a subclass
+            "may_hide_violation": self.may_hide_violation,
+            "ignored": self.ignored,
+        }
+
 
 @dataclass(frozen=True, slots=True)
 class Exercise:
@@ -263,11 +274,9 @@ class Account:
         data = {name: list(part) if isinstance(part, tuple) else part for name, part in asdict(self).items()}
         for guess in data["guesses"]:
             del guess["is_renaming"], guess["status"]
-        for omission in data["left_out"]:
-            del omission["unit"], omission["qualifier"], omission["field_names"]
-            omission["remedy"] = str(omission["remedy"])  # it may be of a subclass
+        left_out = [omission.to_json() for omission in self.left_out]
         untested = [{"reason": str(one.reason), "remedy": str(one.remedy)} for one in self.untested]
-        return data | {"untested": untested}
+        return data | {"left_out": left_out, "untested": untested}
 
     @classmethod
     def from_json(cls, data: Any) -> Account:

@@ -12,12 +12,13 @@ import os
 import re
 import sys
 import traceback
-import warnings
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from importlib.util import find_spec
 from itertools import chain, takewhile
 from pathlib import Path
+
+from dscheck.common.syntax import parse_text
 
 _Import = ast.Import | ast.ImportFrom
 
@@ -147,8 +148,7 @@ def _provides(folder: Path, name: str) -> bool:
 
 def parse_file(file: Path) -> ast.Module:
     """Return the syntax tree of a file, which is empty if the file cannot be read or parsed."""
-    try:
-        with warnings.catch_warnings(action="ignore"):  # the import has shown them
-            return ast.parse(file.read_bytes())
-    except (OSError, SyntaxError, ValueError, RecursionError):
-        return ast.Module([], [])
+    with suppress(OSError):
+        if tree := parse_text(file.read_bytes()):
+            return tree
+    return ast.Module([], [])

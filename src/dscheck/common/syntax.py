@@ -21,9 +21,8 @@ Function = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
 
 
 class Source:
-    def __init__(self, text: str, flags: int) -> None:
+    def __init__(self, tree: ast.Module, flags: int) -> None:
         with warnings.catch_warnings(action="ignore"):  # they were shown when the file was loaded
-            tree = ast.parse(text)
             self.codes = set(nested_codes(compile(tree, "", "exec", flags, dont_inherit=True)))
         self.parents = {child: node for node in ast.walk(tree) for child in ast.iter_child_nodes(node)}
         """The parent of each node, breadth first."""
@@ -44,9 +43,21 @@ class Source:
 
 
 @lru_cache(maxsize=32)
-def _parse(text: str, flags: int) -> Source | None:
+def parse_text(text: str | bytes) -> ast.Module | None:
+    """Return the syntax tree of a loaded file's text, which must not be changed; None if it is invalid."""
     try:
-        return Source(text, flags)
+        with warnings.catch_warnings(action="ignore"):  # they were shown when the file was loaded
+            return ast.parse(text)
+    except (SyntaxError, ValueError, RecursionError):
+        return None
+
+
+@lru_cache(maxsize=32)
+def _parse(text: str, flags: int) -> Source | None:
+    if (tree := parse_text(text)) is None:
+        return None
+    try:
+        return Source(tree, flags)
     except (SyntaxError, ValueError, RecursionError):
         return None
 
@@ -102,6 +113,11 @@ def _has_body(function: ast.Lambda, code: CodeType) -> bool:
     """Return whether an instruction of the code stands for this whole body, as the one for its value does."""
     body = function.body
     return (body.lineno, body.end_lineno, body.col_offset, body.end_col_offset) in code.co_positions()
+
+
+def is_definition_of(code: CodeType, node: ast.AST) -> bool:
+    """Return whether a node is a function with the name and the first line of some code."""
+    return isinstance(node, Function) and _locate_function(node) == (code.co_name, code.co_firstlineno)
 
 
 def _locate_function(node: Function) -> tuple[str, int]:

@@ -196,8 +196,8 @@ class ModelOutcome(Outcome):
 
     def _header_json(self, format: Format) -> dict[str, Any]:
         request = asdict(self.request)
-        if omission := request.get("omission"):  # the request of a proof has none
-            del omission["qualifier"], omission["field_names"]  # only histories have them
+        if omission := getattr(self.request, "omission", None):  # the request of a proof has none
+            request["omission"] = {**omission.to_json(), "unit": omission.unit}
         return {
             **format.header(self.verdict, self.warnings),
             "exit_code": self.exit_code,

@@ -16,16 +16,14 @@ from __future__ import annotations
 import ast
 import inspect
 import linecache
-import warnings
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import lru_cache
 from itertools import groupby
 from types import CodeType
 from typing import Final
 
+from dscheck.common.syntax import is_definition_of, parse_text
 from dscheck.testing.concurrency.bytecode import Instruction, Kind, Position, list_instructions
 
 MUTATORS: Final = frozenset(
@@ -119,22 +117,11 @@ def _add_instructions(outline: Outline) -> None:
 
 def _find_syntax(code: CodeType) -> ast.AST | None:
     """Return a function's definition, or for a lambda or a comprehension its whole module."""
-    module = _parse("".join(linecache.getlines(code.co_filename)))
+    text = "".join(linecache.getlines(code.co_filename))
+    module = parse_text(text) if text else None
     if module is None or code.co_name in _EXPRESSIONS:
         return module
-    for node in ast.walk(module):
-        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and node.name == code.co_name:
-            first_line = node.decorator_list[0].lineno if node.decorator_list else node.lineno
-            if first_line == code.co_firstlineno:
-                return node
-    return None
-
-
-@lru_cache(maxsize=16)
-def _parse(source: str) -> ast.Module | None:
-    with suppress(SyntaxError, ValueError), warnings.catch_warnings(action="ignore"):
-        return ast.parse(source) if source else None
-    return None
+    return next((node for node in ast.walk(module) if is_definition_of(code, node)), None)
 
 
 def _add_accesses(outline: Outline, nodes: Sequence[ast.AST], local_names: set[str]) -> None:

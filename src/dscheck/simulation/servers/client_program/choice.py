@@ -16,11 +16,11 @@ from __future__ import annotations
 import ast
 import inspect
 import sys
-import warnings
 from functools import cache
 from types import FunctionType, ModuleType
 from typing import Final, NamedTuple
 
+from dscheck.common.syntax import parse_text
 from dscheck.common.user_frames import is_user_code
 from dscheck.recording.systems.system import System, open_connection
 
@@ -58,7 +58,7 @@ def uses_open_connection(system: type[System]) -> bool:
     """Return whether the modules of the class, or the user's modules that they import, use that function."""
     modules = [module for base in _list_bases(system) if (module := inspect.getmodule(base))]
     for module in modules:
-        if any(map(_connects, ast.walk(_parse(module)))):
+        if any(map(_connects, _list_nodes(module))):
             return True
         for value in list(vars(module).values()):
             if value is open_connection:
@@ -71,12 +71,12 @@ def uses_open_connection(system: type[System]) -> bool:
     return False
 
 
-def _parse(module: ModuleType) -> ast.AST:
+def _list_nodes(module: ModuleType) -> list[ast.AST]:
     try:
-        with warnings.catch_warnings(action="ignore"):  # the import has shown them
-            return ast.parse(inspect.getsource(module))
-    except (OSError, TypeError, SyntaxError):
-        return ast.Module([], [])
+        tree = parse_text(inspect.getsource(module))
+    except (OSError, TypeError):
+        return []
+    return list(ast.walk(tree)) if tree else []
 
 
 def _connects(node: ast.AST) -> bool:
