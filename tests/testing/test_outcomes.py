@@ -331,3 +331,27 @@ def test_report_says_if_the_interpreter_cannot_switch(method, key, is_impossible
     stops = settings(max_examples=1, report_multiple_bugs=False)
     report = assert_fails(lambda: Tally(key), first=first, methods=[method, "get"], settings=stops)
     assert ("With the GIL" in report) == ("(resumed*)" in report) == is_impossible
+
+
+class Pair:
+    def __init__(self):
+        self._lock, self._left, self._right = threading.Lock(), 0, 0
+
+    def bump(self):
+        with self._lock:
+            self._left += 1
+            self._right += 1
+            return self._right
+
+    @property
+    def gap(self):
+        return self._left - self._right
+
+
+@pytest.mark.slow
+def test_a_race_with_a_property_advises_to_exclude_it():
+    report = str(fail(Pair, first=([("bump",)], [("gap",)])))
+    assert "gap() stands for a read of obj.gap" in report
+    assert 'exclude=["gap"]' in report
+    assert_passes(Pair, 1, exclude=["gap"], **SHORT)
+    assert "exclude=" not in str(fail(Memo))

@@ -33,11 +33,16 @@ _MAX_ENTRIES: Final = 12
 
 
 def build_failure(
-    name: str, subject: Subject, criterion: Criterion, findings: Findings, rows: Sequence[str]
+    name: str,
+    subject: Subject,
+    criterion: Criterion,
+    findings: Findings,
+    rows: Sequence[str],
+    attributes: Sequence[str],
 ) -> CheckFailed:
     """Return the exception for the test. This creates an instance, so the patches must be active.
 
-    `rows` say what the search has covered and assumed.
+    `rows` say what the search has covered and assumed. `attributes` are the members that clients read.
     """
     failures = findings.list_failures()
     first, *others = reports = [RunReport(name, criterion, finding.run) for finding in failures]
@@ -51,6 +56,7 @@ def build_failure(
     parts += [f"{title}\n{report.format_briefly()}" for title, report in brief]
     parts += [
         "\n".join(["The search for other outcomes:", *rows]),
+        *_format_exclusion(findings, attributes),
         "\n".join(_format_acceptance(findings, _MAX_ENTRIES)),
     ]
     verification = failures[0].run.violation.verification or build_verification(
@@ -62,6 +68,17 @@ def build_failure(
         details.append("\n".join(_format_acceptance(findings, len(failures))))
     setattr(failure, DETAILS_ATTRIBUTE, "\n\n".join(details[1:]))
     return failure
+
+
+def _format_exclusion(findings: Findings, attributes: Sequence[str]) -> Iterator[str]:
+    """Yield the advice on attributes that were read during a call, which the report shows as calls too."""
+    racing = {name for finding in findings.list_failures() for pair in finding.outcome.pairs for name in pair}
+    for name in attributes:
+        if name in racing:
+            yield (
+                f"{name}() stands for a read of obj.{name}. If that is not meant to be read during a call, "
+                f"name it in the decorator's exclude=, as in exclude=[{json.dumps(name)}]."
+            )
 
 
 def _format_acceptance(findings: Findings, limit: int) -> Iterator[str]:

@@ -52,6 +52,7 @@ from dscheck.testing.concurrency.objects.members import (
     find_attributes,
     find_members,
     has_member,
+    is_data,
 )
 from dscheck.testing.concurrency.objects.object_graph import analyze
 from dscheck.testing.concurrency.objects.operations import (
@@ -245,7 +246,8 @@ class _TestRunner:
         if findings.list_failures():
             rows = self._finish(phases).describe_search(stop_reason)
             self._improve_failures()
-            return build_failure(self._name, self._subject, self._criterion, findings, rows)
+            attributes = [name for name in self._members if is_data(self._instance, name)]
+            return build_failure(self._name, self._subject, self._criterion, findings, rows, attributes)
         with suppress(OutOfTime):
             self._redo_lazy_initialization(phases)
         return self._finish(phases).summarize()

@@ -152,6 +152,11 @@ def find_attributes(instance: Any) -> dict[str, Member]:
     return {name: Member(None) for name, value in attributes if name[0] != "_" and not callable(value)}
 
 
+def is_data(instance: Any, name: str) -> bool:
+    """Return whether a member is a property or a public attribute, which clients read and do not call."""
+    return isinstance(getattr(type(instance), name, None), property) or name in find_attributes(instance)
+
+
 def _iter_implicit_members(instance: Any) -> Iterator[tuple[str, Member]]:
     cls = type(instance)
     for name, definition in vars(cls).items():
