@@ -11,6 +11,7 @@ from dscheck.checker.notation.network import MessageFilter
 from dscheck.checker.notation.operations import Event
 from dscheck.checker.notation.precision import call_precisely
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, running
+from dscheck.checker.notation.stand_ins import confirm_error
 from dscheck.checker.notation.values import format_value, order
 
 
@@ -99,4 +100,11 @@ def run_steps(model: Model, *steps: Callable[[Any], object]) -> object:
                 result = step(instance)
         return result
 
-    return call_precisely(run_all, model)
+    def run_confirmed(instance: Model) -> object:
+        try:
+            return run_all(instance)
+        except Exception as error:
+            confirm_error(error, lambda: run_all(instance))
+            raise
+
+    return call_precisely(run_confirmed, model)

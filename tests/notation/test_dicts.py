@@ -462,15 +462,11 @@ def contain_itself(self):
     ("step", "message"),
     [
         (contain_itself, r"d\[1\]: a value contains itself"),
-        (
-            lambda self: setattr(self, "e", Counter()),
-            r"e is declared as a dict, .*; write dict\(...\) around it",
-        ),
         (lambda self: setattr(self, "e", None), r"cannot become None; to empty it, call clear\(\)"),
         (lambda self: self.e.update(a=array("b")), r"e\['a'\]: array\('b'\) is an array"),
         (lambda self: self.e.update({object(): 1}), "a key of e: .* is compared by identity"),
         (
-            lambda self: self.d.get(True),
+            lambda self: (self.d.clear(), self.d.update({True: 1})),
             "True equals 1 in Python, but has another type; use one type of keys",
         ),
     ],

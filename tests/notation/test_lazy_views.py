@@ -126,13 +126,22 @@ def test_before_gives_the_old_values(look, old):
 
 
 @pytest.mark.parametrize(
+    ("look", "use"),
+    [
+        (lambda b: [reversed(b.log)], lambda old: list(old[0]) == [3, 2, 1]),
+        (lambda b: (b.seen.__eq__,), lambda old: old[0]({1, 2, 3})),
+    ],
+)
+def test_an_iterator_or_method_of_a_container_keeps_the_old_values(look, use):
+    assert check_step_property(lambda m, b: use(before(lambda: look(b)))).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
     "look",
     [
         lambda m, b: (b.term, lambda: b.term),
-        lambda m, b: [reversed(b.log)],
-        lambda m, b: {1: zip(b.log, b.queue, strict=True)},
+        lambda m, b: [(item for item in b.log)],
         lambda m, b: (b.term, m),
-        lambda m, b: (b.seen.__contains__,),
     ],
 )
 def test_nothing_lazy_escapes_from_before(look):

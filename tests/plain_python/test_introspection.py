@@ -243,4 +243,4 @@ def test_a_handler_alone_keeps_the_fine_footprints():
             except Exception:
                 self.seen.clear()
 
-    assert not find_named_objects(Guarded).needs_real_objects
+    assert find_named_objects(Guarded).exposed_names == frozenset()

@@ -243,7 +243,7 @@ def test_a_model_without_source_gets_real_objects_or_is_refused():
 
 def test_a_model_with_source_keeps_its_proxies():
     with withholding(), load_model(write_model(HOLDING["|="])) as cls:
-        assert not cls().layout.precision.has_real_objects
+        assert not cls().layout.shuns_proxies("taken")
 
 
 def test_a_generator_expression_is_filtered():

@@ -167,7 +167,7 @@ class Trial:
             return replace(mutant, status="unchanged", explanation=explanation, more=False, fewer=False)
         if self._graph is None or result.graph is None:
             return self._classify_by_count(mutant, result)
-        if result.graph.system.model.layout.precision != self.model.layout.precision:
+        if not result.graph.system.model.layout.precision.has_same_states(self.model.layout.precision):
             explanation = "no property fails, although it shares a container or uses the order of keys"
             return replace(mutant, status="survived", explanation=explanation)
         difference = self._graph.compare(result, partial(self.mutations.suspend, patch))

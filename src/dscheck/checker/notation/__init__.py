@@ -46,6 +46,7 @@ Values, and Python's meaning of them:
     key_order.py, real_objects.py      the order of keys; built-in and shared containers
     global_objects.py, find_globals.py
                                        containers that are shared with globals
+    stand_ins.py                       finds the variables for which a run needs built-in containers
     type_calls.py                      hides proxies from `type`
 
 members.py, member_code.py, code_names.py, source.py and bytecode.py examine classes and code. Terms:
@@ -56,6 +57,7 @@ members.py, member_code.py, code_names.py, source.py and bytecode.py examine cla
     universe           all values of a finite type. An *open* set has none, and can hold any value.
     proxy              the object that a set, list, dict or table variable gives a tracked run. It imitates
                        the container, and observes only what each of its methods needs.
+    stand-in           a proxy, a set with a canonical order, or a read-only constant (stand_ins.py)
     borrowed           of a built-in container that a method has assigned to a variable (held_objects.py)
     freeze, thaw       convert an object with containers to an immutable `Packed`, and back
     sealed             of a message with containers: the private copy that the network holds (messages.py)

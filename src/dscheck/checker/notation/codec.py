@@ -67,7 +67,16 @@ class SortedSet(SortedSetBase):
         return format_value({*self}) if self else "set()"
 
 
-SortedSet.__name__ = "set"  # for Python's own error messages
+class HashOrderedSet(SortedSet):
+    """A thawed set that differs from a plain one only by its class; see stand_ins.py."""
+
+    __iter__, pop = set.__iter__, set.pop
+
+    def __repr__(self) -> str:
+        return f"{{{', '.join(map(repr, self))}}}" if self else "set()"
+
+
+SortedSet.__name__ = HashOrderedSet.__name__ = "set"  # for Python's own error messages
 
 
 class Proxy(NotAValue):
@@ -108,6 +117,14 @@ def copy_value(value: Any) -> Any:
         return value
 
 
+def is_packed(value: Any) -> bool:
+    """Return whether a state can hold an object, and it has a container."""
+    try:
+        return type(freeze(value)) is Packed
+    except InvalidValue:
+        return False
+
+
 def is_constant(value: object) -> bool:
     """Return whether an object is one of a model's read-only lists, dicts and sets."""
     return hasattr(type(value), "_builtin_class")
@@ -128,13 +145,14 @@ _KINDS: Final[dict[type, str]] = {
     **{cls: cls.__name__ for cls in (dict, list, set, tuple, frozenset, deque, defaultdict, OrderedDict)},
     **{cls: cls.__name__ for cls in (bytearray, SimpleNamespace)},
     SortedSet: "set",
+    HashOrderedSet: "set",
     Counter: "dict",
 }
 
 
 def _describe_class(cls: Any) -> _Description:
     if kind := _KINDS.get(builtin := getattr(cls, "_builtin_class", cls)):
-        return _Description(kind, SortedSet if builtin is set else builtin, [], cls is SimpleNamespace, [])
+        return _Description(kind, SortedSet if kind == "set" else builtin, [], cls is SimpleNamespace, [])
     kind, info = _find_kind(cls), inspect_type(cls)
     if not kind.endswith("record"):
         return _Description(kind, cls, [], False, [])

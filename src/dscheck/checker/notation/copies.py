@@ -82,7 +82,7 @@ def _read_live_copy(name: str, copied: Any) -> Any:
         # `before(...)` evaluates its argument in a run of its own, on the state before the step. The copy
         # was made on one side of the step and is read on the other, so the values may differ.
         run.has_stale_copy = copied._run.has_stale_copy = True
-    elif getattr(type(node), name).holds_value:  # an immutable value, and no container
+    elif node.layout.variable(node, name).holds_value:  # an immutable value, and no container
         run.has_stale_copy |= run.has_changed(node, name)
     else:  # the container may still change before its content is read, so it is checked after the run
         run.shared_containers |= {(node, name)}

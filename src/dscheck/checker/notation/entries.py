@@ -31,7 +31,7 @@ from dscheck.checker.notation.copies import restore_nodes
 from dscheck.checker.notation.held_objects import CHANGED, Write
 from dscheck.checker.notation.messages import seal
 from dscheck.checker.notation.run import ABSENT, Collection, Place, Run
-from dscheck.checker.notation.values import check_value, key
+from dscheck.checker.notation.values import check_value, is_value, key
 
 Entry = Any
 """`ABSENT`, `(value,)` or `(value, position)`."""
@@ -200,7 +200,9 @@ class EntryBuffer:
 
     def _check_key(self, name: Hashable) -> Place:
         name = seal(restore_nodes(name, self._collection))
-        check_value(name, f"a key of {self._collection}")
+        if not is_value(name):
+            self._collection.owner.layout.check_mutable_member(self._collection, name)
+            check_value(name, f"a key of {self._collection}")
         return self.find_place(name)
 
     def _had(self, name: Hashable) -> bool:

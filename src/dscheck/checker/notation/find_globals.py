@@ -10,7 +10,7 @@ import gc
 import sys
 from collections import deque
 from collections.abc import Callable, Mapping
-from functools import cache, lru_cache
+from functools import cache, cached_property, lru_cache
 from itertools import chain
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
@@ -18,11 +18,13 @@ from typing import Any, Final, NamedTuple
 from dscheck.checker.notation.bytecode import may_need_builtin_classes
 from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.code_names import (
+    CallGraph,
     find_setup_methods,
     may_catch_rejection,
     may_inspect_proxy,
     used_names,
 )
+from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.type_calls import TypeSubstitutes
 from dscheck.checker.notation.values import SCALARS
 from dscheck.common.annotations import list_attributes
@@ -50,8 +52,9 @@ class Binding(NamedTuple):
 class NamedObjects:
     def __init__(self, model_class: type) -> None:
         self.type_substitutes = TypeSubstitutes()
-        self._inspects = self._catches = False
         self._functions: list[FunctionType] = []
+        self._unnamed: set[FunctionType] = set()
+        """Those that code can call without using their name, as through an operator, an alias or a dict."""
         self._names: set[str] = set()
         self._bindings: list[Binding] = []
         # The modules that define the model count as the user's even in an installed package.
@@ -71,10 +74,34 @@ class NamedObjects:
                     self._add_code(cls)
         self._walk()
 
-    @property
-    def needs_real_objects(self) -> bool:
-        """Whether a proxy might give another result than a built-in container, and no error reveal that."""
-        return self._inspects or (self._catches and any(map(self._uses_library, self._functions)))
+    @cached_property
+    def exposed_names(self) -> frozenset[str] | None:
+        """The names of the variables whose proxy might give a wrong result without an error; None for all.
+
+        A function that may treat a proxy so gets it from its callers, or from what it or they call.
+        """
+        has_library = any(map(self._uses_library, self._functions))
+        exposing = {
+            function
+            for function in self._functions
+            if may_inspect_proxy(function.__code__)
+            or (has_library and may_catch_rejection(function.__code__))
+        }
+        if not exposing:
+            return frozenset()
+        graph, names = CallGraph(), {function: used_names(function.__code__) for function in self._functions}
+        for function, used in names.items():
+            graph.add(function, function.__name__, used)
+        sought = {function.__name__ for function in exposing}
+        exposing |= {function for function, used in names.items() if not sought.isdisjoint(graph.reach(used))}
+        called = {"setup"}.union(*names.values())
+        for function in exposing:  # a library may call a method that the model's code never names
+            if function in self._unnamed or not (function.__name__ in called or mark_of(function)):
+                return None
+        reached = graph.reach(
+            {name for function in exposing | self._unnamed for name in names.get(function, ())}
+        )
+        return frozenset(reached) if _LOOKUPS.isdisjoint(reached) else None
 
     def may_use(self, name: str) -> bool:
         """Return whether steps or properties may use a global or an attribute of this name."""
@@ -115,6 +142,7 @@ class NamedObjects:
             for value in closure.values():  # a library's decorator keeps the user's function there
                 if type(value) is FunctionType:
                     self._add_code(value)
+                    self._unnamed.add(value)
             return
         self._names |= (names := used_names(code))
         self._note_container_uses(function)
@@ -139,15 +167,21 @@ class NamedObjects:
         cls = type(value := binding.namespace[binding.name])
         if cls is FunctionType or issubclass(cls, type):
             self._add_code(value)
+            self._note_name(value, binding.name)
         elif cls in (property, staticmethod, classmethod):
             self.type_substitutes.add_contents(binding.label, gc.get_referents(value))
             for function in gc.get_referents(value):
                 if type(function) is FunctionType:
                     self._add_code(function)
+                    self._note_name(function, binding.name)
         elif cls not in SCALARS and (identity := (binding.label, id(value))) not in self._seen:
             self._seen.add(identity)
             self._bindings.append(binding)
             self._search_functions(value, binding.label)
+
+    def _note_name(self, code: FunctionType | type, name: str | None) -> None:
+        if isinstance(code, FunctionType) and (name != code.__name__ or code.__name__.startswith("__")):
+            self._unnamed.add(code)
 
     def _search_functions(self, start: object, label: str) -> None:
         """Note the uses of containers in functions that the walk leaves out: in objects, and of set-up."""
@@ -157,6 +191,7 @@ class NamedObjects:
                 parts = list(list_captured(value).values())
                 if self._is_users(value.__globals__.get("__name__")):
                     self._note_container_uses(value)
+                    self._note_name(value, label if value is start else None)
                     parts += map(value.__globals__.get, used_names(value.__code__))
             else:
                 parts = [] if issubclass(type(value), type | ModuleType) else gc.get_referents(value)
@@ -167,9 +202,6 @@ class NamedObjects:
 
     def _note_container_uses(self, function: FunctionType) -> None:
         self.type_substitutes.add_uses(function)
-        code = function.__code__
-        self._inspects |= may_inspect_proxy(code)
-        self._catches |= may_catch_rejection(code)
         self._functions.append(function)
 
     def _uses_library(self, function: FunctionType) -> bool:

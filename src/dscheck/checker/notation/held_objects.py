@@ -27,7 +27,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, Self
 from dscheck._engine import Heap, encode_key
 from dscheck.checker.notation.bytecode import is_augmented_assignment
 from dscheck.checker.notation.key_order import current_variation
-from dscheck.checker.notation.precision import label_variable
 from dscheck.checker.notation.values import format_value
 
 if TYPE_CHECKING:
@@ -156,14 +155,6 @@ class Bindings:
     def has_containers(self) -> bool:
         """Whether the run has thawed a value, or has got a proxy."""
         return bool(self._heaps or self._current)
-
-    def list_proxies(self) -> frozenset[str]:
-        """Return the labels of the variables from which the method may have got a proxy."""
-        return frozenset(
-            label_variable(target.owner, target.name)
-            for target, held in self._current.items()
-            if hasattr(held, "builtin") and not target.owner.layout.has_real_object(target.owner, target.name)
-        )
 
     def get(self, target: Target, make: Callable[[], Any]) -> Any:
         if target not in self._current:

@@ -19,12 +19,14 @@ from __future__ import annotations
 from collections import OrderedDict
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import replace
+from functools import cached_property
 from threading import RLock
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast, get_args
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, get_args
 
 from dscheck._engine import Sharing
 from dscheck.checker.notation import values
 from dscheck.checker.notation.annotations import require_known, resolve_variable
+from dscheck.checker.notation.codec import is_packed
 from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.global_objects import Globals
 from dscheck.checker.notation.held_objects import Target
@@ -35,12 +37,14 @@ from dscheck.checker.notation.precision import NeedsPrecision, Precision, label_
 from dscheck.checker.notation.quantifiers import enumerate_range, suggest_finite_type, universe
 from dscheck.checker.notation.real_objects import load_links
 from dscheck.checker.notation.run import Collection, Place, Run, name_holder
+from dscheck.checker.notation.stand_ins import PlainConstants, current_replacement
 from dscheck.checker.notation.tables import DICT_ADVICE
 from dscheck.checker.notation.variables import (
     DictVariable,
     SetVariable,
     TableVariable,
     Variable,
+    require_whole,
     variables_of,
 )
 from dscheck.common.annotations import unwrap
@@ -75,7 +79,10 @@ class Layout:
         self.sharing = Sharing()
         """What all runs so far have shown about shared containers."""
         self.globals = Globals(self)
-        self.type_substitutes = find_named_objects(type(model)).type_substitutes
+        named = find_named_objects(type(model))
+        self.type_substitutes, self._exposed = named.type_substitutes, named.exposed_names
+        self.plain_constants = PlainConstants(self, named.may_use)
+        self._whole_variables: dict[Variable, Variable] = {}
         self.links: Place | None = None
         """Holds the variables that share containers; exists only if the precision keeps sharing."""
         self.table_orders: dict[tuple[Any, str], Place] = {}
@@ -194,10 +201,50 @@ class Layout:
                     Precision(keeps_sharing=True),
                 )
 
+    def variable(self, owner: Any, name: str) -> Variable:
+        """Return the declared variable, or the one that replaces it if it is in `Precision.whole`."""
+        declared: Variable = getattr(type(owner), name)
+        if not self.precision.whole or label_variable(owner, name) not in self.precision.whole:
+            return declared
+        if declared not in self._whole_variables:
+            self._whole_variables[declared] = declared.as_whole()
+        return self._whole_variables[declared]
+
+    def check_mutable_member(self, collection: Collection, element: Any) -> None:
+        """Raise NeedsPrecision for a member or key that a state can hold, but that can have no place."""
+        if collection.universe is None and is_packed(element):
+            try:
+                hash(element)
+            except TypeError:
+                return
+            require_whole(collection.owner, collection.name, f"{values.format_value(element)} is mutable")
+
     def has_real_object(self, owner: Any, name: str) -> bool:
-        """Return whether a container variable gives tracked runs a built-in container, and no proxy."""
-        real = self.precision.real
-        return self.precision.has_real_objects or (bool(real) and label_variable(owner, name) in real)
+        """Return whether a container variable gives the current run a built-in container, and no proxy."""
+        if self.shuns_proxies(name):
+            return True
+        precision, replacement = self.precision, current_replacement.get()
+        if not (precision.real or precision.exact or replacement):
+            return False
+        if (label := label_variable(owner, name)) in precision.real or label in precision.exact:
+            return True
+        if replacement is None or label in self._unmergeable:
+            return False
+        return replacement.replaces("real", label)
+
+    def shuns_proxies(self, name: str) -> bool:
+        """Return whether the variables of this name have real objects before any run has needed them."""
+        return self.precision.has_real_objects or self._exposed is None or name in self._exposed
+
+    @cached_property
+    def _unmergeable(self) -> set[str]:
+        """The tables and sets whose annotation lists equal values, which a built-in container would merge."""
+        listed = [((one.owner, one.name), one.universe or ()) for one in self.collections]
+        return {
+            label_variable(*variable)
+            for variable, members in (*listed, *self._keys.items())
+            if len(set(members)) < len(members)
+        }
 
     def begin_run(self, run: Run) -> None:
         """Prepare what a method can use without reading a variable. Only real objects need that."""
@@ -252,10 +299,10 @@ class Layout:
         """Return the declared initial value, to which a crash resets a volatile place."""
         if place in self._builtin_defaults:
             return self._builtin_defaults[place]
-        return _variable_of(place).initial_at(place)
+        return self.variable(place.owner, place.name).initial_at(place)
 
     def is_durable(self, target: Place | Collection) -> bool:
-        return target in self._builtin_defaults or _variable_of(target).durable
+        return target in self._builtin_defaults or getattr(type(target.owner), target.name).durable
 
     # -- construction
 
@@ -292,7 +339,7 @@ class Layout:
             place
             for name, variable in variables_of(type(owner)).items()
             if not isinstance(variable, FaultBudget)
-            for place in self._add_variable(owner, name, variable)
+            for place in self._add_variable(owner, name, self.variable(owner, name))
         ]
 
     def _add_variable(self, owner: Model | Node, name: str, variable: Variable) -> Sequence[Place]:
@@ -338,6 +385,8 @@ class Layout:
         return self._register(place, owner, name)
 
     def _add_member(self, collection: Collection, element: Hashable) -> Place:
+        if not values.is_value(element):
+            self.check_mutable_member(collection, element)
         place = Place(collection.owner, collection.name, element, collection)
         return self._register(place, collection)
 
@@ -406,7 +455,7 @@ class DraftLayout(Layout):
     def collection(self, owner: Any, name: str, key: Hashable = None) -> Collection:
         place = self.place(owner, name, key)
         if place not in self._collections:
-            variable = _variable_of(place)
+            variable = self.variable(place.owner, place.name)
             self._add_places(
                 place, variable.entry(key) if isinstance(variable, TableVariable) else variable, ()
             )
@@ -434,7 +483,3 @@ def _list_limits(annotation: Any) -> tuple[Any, ...]:
     Behind an alias there are none, so that a model that earlier releases accepted is not refused.
     """
     return get_args(annotation) if unwrap(annotation) is annotation else ()
-
-
-def _variable_of(target: Place | Collection) -> Variable:
-    return cast(Variable, getattr(type(target.owner), target.name))

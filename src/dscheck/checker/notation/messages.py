@@ -118,7 +118,7 @@ def unseal(value: Any) -> Any:
     if not isinstance(value, Message) or not (packed := vars(value).get("_packed")):
         return value
     run = current_run()
-    return (packed if run is None else run.vary(packed, packed, type(value))).thaw()
+    return packed.thaw() if run is None else run.thaw_message(packed, value)
 
 
 def suggest_keywords(error: TypeError) -> None:

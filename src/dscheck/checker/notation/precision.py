@@ -10,6 +10,8 @@ caller starts again with the same model at a higher precision:
     a change to a container that may be shared             `keeps_sharing`                 (real_objects.py)
     such a change, if a global shares the container        that global in `globals`        (global_objects.py)
     a function such as `heapq.heappush` on a variable      that variable in `real`         (real_objects.py)
+    one such as `marshal.dumps` on a set or a constant     its holder in `exact`           (stand_ins.py)
+    a mutable member or key, or an assigned subclass       that variable in `whole`        (variables.py)
 
 The precision only grows, so there are few such restarts.
 """
@@ -46,6 +48,11 @@ class Precision(NamedTuple):
     """The names of the globals whose contents the states record. It needs `keeps_sharing`."""
     real: frozenset[str] = frozenset()
     """The variables that give tracked runs a built-in container instead of a proxy; see `label_variable`."""
+    exact: frozenset[str] = frozenset()
+    """The variables and message classes whose sets are plain ones, and the constants that are not read-only.
+    A method that uses such a variable does not run directly."""
+    whole: frozenset[str] = frozenset()
+    """The container variables that are stored as one value; for a table, each of its entries is."""
     classes: frozenset[str] = frozenset()
     constants: frozenset[str] = frozenset()
     changed_constants: frozenset[str] = frozenset()
@@ -60,6 +67,10 @@ class Precision(NamedTuple):
             return joined._replace(has_real_objects=True, keeps_all_orders=True)
         return joined
 
+    def has_same_states(self, other: Precision) -> bool:
+        """Return whether the two differ only in the objects that methods get."""
+        return self._replace(real=other.real, exact=other.exact) == other
+
     def to_json(self) -> dict[str, bool | list[str]]:
         return {name: one if isinstance(one, bool) else sorted(one) for name, one in self._asdict().items()}
 
@@ -72,7 +83,7 @@ class Precision(NamedTuple):
 
 
 def label_variable(owner: Any, name: str) -> str:
-    """Return the name of a variable in `Precision.real`: ``Raft.leaders`` or ``Raft.Server.log``.
+    """Return the name of a variable in `real`, `exact` and `whole`: ``Raft.leaders`` or ``Raft.Server.log``.
 
     It includes the model's class, since a model and the one that it refines may have nodes of one class.
     """

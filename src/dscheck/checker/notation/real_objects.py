@@ -21,10 +21,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from dscheck._engine import Packed, list_containers
-from dscheck.checker.notation.codec import Proxy, SortedSet, pack_whole
+from dscheck.checker.notation.codec import HashOrderedSet, Proxy, SortedSet, pack_whole
 from dscheck.checker.notation.held_objects import CHANGED, Target, Write
 from dscheck.checker.notation.introspection import inspect_type
+from dscheck.checker.notation.precision import label_variable
 from dscheck.checker.notation.run import Place, Run
+from dscheck.checker.notation.stand_ins import create_sets, find_set_class, may_replace_sets
 from dscheck.checker.notation.values import format_value, in_order
 
 if TYPE_CHECKING:
@@ -78,8 +80,10 @@ def load(run: Run, target: Target, proxy: Any) -> Any:
     container = proxy.to_builtin().copy()
     layout = target.owner.layout
     if isinstance(container, set):
-        container = SortedSet(members := tuple(iter(proxy)))
-        container._order = proxy._collection.universe or members
+        cls = find_set_class(layout, label_variable(target.owner, target.name))
+        container = cls(members := tuple(iter(proxy)))
+        if type(container) is SortedSet:
+            container._order = proxy._collection.universe or members
     elif proxy.is_table:
         for name, entry in container.items():
             if isinstance(entry, Proxy):
@@ -92,13 +96,30 @@ def load(run: Run, target: Target, proxy: Any) -> Any:
 
 def assign(run: Run, target: Target, held: Any) -> None:
     """Bind a variable to `held`, a result of its `coerce`, or to the built-in container behind that."""
-    if held.builtin is None:  # the proxy of another variable
+    if held.builtin is None or _keeps_proxy(run, target, held):  # the former is another variable's proxy
         run.bindings.real.pop(target, None)
         run.bindings.set(target, held)
         return
     run.bindings.borrow(held)
     run.bindings.real[target] = held.builtin.container
     run.bindings.changes[target.owner.layout] = CHANGED
+
+
+def _keeps_proxy(run: Run, target: Target, held: Any) -> bool:
+    """Return whether an assigned object is a plain set that the method must get through its proxy.
+
+    The proxy gives it the order that a thawed set of this variable has.
+    """
+    owner, name, layout = target.owner, target.name, target.owner.layout
+    if (
+        type(held.builtin.container) is not set
+        or layout.shuns_proxies(name)
+        or run.bindings.merge is not None
+    ):
+        return False
+    cls = find_set_class(layout, label_variable(owner, name))
+    held.builtin.is_sorted = cls is not HashOrderedSet
+    return cls is not set
 
 
 def load_links(run: Run, layout: Layout) -> None:
@@ -111,14 +132,20 @@ def load_links(run: Run, layout: Layout) -> None:
     if links is None:
         return
     owners = [(layout.model if node is None else node, name) for node, name in links.variables]
-    targets = tuple(Target(owner, getattr(type(owner), name)) for owner, name in owners)
+    variables: list[Any] = [layout.variable(owner, name) for owner, name in owners]
+    targets = tuple(Target(owner, variable) for (owner, _), variable in zip(owners, variables, strict=True))
     filled = dict(zip(links.positions, layout.globals.filled, strict=True))
     for container in filled.values():
         if type(container) is set:
             container.clear()  # its order of iteration must not depend on its former members
+    if may_replace_sets(layout) and owners:
+        # The variables are one value, so they all get plain sets if one does.
+        labels = [label_variable(owner, name) for owner, name in owners]
+        exact = (label for label in labels if find_set_class(layout, label) is set)
+        filled = create_sets(links.objects, layout, next(exact, labels[0])) | filled
     objects = bindings.open_heap(layout).thaw(links.objects, layout.find_tuple_site(targets), filled)
     for (owner, name), target, held in zip(owners, targets, objects, strict=False):
-        if getattr(type(owner), name).holds_value:
+        if layout.variable(owner, name).holds_value:
             bindings.values[layout.place(owner, name)] = held
         else:
             bindings.real[target] = held

@@ -14,23 +14,22 @@ the current run, which `running` sets:
 
 from __future__ import annotations
 
-import re
 import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass
-from traceback import walk_tb
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
-from dscheck._engine import Packed
-from dscheck.checker.notation.codec import Proxy, copy_value, pack
+from dscheck._engine import Heap, Packed, Sharing
+from dscheck.checker.notation.codec import copy_value, pack
 from dscheck.checker.notation.held_objects import Bindings, Target
 from dscheck.checker.notation.introspection import Ranked
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.key_order import current_variation
-from dscheck.checker.notation.precision import NeedsPrecision, Precision
+from dscheck.checker.notation.precision import NeedsPrecision, Precision, label_variable
+from dscheck.checker.notation.stand_ins import create_sets, current_replacement, may_replace_sets
 from dscheck.checker.notation.values import SCALARS, format_value, in_order, is_value
 from dscheck.common.errors import ControlFlow, HiddenState, ModelError
 
@@ -218,14 +217,26 @@ class Run(ABC):
         layout = holder.owner.layout
         value = self.vary(value, (holder, child), holder)
         self.codec_calls += 1
-        return self.bindings.open_heap(layout).thaw(value, layout.find_site(holder, child))
+        sets = None
+        if may_replace_sets(layout):
+            sets = create_sets(value, layout, label_variable(holder.owner, holder.name))
+        return self.bindings.open_heap(layout).thaw(value, layout.find_site(holder, child), sets)
+
+    def thaw_message(self, packed: Packed, message: Message) -> Any:
+        """Return a copy of a sealed message, whose value is `packed`."""
+        packed = self.vary(packed, packed, type(message))
+        if self.layout is None or not may_replace_sets(self.layout):
+            return packed.thaw()
+        sharing = Sharing()  # the copy is no part of the state
+        sets = create_sets(packed, self.layout, type(message).__name__)
+        return Heap(sharing).thaw(packed, sharing.root(""), sets)
 
     def thaw_entries(self, entries: dict[Any, Any], holder: Collection) -> None:
         """Like `thaw`, for each value of a dict, in place."""
         if Packed not in map(type, entries.values()):
             return
-        if self.find_key_orders(holder) is None:  # no value can vary
-            layout = holder.owner.layout
+        layout = holder.owner.layout
+        if self.find_key_orders(holder) is None and not may_replace_sets(layout):  # no value can vary
             heap, site = self.bindings.open_heap(layout), layout.find_site(holder)
             self.codec_calls += heap.thaw_entries(entries, site)
             return
@@ -395,9 +406,6 @@ class Run(ABC):
 
 R = TypeVar("R", bound=Run)
 
-_PROXY_ERROR = re.compile(r"\bTracked(Set|List|Deque|Dict|Table)\b|Object of type \w+ is not JSON")
-"""The error of a built-in function that is given a proxy, as in ``heapq.heappush(self.queue, job)``."""
-
 _current: ContextVar[Run | None] = ContextVar("dscheck run", default=None)
 
 
@@ -451,6 +459,8 @@ class running(Generic[R]):  # noqa: N801 - it is used like a function
                 self._run.bindings.restore()
                 _current.reset(self._token)
                 raise
+        if layout is not None and (replacement := current_replacement.get()) is not None:
+            self._run.bindings.at_end.append(layout.plain_constants.lend(replacement))
         return self._run
 
     def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
@@ -459,26 +469,11 @@ class running(Generic[R]):  # noqa: N801 - it is used like a function
             bindings.report_changes()
             if error is None:
                 bindings.commit(self._run)
-            elif isinstance(error, Exception) and (labels := bindings.list_proxies()):
-                _check_proxy_error(error, labels)
             if not isinstance(error, KeyboardInterrupt | MemoryError):
                 bindings.check_sharing()
         finally:
             bindings.restore()  # undo changes to assigned containers, which may be globals
             _current.reset(self._token)
-
-
-def _check_proxy_error(error: Exception, labels: frozenset[str]) -> None:
-    """Raise `NeedsPrecision` if a function has rejected a proxy, or has tried to construct one."""
-    receivers = (frame.f_locals.get("self") for frame, _ in walk_tb(error.__traceback__))
-    is_in_proxy = isinstance(error, AttributeError) and any(isinstance(one, Proxy) for one in receivers)
-    is_rejected = isinstance(error, TypeError | AttributeError) and _PROXY_ERROR.search(str(error))
-    if is_in_proxy or is_rejected or type(error).__name__ == "PicklingError":
-        raise NeedsPrecision(
-            f"a function needs a built-in container, and is given a variable of the model ({error}); "
-            "pass it a copy, and assign the copy afterwards",
-            Precision(real=labels),
-        ) from error
 
 
 def reject_cached_caller(cached: Mapping[int, str], subject: object) -> None:

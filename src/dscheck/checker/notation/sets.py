@@ -126,6 +126,8 @@ def _to_element(value: Any) -> Any:
 class BorrowedSet(BorrowedContainer):
     """A built-in set that the method assigned to a variable. It implements the set methods of `Run`."""
 
+    is_sorted = True
+
     def contains(self, _: Collection, element: Hashable) -> bool:
         return element in self.container
 
@@ -139,7 +141,7 @@ class BorrowedSet(BorrowedContainer):
         return len(self.container)
 
     def members(self, _: Collection) -> Iterator[Any]:
-        return iter(in_order(self.container))
+        return iter(in_order(self.container) if self.is_sorted else list(self.container))
 
 
 class TrackedSet(ObservedSet, Proxy, MutableSet[Any]):
@@ -204,7 +206,9 @@ class TrackedSet(ObservedSet, Proxy, MutableSet[Any]):
     def _validate(self, elements: Iterable[Any]) -> list[Any]:
         checked = list(map(seal, restore_nodes(tuple(in_order(elements)), self._collection)))
         for element in checked:
-            values.check_value(element, f"element of {self._name}")
+            if not values.is_value(element):
+                self._collection.owner.layout.check_mutable_member(self._collection, element)
+                values.check_value(element, f"element of {self._name}")
             if not self._can_hold(element):
                 universe = ", ".join(map(repr, self._collection.universe or ()))
                 raise ModelError(
@@ -221,7 +225,7 @@ class TrackedSet(ObservedSet, Proxy, MutableSet[Any]):
         self._validate(value := copy_constant(value))
         # A mutable built-in set is borrowed as it is, and so is a `SortedSet`, its subclass that iterates in
         # order. Any other kind, such as a frozenset, is copied.
-        members = value if type(value) is set or type(value) is SortedSet else set(value)
+        members = value if type(value) is set or issubclass(type(value), SortedSet) else set(value)
         return TrackedSet(self._collection, BorrowedSet(members))
 
     def fill(self, members: Iterable[Any]) -> None:

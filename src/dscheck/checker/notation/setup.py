@@ -13,18 +13,19 @@ assignments and messages are one initial state.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from functools import partial
 from itertools import compress
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from dscheck.checker.notation import values
 from dscheck.checker.notation.constants import allow_none_if_annotated, freeze_attributes
-from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.held_objects import CHANGED
 from dscheck.checker.notation.layout import DraftLayout, InitialState, Layout
 from dscheck.checker.notation.marks import check_returns_none
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.precision import Precision, repeat_precisely, requested, requesting
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, name_holder, running
+from dscheck.checker.notation.stand_ins import confirm_error
 from dscheck.checker.notation.variables import variables_of
 from dscheck.common.errors import ModelError, user_code
 
@@ -44,8 +45,7 @@ def set_up(model: Model) -> None:
         with requesting(precision):
             _set_up(model, original_attributes)
 
-    has_real_objects = find_named_objects(type(model)).needs_real_objects
-    repeat_precisely(attempt, requested.get().join(Precision(has_real_objects=has_real_objects)))
+    repeat_precisely(attempt, requested.get().join(Precision()))
 
 
 def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:
@@ -78,6 +78,7 @@ def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:
     vars(model)["_setup_run"] = None  # set-up is over
     for owner in (model, *layout.nodes):
         freeze_attributes(owner, layout.precision.globals)
+    layout.plain_constants.install_exact()
     layout.globals.add_attributes()
 
 
@@ -128,20 +129,31 @@ def _enumerate_runs(
     owners = () if layout is None else (model, *layout.nodes)
     variables = ((owner, variable) for owner in owners for variable in variables_of(type(owner)).values())
     shared = [(owner, variable) for owner, variable in variables if variable.has_shared_initial]
-    while script is not None:
-        run = SetupRun(model, created, layout, script)
+
+    def perform(run: SetupRun) -> None:
         # Remove the attributes that the previous run set. The model reaches this run through `_setup_run`.
         vars(model).clear()
         vars(model).update(original_attributes, layout=run.layout, _setup_run=run)
+        run.layout.plain_constants.install_exact()
+        with running(run), user_code(name):
+            for owner, variable in shared:
+                variable.reset(owner)
+            check_returns_none(name, cast(object, model.setup()))
+            run.list_globals()
+        run.layout.globals.check()  # the run has restored an attribute that it changed through a variable
+
+    def repeat(script: list[int]) -> None:
+        perform(SetupRun(model, created, layout, script))
+
+    while script is not None:
+        run = SetupRun(model, created, layout, script)
         try:
-            with running(run), user_code(name):
-                for owner, variable in shared:
-                    variable.reset(owner)
-                check_returns_none(name, cast(object, model.setup()))
-                run.list_globals()
-            run.layout.globals.check()  # the run has restored an attribute that it changed through a variable
+            perform(run)
         except Disabled:
             pass
+        except Exception as error:
+            confirm_error(error, partial(repeat, script))
+            raise
         else:
             yield run
         script = run.next_script()

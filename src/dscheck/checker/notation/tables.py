@@ -82,7 +82,7 @@ def list_table_keys(run: Run, owner: Any, name: str) -> Sequence[Any]:
     keys: tuple[Any, ...] = layout.keys(owner, name)
     if run.key_orders is None or not run.key_orders.reordered_tables:
         return keys
-    whole = layout.whole_place(Target(owner, getattr(type(owner), name)))
+    whole = layout.whole_place(Target(owner, layout.variable(owner, name)))
     return run.arrange(list(keys), whole) if name_holder(whole) in run.key_orders.reordered_tables else keys
 
 
@@ -160,7 +160,7 @@ class TrackedTable(Proxy, MutableMapping[Any, Any]):
 
     @property
     def _target(self) -> Target:
-        return Target(self._owner, getattr(type(self._owner), self._variable))
+        return Target(self._owner, self._owner.layout.variable(self._owner, self._variable))
 
     def to_builtin(self) -> dict[Any, Any]:
         return {

@@ -10,6 +10,9 @@ The initial value decides the kind of variable, and so how it is split into plac
     var(each(0))        TableVariable       a variable of another kind for each of a fixed set of keys
     var({"a": 0})       TableVariable
 
+A member or key that is mutable can have no place, and the places do not record the subclass of an assigned
+container. In both cases the search starts again, and a `WholeVariable` with one place replaces the variable.
+
 Reading a plain `Variable` returns its value, or the objects that it thaws to. Reading any other returns a
 proxy. A direct run bypasses all this: the engine's `VariableBase` gives it built-in objects.
 
@@ -20,13 +23,13 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Iterable, Set
 from copy import copy, deepcopy
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, NoReturn, TypeVar, cast
 
 from dscheck._engine import Packed, VariableBase, list_containers
 from dscheck.checker.notation import real_objects, values
-from dscheck.checker.notation.codec import DICT_CLASSES, pack, unpack
+from dscheck.checker.notation.codec import DICT_CLASSES, is_packed, pack, unpack
 from dscheck.checker.notation.counters import Counter, CounterStart
 from dscheck.checker.notation.dicts import BorrowedDict, TrackedDict, open_buffer
 from dscheck.checker.notation.entries import list_entries
@@ -40,6 +43,8 @@ from dscheck.checker.notation.run import ABSENT, Place, Run, current_run, reject
 from dscheck.checker.notation.sequences import BorrowedSequence, TrackedDeque, TrackedList, TrackedSequence
 from dscheck.checker.notation.sets import TrackedSet
 from dscheck.checker.notation.tables import Each, TrackedTable, reject_nested_table
+from dscheck.common.errors import ModelError
+from dscheck.common.formatting import with_article
 
 _INITIAL: Final = "initial value of a variable"
 
@@ -204,10 +209,43 @@ class Variable(VariableBase):
         """Return a variable with the same declaration that can also hold None."""
         if self.holds_value or isinstance(self.declared_as, Each | CounterStart):
             return self
-        plain = Variable(self.declared_as, self.durable)
+        return self._copy_declaration(Variable(self.declared_as, self.durable))
+
+    def as_whole(self) -> Variable:
+        """Return a variable with the same declaration that stores its container as one value."""
+        return self._copy_declaration(WholeVariable(self.declared_as, self.durable))
+
+    def _copy_declaration(self, other: Variable) -> Variable:
         for name in ("name", "is_declared_durable", "declared_as", "has_shared_initial"):
-            setattr(plain, name, getattr(self, name))
-        return plain
+            setattr(other, name, getattr(self, name))
+        return other
+
+
+class WholeVariable(Variable):
+    """Replaces a set, list or dict variable in `Precision.whole`, in the layouts of that precision."""
+
+    def set(self, owner: Any, value: Any, key: Hashable = None) -> None:
+        super().set(owner, self.check_class(owner, value, key), key)
+
+    def check_class(self, owner: Any, value: Any, key: Hashable = None) -> Any:
+        """Return the object that it holds after an assignment, which must be of the declared class."""
+        cls = self.declared_as.__class__
+        if isinstance(value, cls):
+            return _drop_empty_subclass(value)
+        if cls is set and isinstance(value, Set):
+            return {*value}
+        raise ModelError(
+            f"{owner.layout.place(owner, self.name, key)} is declared as {with_article(cls.__name__)}, and "
+            f"cannot become {values.format_value(value)}; write {cls.__name__}(...), or to allow None, "
+            "annotate it with `| None`"
+        )
+
+
+def require_whole(owner: Any, name: str, reason: str) -> NoReturn:
+    raise NeedsPrecision(
+        f"{owner}.{name} must be stored as one value, because {reason}; annotate it with `| None`",
+        Precision(whole=frozenset([label_variable(owner, name)])),
+    )
 
 
 class ObjectVariable(Variable, ABC):
@@ -221,6 +259,8 @@ class ObjectVariable(Variable, ABC):
     holds_counters = False
 
     def get(self, owner: Any, key: Hashable = None) -> Any:
+        if owner.layout.precision.whole and (whole := self._find_whole(owner)) is not self:
+            return whole.get(owner)
         run = current_run()
         if run is None:
             return self.make_tracked(owner, key)
@@ -239,6 +279,9 @@ class ObjectVariable(Variable, ABC):
         return run.bindings.get(self._target(owner, key), lambda: self.make_tracked(owner, key))
 
     def set(self, owner: Any, value: Any, key: Hashable = None) -> None:
+        if owner.layout.precision.whole and (whole := self._find_whole(owner)) is not self:
+            whole.set(owner, value)
+            return
         target = self._target(owner, key)
         run, held = require_run(target), self.coerce(owner, value, key)
         run.check_assignment(target)
@@ -247,10 +290,15 @@ class ObjectVariable(Variable, ABC):
         else:
             run.bindings.set(target, held)
 
+    def _find_whole(self, owner: Any) -> Variable:
+        is_declared = self is getattr(type(owner), self.name)  # and not a table's entries, or a replacement
+        return cast(Variable, owner.layout.variable(owner, self.name)) if is_declared else self
+
     def _is_real(self, run: Run, owner: Any) -> bool:
         """Return whether a run gets a built-in container from it. If so, load the shared ones first."""
-        is_real = owner.layout.has_real_object(owner, self.name) or run.bindings.merge is not None
-        if is_real and not (self.holds_counters or run.needs_proxies(owner.layout)):
+        if self.holds_counters or run.needs_proxies(owner.layout):
+            return False
+        if owner.layout.has_real_object(owner, self.name) or run.bindings.merge is not None:
             real_objects.load_links(run, owner.layout)
             return True
         return False
@@ -259,6 +307,10 @@ class ObjectVariable(Variable, ABC):
         return False
 
     def coerce(self, owner: Any, value: Any, key: Hashable = None) -> Any:
+        cls = self.declared_as.__class__
+        is_subclass = value.__class__ is not cls and isinstance(value, cls)
+        if is_subclass and _drop_empty_subclass(value) is value and is_packed(value):
+            require_whole(owner, self.name, f"it is assigned {with_article(value.__class__.__name__)}")
         return self.make_tracked(owner, key).replaced_by(value)
 
     def parts(self, owner: Any, held: Any) -> Iterable[tuple[Target, Any]]:
@@ -304,14 +356,6 @@ class DictVariable(ObjectVariable):
         # After `s.locks = d`, reading the variable gives `d` itself, and not its wrapper.
         return held.container if isinstance(held, BorrowedDict) else held
 
-    def coerce(self, owner: Any, value: Any, key: Hashable = None) -> Any:
-        if isinstance(value, TrackedTable):  # its proxy cannot gain or lose keys
-            raise NeedsPrecision(
-                f"{self._target(owner, key)} is assigned a table; write dict(...) around it",
-                Precision(real=frozenset([label_variable(value._owner, value._variable)])),
-            )
-        return super().coerce(owner, value, key)
-
     def make_tracked(self, owner: Any, key: Hashable = None) -> TrackedDict:
         return TrackedDict(owner.layout.collection(owner, self.name, key))
 
@@ -345,6 +389,13 @@ class TableVariable(ObjectVariable):
     def initial_at(self, place: Place) -> Any:
         table_key = (place.within or place).key  # the key of a place within a set is the member
         return self.entry(table_key).initial_at(place)
+
+    def as_whole(self) -> Variable:
+        declared = {key: entry.as_whole() for key, entry in self.declared.items()}
+        return self._copy_declaration(TableVariable(self.entries.as_whole(), declared))
+
+    def coerce(self, owner: Any, value: Any, key: Hashable = None) -> TrackedTable:
+        return self.make_tracked(owner).replaced_by(value)
 
     def entry(self, key: Hashable) -> Variable:
         return self.declared.get(key, self.entries)

@@ -10,6 +10,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from itertools import pairwise
 from traceback import format_exception_only
 from typing import TYPE_CHECKING, cast
@@ -18,6 +19,7 @@ from dscheck._engine import Contradiction, Rules
 from dscheck.checker.notation.copies import check_live_copies
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED
 from dscheck.checker.notation.run import Disabled, Place, Run, running
+from dscheck.checker.notation.stand_ins import confirm_error
 from dscheck.checker.notation.values import key, order
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.surroundings import Surroundings
@@ -34,6 +36,7 @@ from dscheck.checker.rules.instances import (
     fair_batches,
 )
 from dscheck.checker.rules.profiler import Profiler
+from dscheck.checker.rules.runs.decoded_run import perform_decoded
 from dscheck.checker.rules.runs.footprint import DISABLED, FIRST_ERROR, NO_EFFECTS, Footprint
 from dscheck.checker.rules.runs.read_only_runs import ReadOnlyRun, RefinementRun
 from dscheck.checker.rules.runs.step_run import (
@@ -43,7 +46,13 @@ from dscheck.checker.rules.runs.step_run import (
     StepObservations,
     StepRun,
 )
-from dscheck.checker.rules.runs.tracked_run import Diverged, TrackedRun, encode_initial_states, observe_state
+from dscheck.checker.rules.runs.tracked_run import (
+    Diverged,
+    StateObserver,
+    TrackedRun,
+    encode_initial_states,
+    observe_state,
+)
 from dscheck.checker.rules.slot import Observe, State
 from dscheck.common.errors import ModelError
 from dscheck.common.limits import raise_if_out_of_memory
@@ -139,16 +148,44 @@ class CompiledModel(ABC):
         return [tree for tree, instance in enumerate(self.instances) if instance.kind in kinds]
 
     def runs(self, tree: int, state: State, picks: Sequence[int] = ()) -> Iterator[Footprint]:
-        return self._branches(tree, observe_state(state), picks)
+        return self._branches(tree, observe_state(state), picks, state)
 
-    def _branches(self, tree: int, observe: Observe, picks: Sequence[int]) -> Iterator[Footprint]:
+    def _branches(
+        self, tree: int, observe: Observe, picks: Sequence[int], state: State
+    ) -> Iterator[Footprint]:
         next_picks: Sequence[int] | None = picks
         while next_picks is not None:
-            footprint = self.run(tree, observe, next_picks)
+            footprint = self.run(tree, observe, next_picks, state)
             yield footprint
             next_picks = footprint.next_picks(len(picks))
 
-    def run(self, tree: int, observe: Observe, picks: Sequence[int]) -> Footprint:
+    def run(self, tree: int, observe: Observe, picks: Sequence[int], state: State | None = None) -> Footprint:
+        """Run an instance once. An exception counts only if it recurs on real objects in the same state.
+
+        So give the `state` that `observe` reads, unless that is from `observe_state`. Only the repetition of
+        a known footprint has none.
+        """
+        try:
+            footprint = self._watch(tree, observe, picks)
+        except ModelError as misuse:
+            self._confirm_error(misuse, tree, observe, picks, state)
+            raise
+        if footprint.error is not None:
+            self._confirm_error(footprint.error, tree, observe, picks, state)
+        return footprint
+
+    def _confirm_error(
+        self, error: BaseException, tree: int, observe: Observe, picks: Sequence[int], state: State | None
+    ) -> None:
+        state = observe.state if isinstance(observe, StateObserver) else state
+        if state is not None:  # a step property has only one of its states here, and both in `check_step`
+            confirm_error(error, partial(self.run_decoded, tree, (state, state), picks))
+
+    def run_decoded(self, tree: int, states: tuple[State, State], picks: Sequence[int]) -> object:
+        abstract = self.spec.encoding if self.spec else None
+        return perform_decoded(self.instances[tree], self.encoding, abstract, states, picks)
+
+    def _watch(self, tree: int, observe: Observe, picks: Sequence[int]) -> Footprint:
         instance, surroundings = self.instances[tree], self.surroundings
         run = self._new_run(instance, observe, picks)
         if surroundings is None:
@@ -240,7 +277,8 @@ class CompiledModel(ABC):
         if instance.kind in PREDICATES or instance.kind == VIEW:
             return ReadOnlyRun(self.encoding, observe, instance.name)
         if instance.kind == "refines":
-            return RefinementRun(ReadOnlyRun(self.encoding, observe, instance.name), self._refined.encoding)
+            abstract = TrackedRun(self._refined.encoding, observe_state(self._refined.encoding.default))
+            return RefinementRun(ReadOnlyRun(self.encoding, observe, instance.name), abstract, instance.name)
         return TrackedRun(self.encoding, observe, picks)
 
     @property
@@ -349,10 +387,11 @@ class CompiledModel(ABC):
         try:
             with self.reading_step(before, after) as run:
                 return bool(self.instances[tree].perform(run)), None
-        except (ModelError, KeyboardInterrupt):
-            raise
         except BaseException as raised:
             raise_if_out_of_memory(raised)
+            confirm_error(raised, partial(self.run_decoded, tree, (before, after), ()))
+            if isinstance(raised, ModelError | KeyboardInterrupt):
+                raise
             return False, raised
 
     def abstract_state(self, state: State) -> list[int]:

@@ -146,6 +146,10 @@ class Slots:
             self._groups[collection] = Group(self._rules)
         return self._groups[collection]
 
+    def list_places(self, collection: Collection) -> Sequence[Place]:
+        """Return the places of a collection that have slots, without creating its group."""
+        return self._groups[collection].places if collection in self._groups else ()
+
     def operator(self, place: Place, name: Hashable, function: Function) -> int:
         """Return the engine's number of a blind update. Equal names at one place must be equal functions."""
         if (place, name) not in self._operators:

@@ -35,6 +35,7 @@ from dscheck.checker.rules.audits.set_order import (
     StoredSearch,
     assume_order,
 )
+from dscheck.checker.rules.audits.stand_ins import StandInAudit
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.compiled_model import CompiledModel
 from dscheck.checker.rules.direct.policy import Direct
@@ -88,6 +89,7 @@ class System(CompiledModel):
         self.dict_order_audit = DictOrderAudit(self)
         self.direct = DirectRunner(self, direct, self.dict_order_audit)
         """Pass it to a breadth-first search, to run methods directly where footprints do not pay."""
+        self.stand_in_audit = StandInAudit(self, self.direct)
         self.identity_audit = IdentityAudit(self, self.direct)
         self.set_order_dependences: list[Dependence] = []
         """What `audit_set_order` has found."""
@@ -154,8 +156,10 @@ class System(CompiledModel):
     ) -> None:
         """Raise NeedsPrecision if a method depends on what the states lack; see `DictOrderAudit.run`."""
         self.model.layout.check_sharing()
+        self.stand_in_audit.run(path, budget, mode)
         self.dict_order_audit.run(path, states, budget, mode=mode, scope=scope)
         if self.spec is not None:
+            self.spec.stand_in_audit.run((), budget, mode)
             self.spec.dict_order_audit.run((), states, budget, mode=mode)
 
     def audit_set_order(
@@ -194,12 +198,13 @@ class System(CompiledModel):
                 self.identity_audit.sample(tree, state)
                 with self.profiler.tally_of(self.instances[tree]) as tally:
                     has_met_order = False
-                    for footprint in self._branches(tree, tally.sample(observe_state(state)), picks):
+                    for footprint in self._branches(tree, tally.sample(observe_state(state)), picks, state):
                         self.python_calls += 1
                         tally.tracked_runs += 1
                         self.direct.policy.count_tracked_run(tree, footprint)
                         has_met_order |= footprint.has_met_order
                         self.add_footprint(tree, footprint)
+                        self.stand_in_audit.sample(tree, state, footprint)
                 self.dict_order_audit.sample(tree, state, has_met_order)
             self._update_permutations()
 
@@ -267,10 +272,10 @@ def _create_abstract_model(declared: Declared, model: Model) -> Model:
     if isinstance(create, type) or not callable(create) or not can_call(create, model):
         raise ModelError(f"{declared}: @refines takes a function of the model; {_suggest_refines(create)}")
     # A mapping assigns by value, so the abstract states cannot have shared containers.
-    with (
-        user_code(declared),
-        requesting(model.layout.precision._replace(keeps_sharing=False, globals=frozenset())),
-    ):
+    precision = model.layout.precision
+    if precision.keeps_sharing:
+        precision = precision._replace(keeps_sharing=False, has_real_objects=False, globals=frozenset())
+    with user_code(declared), requesting(precision):
         abstract = create(model)
     if not isinstance(abstract, Model):
         raise ModelError(

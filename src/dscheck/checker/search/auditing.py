@@ -1,9 +1,10 @@
 """The audit after a search, which tests whether the model depends on more than its state.
 
-The search reuses each footprint in other states. `Auditor` repeats some method runs in four ways:
+The search reuses each footprint in other states. `Auditor` repeats some method runs in five ways:
 
     as they were                           another outcome raises HiddenState
     with other objects for equal values    finds methods that apply `is`
+    with real objects for proxies          raises NeedsPrecision if a library treats them differently
     with dicts in other orders             raises NeedsPrecision if a method depends on the order of keys
     with sets in other orders              finds the lines that depend on the order of a set
 """

@@ -53,10 +53,11 @@ class PathCache:
             observed.setdefault(observation.number, (observation, result))
             return result
 
-        footprints = [self._system.run(tree, observe, ())]
+        footprints = [self._system.run(tree, observe, (), state)]
         while (picks := footprints[-1].next_picks(0)) is not None:
-            footprints.append(self._system.run(tree, observe, picks))
+            footprints.append(self._system.run(tree, observe, picks, state))
         self.run_count += len(footprints)
+        self._system.stand_in_audit.sample(tree, state, footprints[0])
         self._system.dict_order_audit.sample(
             tree, state, any(footprint.has_met_order for footprint in footprints)
         )

@@ -28,11 +28,13 @@ from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.counters import Counter
 from dscheck.checker.notation.entries import join_entries
 from dscheck.checker.notation.run import running
+from dscheck.checker.notation.stand_ins import confirm_error
 from dscheck.checker.notation.variables import (
     DictVariable,
     SetVariable,
     TableVariable,
     Variable,
+    WholeVariable,
     variables_of,
 )
 from dscheck.checker.rules.runs.step_run import detach
@@ -159,9 +161,13 @@ class Variables:
             )
         raise LogError(f"{owners[0]} has no variable {quote(name)}. {suggest(name, known)}")
 
+    def _find_member(self, owner: Any, name: str) -> Any:
+        member = getattr(type(owner), name, None)
+        return self._layout.variable(owner, name) if isinstance(member, Variable) else member
+
     def _access(self, owner: Any, name: str) -> Accessor | None:
         text = name if owner is self._context.model else f"{owner}.{name}"
-        variable = getattr(type(owner), name, None)
+        variable = self._find_member(owner, name)
         is_model = owner is self._context.model
         if name == "partition" and variable is None and is_model and self._layout.partition:
             return self._access_cell(text, owner, name, self._layout.partition)
@@ -207,7 +213,7 @@ class Variables:
 
     def _access_cell(self, text: str, owner: Any, name: str, cell: Cell) -> Accessor:
         shared = self._context.base.cells
-        if type(getattr(type(owner), name, None)) is Variable:
+        if type(self._find_member(owner, name)) in (Variable, WholeVariable):
             return Accessor(text, owner, name, (cell,), lambda delta: unpack(delta.get(cell, shared[cell])))
 
         def read_stored(delta: Cells) -> Any:
@@ -221,6 +227,13 @@ class Variables:
         return frozenset(self._context.network.list_in_flight(Execution(self._context, delta)))
 
     def _evaluate(self, owner: Any, name: str, delta: Cells) -> Any:
+        try:
+            return self._read_property(owner, name, delta)
+        except Exception as error:
+            confirm_error(error, partial(self._read_property, owner, name, delta))
+            raise
+
+    def _read_property(self, owner: Any, name: str, delta: Cells) -> Any:
         with running(Inspection(self._context, delta, name)):
             value = getattr(owner, name)
             # A counter or a proxy refers to the state, so take a copy that is valid after the run.

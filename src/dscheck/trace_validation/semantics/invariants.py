@@ -20,8 +20,10 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.run import current_run, running
+from dscheck.checker.notation.stand_ins import confirm_error
 from dscheck.checker.rules.instances import monitor_instances, predicate_instances
 from dscheck.checker.traces.evidence import format_arguments
 from dscheck.checker.traces.explain import explain
@@ -72,30 +74,37 @@ class Invariants:
         if before is None:
             return None
         for instance in self._of_steps:
-            with running(Inspection(self._context, after, instance.name, before)) as run:
-                if not self._holds(instance, run):
-                    return instance
+            if not self._holds(instance, after, before):
+                return instance
         return None
 
     def _check_state(self, indexes: Iterable[int], delta: Cells) -> Instance | None:
         for index in indexes:
             instance = self._of_states[index]
             # Each has its own run, since a run reads a container from the state only once.
-            run = Inspection(self._context, delta, instance.name)
             reads: set[Cell] = set()
-            run.reads = reads
-            with running(run):
-                holds = self._holds(instance, run)
+            holds = self._holds(instance, delta, reads=reads)
             for cell in reads:
                 self._readers[cell].add(index)
             if not holds:
                 return instance
         return None
 
-    def _holds(self, instance: Instance, run: Inspection) -> bool:
+    def _holds(
+        self, instance: Instance, delta: Cells, before: Cells | None = None, reads: set[Cell] | None = None
+    ) -> bool:
+        def evaluate() -> bool:
+            run = Inspection(self._context, delta, instance.name, before)
+            run.reads = reads
+            with running(run):
+                return bool(instance.perform(cast(Any, run)))
+
         try:
-            holds = bool(instance.perform(cast(Any, run)))
-        except Exception:
+            holds = evaluate()
+        except NeedsPrecision:
+            raise
+        except Exception as error:
+            confirm_error(error, evaluate)
             self.failures[instance.name] = True
             raise
         if not holds:

@@ -11,10 +11,12 @@ notes the others in `run.untried`. With two calls of two options each:
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
 from dscheck.checker.notation.dicts import find_missing_entry
 from dscheck.checker.notation.run import Disabled, running
+from dscheck.checker.notation.stand_ins import confirm_error
 from dscheck.trace_validation.readings import Facts
 from dscheck.trace_validation.semantics.execution import Context, Execution
 from dscheck.trace_validation.semantics.matching import (
@@ -48,7 +50,11 @@ class StepRunner:
                 continue
             self._poll()
             run = Execution(self._context, dict(state.delta), picks, choices)
-            is_enabled = self._run(state, step, run)
+            try:
+                is_enabled = self._run(state, step, run)
+            except Exception as error:
+                confirm_error(error, partial(self._repeat, state, step, picks, choices))
+                raise
             untried += [_extend_picks(*alternatives) for alternatives in run.untried]
             if is_enabled and (not choices or self._has_chosen(state, step, run, choices)):
                 yield run
@@ -77,6 +83,12 @@ class StepRunner:
         finally:
             self._observer.note_owners(run)
         return True
+
+    def _repeat(
+        self, state: State, step: Instance, picks: Sequence[int], choices: Sequence[Any] | Facts
+    ) -> None:
+        with running(Execution(self._context, dict(state.delta), picks, choices)) as run:
+            step.perform(cast(Any, run))
 
     def _has_chosen(
         self, state: State, step: Instance, run: Execution, choices: Sequence[Any] | Facts

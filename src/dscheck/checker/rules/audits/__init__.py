@@ -15,6 +15,7 @@ random number. That is *hidden state*.
     set_uses.py          leaves out the methods that cannot depend on it
     set_iteration.py     selects the orders
     instrumenting.py     recompiles the model's functions, so that they iterate over any set through it
+    stand_ins.py         repeats some runs with built-in containers instead of proxies
     identity.py          repeats some runs with equal values as one object, and as separate objects
     object_run.py        the method run for that
     identity_search.py   if that matters, compares the search with what Python's own objects give

@@ -8,7 +8,7 @@ value, a member of a set or dict, or an assigned object of another class.
 from __future__ import annotations
 
 from bisect import bisect
-from collections.abc import Hashable, Mapping
+from collections.abc import Callable, Hashable, Mapping
 from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
@@ -17,6 +17,7 @@ from dscheck._engine import DirectState
 from dscheck.checker.notation.codec import SortedSet, copy_value
 from dscheck.checker.notation.held_objects import Target
 from dscheck.checker.notation.items import Items
+from dscheck.checker.notation.precision import label_variable
 from dscheck.checker.notation.run import Collection, Disabled, Place, name_holder
 from dscheck.checker.notation.sets import BorrowedSet, TrackedSet
 from dscheck.checker.notation.values import check_value, key, order
@@ -27,6 +28,7 @@ from dscheck.checker.notation.variables import (
     SetVariable,
     TableVariable,
     Variable,
+    WholeVariable,
     variables_of,
 )
 from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
@@ -89,6 +91,8 @@ class Cell:
     def wrap_set(self, members: set[Any]) -> TrackedSet:
         """Return a proxy for an assigned set, which iterates in canonical order."""
         assert isinstance(self.holder, Collection)
+        if self._owner.layout.shuns_proxies(self._variable.name):
+            raise Unsupported
         return TrackedSet(self.holder, BorrowedSet(members))
 
     def list_entries(self, table: Mapping[Any, Any]) -> list[Any]:
@@ -109,6 +113,10 @@ class Cell:
         sort_key = (0, listed.index(member)) if member in listed else (1, order(member))
         self.sort_keys.insert(position := bisect(self.sort_keys, sort_key), sort_key)
         return position
+
+
+def _assign_whole(write: Callable[[Any], None], owner: Any, variable: WholeVariable, value: Any) -> None:
+    write(variable.check_class(owner, value))
 
 
 class Cells:
@@ -134,14 +142,18 @@ class Cells:
         """The slots that may have values that the engine does not know of yet."""
         for owner in (layout.model, *layout.nodes):
             self.writers[owner] = {}
-            for name, variable in variables_of(type(owner)).items():
+            for name, declared in variables_of(type(owner)).items():
+                variable = layout.variable(owner, name)
                 # A counter is no `int`, and the table with a stored order has a further place.
                 if (owner, name) in layout.table_orders:
                     raise Unsupported
-                if not (isinstance(variable, ObjectVariable) and variable.holds_counters):
-                    self.state.add_variable(owner, variable, number := self.add(owner, variable))
+                is_exact = label_variable(owner, name) in layout.precision.exact
+                if not (is_exact or (isinstance(variable, ObjectVariable) and variable.holds_counters)):
+                    self.state.add_variable(owner, declared, number := self.add(owner, variable))
                     assign = self.state.assign if encoding is outcomes else self._assign_abstract
-                    self.writers[owner][name] = partial(assign, number)
+                    self.writers[owner][name] = write = partial(assign, number)
+                    if isinstance(variable, WholeVariable):
+                        self.writers[owner][name] = partial(_assign_whole, write, owner, variable)
         self.add_new_slots()
 
     def _assign_abstract(self, cell: int, value: Any) -> None:

@@ -16,10 +16,11 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from itertools import repeat
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from dscheck._engine import CachedHelper, call_with_states, encode_key
+from dscheck._engine import CachedHelper, Packed, call_with_states, encode_key
 from dscheck.checker.notation.held_objects import Bindings
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.precision import label_variable
 from dscheck.checker.notation.run import Place, Run, running
 from dscheck.checker.notation.values import key
 from dscheck.checker.rules.direct.cells import Cells, Unsupported
@@ -154,6 +155,7 @@ class DirectRun(Run):
     def read(self, place: Place) -> Any:
         if place in self.written:
             return self.written[place]
+        self._reject_exact(place)
         slots, is_own = self._encoding.slots, place.owner.layout is self._encoding.layout
         if not is_own:
             return place.owner.layout.default(place)
@@ -168,7 +170,18 @@ class DirectRun(Run):
         if (cell := self.cells.find_cell(place)) is not None:
             self._state.assign(cell, value)
         else:
+            self._reject_exact(place)
             self.written[place], self.has_effects = value, True
+
+    def _reject_exact(self, place: Place) -> None:
+        """Reject a variable that needs plain sets, which the engine does not build."""
+        if (exact := place.owner.layout.precision.exact) and label_variable(place.owner, place.name) in exact:
+            raise Unsupported
+
+    def thaw_message(self, packed: Packed, message: Message) -> Any:
+        if type(message).__name__ in self._encoding.layout.precision.exact:
+            raise Unsupported
+        return super().thaw_message(packed, message)
 
     def view(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> Any:
         return function(self.read(place))

@@ -20,7 +20,7 @@ from dscheck._engine import Packed
 from dscheck.checker.notation.properties import ReadOnly
 from dscheck.checker.notation.run import Collection, Loop, Place, Run
 from dscheck.checker.rules.runs.slot_run import Effects
-from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
+from dscheck.checker.rules.runs.tracked_run import TrackedRun
 from dscheck.checker.rules.slot import Observe
 from dscheck.common.errors import ModelError
 
@@ -51,9 +51,10 @@ class RefinementRun(Run):
     Choices, sends and recorded client events go to the concrete run, which rejects them.
     """
 
-    def __init__(self, concrete: ReadOnlyRun, abstract: Encoding) -> None:
+    def __init__(self, concrete: TrackedRun, abstract: TrackedRun, name: str) -> None:
         self.concrete, self.key_orders, self.layout = concrete, concrete.key_orders, concrete.layout
-        self.abstract = TrackedRun(abstract, observe_state(abstract.default))
+        self._name = name
+        self.abstract = abstract
         """Starts from the state in which each abstract variable has its declared initial value."""
         self._owners = {id(abstract.model), *map(id, abstract.layout.nodes)}
 
@@ -76,7 +77,7 @@ class RefinementRun(Run):
         side = self._side(place)
         if side is self.abstract and place.within is None and place not in side.touched():
             raise ModelError(
-                f"{self.concrete.property} reads {place} of the abstract model without having assigned it; "
+                f"{self._name} reads {place} of the abstract model without having assigned it; "
                 "compute the value from the variables of self"
             )
         return side

@@ -22,7 +22,7 @@ from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.run import Disabled, Loop, Place
 from dscheck.checker.notation.values import format_value, key
 from dscheck.checker.rules.runs.slot_run import SlotRun
-from dscheck.checker.rules.slot import Observe, State, pad_state
+from dscheck.checker.rules.slot import Observation, Observe, State, pad_state
 from dscheck.common.errors import ControlFlow, ModelError
 
 if TYPE_CHECKING:
@@ -34,8 +34,20 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.encoding import Encoding
 
 
+class StateObserver:
+    """Supplies the observations of one state."""
+
+    __slots__ = ("state",)
+
+    def __init__(self, state: State) -> None:
+        self.state = state
+
+    def __call__(self, observation: Observation) -> int:
+        return observation.evaluate(self.state)
+
+
 def observe_state(state: State) -> Observe:
-    return lambda observation: observation.evaluate(state)
+    return StateObserver(state)
 
 
 class Diverged(ControlFlow):

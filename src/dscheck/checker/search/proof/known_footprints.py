@@ -174,12 +174,13 @@ class KnownFootprints:
         system = self.system
         system.python_calls += 1
         try:
-            footprint = system.run(tree, observe, picks)
+            footprint = system.run(tree, observe, picks, state)
         except (HiddenState, NeedsPrecision):  # no footprint is reliable
             raise
         except ModelError as error:  # the state may be unreachable, so treat misuse like any other exception
             return Rule(tree, tuple(observations.values()), tuple(picks), error=error), None
         system.dict_order_audit.sample(tree, state, footprint.has_met_order)
+        system.stand_in_audit.sample(tree, state, footprint)
         system.add_footprint(tree, footprint)  # the engine caches it too, for its own searches
         return _build_rule(system, tree, tuple(observations.values()), footprint), footprint.next_picks(0)
 
