@@ -5,6 +5,7 @@ from __future__ import annotations
 import heapq
 import json
 import marshal
+import reprlib
 from collections import Counter
 from dataclasses import dataclass
 
@@ -233,6 +234,17 @@ def test_follow_and_prove_get_real_objects():
 
     assert follow(Saving(), [{"action": "push"}]).verdict is Verdict.HOLDS
     assert prove(Saving()).verdict is Verdict.HOLDS
+
+
+def test_follow_notices_a_silent_difference():
+    class Printing(Scheduler):
+        @action
+        def print(self) -> None:
+            self.jobs += range(7)
+            self.saved = reprlib.repr(self.jobs)
+
+    log = [{"action": "print", "saved": reprlib.repr(list(range(7)))}]
+    assert follow(Printing(), log).verdict is Verdict.HOLDS
 
 
 def test_a_handler_exposes_only_the_variables_that_can_reach_it():

@@ -15,6 +15,7 @@
     matching.py       compares a model's value with a logged one
     sends.py          compares the sent messages
     invariants.py     checks the model's properties
+    stand_ins.py      repeats some runs with built-in containers instead of proxies
     mismatch.py       explains a failure
     observer.py       collects these explanations
     guesses.py        counts what the log left open

@@ -23,7 +23,6 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.run import current_run, running
-from dscheck.checker.notation.stand_ins import confirm_error
 from dscheck.checker.rules.instances import monitor_instances, predicate_instances
 from dscheck.checker.traces.evidence import format_arguments
 from dscheck.checker.traces.explain import explain
@@ -31,6 +30,7 @@ from dscheck.checker.traces.finding import Finding
 from dscheck.trace_validation.semantics.execution import Context, Inspection
 from dscheck.trace_validation.semantics.mismatch import abridge_values
 from dscheck.trace_validation.semantics.network import Envelope
+from dscheck.trace_validation.semantics.stand_ins import StandInCheck
 from dscheck.trace_validation.semantics.state import is_variable
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ SELECTABLE_KINDS: Final = (*CHECKED_KINDS, "lemma", "sequentially_consistent")
 
 class Invariants:
     def __init__(self, context: Context, names: Collection[str]) -> None:
-        self._context = context
+        self._context, self._stand_ins = context, StandInCheck(context)
         selected = list(predicate_instances(context.model, names))
         self._of_steps = [instance for instance in selected if instance.kind == "every_step"]
         self._of_states = [instance for instance in selected if instance.kind != "every_step"]
@@ -93,20 +93,22 @@ class Invariants:
     def _holds(
         self, instance: Instance, delta: Cells, before: Cells | None = None, reads: set[Cell] | None = None
     ) -> bool:
-        def evaluate() -> bool:
-            run = Inspection(self._context, delta, instance.name, before)
-            run.reads = reads
-            with running(run):
-                return bool(instance.perform(cast(Any, run)))
+        def create_run(context: Context) -> Inspection:
+            return Inspection(context, delta, instance.name, before)
 
+        run = create_run(self._context)
+        run.reads = reads
         try:
-            holds = evaluate()
+            with running(run):
+                holds = bool(instance.perform(cast(Any, run)))
         except NeedsPrecision:
             raise
         except Exception as error:
-            confirm_error(error, evaluate)
+            self._stand_ins.check_error(instance, create_run, error)
             self.failures[instance.name] = True
             raise
+        if instance.kind not in MONITORED:
+            self._stand_ins.check_outcome(instance, create_run)
         if not holds:
             self.failures.setdefault(instance.name, False)
         return holds

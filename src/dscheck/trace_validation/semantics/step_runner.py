@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Any, cast
 
 from dscheck.checker.notation.dicts import find_missing_entry
 from dscheck.checker.notation.run import Disabled, running
-from dscheck.checker.notation.stand_ins import confirm_error
 from dscheck.trace_validation.readings import Facts
 from dscheck.trace_validation.semantics.execution import Context, Execution
 from dscheck.trace_validation.semantics.matching import (
@@ -30,6 +29,7 @@ from dscheck.trace_validation.semantics.mismatch import (
     explain_missing_entry,
 )
 from dscheck.trace_validation.semantics.observer import Observer
+from dscheck.trace_validation.semantics.stand_ins import StandInCheck
 from dscheck.trace_validation.semantics.state import State
 
 if TYPE_CHECKING:
@@ -41,6 +41,7 @@ class StepRunner:
 
     def __init__(self, context: Context, observer: Observer, poll: Callable[[], None]) -> None:
         self._context, self._observer, self._poll = context, observer, poll
+        self._stand_ins = StandInCheck(context)
 
     def execute(self, state: State, step: Instance, choices: Sequence[Any] | Facts) -> Iterator[Execution]:
         untried: list[Iterator[tuple[int, ...]]] = [iter([()])]
@@ -49,12 +50,14 @@ class StepRunner:
                 untried.pop()
                 continue
             self._poll()
-            run = Execution(self._context, dict(state.delta), picks, choices)
+            create_run = partial(_create_run, state, picks, choices)
+            run = create_run(self._context)
             try:
                 is_enabled = self._run(state, step, run)
             except Exception as error:
-                confirm_error(error, partial(self._repeat, state, step, picks, choices))
+                self._stand_ins.check_error(step, create_run, error)
                 raise
+            self._stand_ins.check_outcome(step, create_run)
             untried += [_extend_picks(*alternatives) for alternatives in run.untried]
             if is_enabled and (not choices or self._has_chosen(state, step, run, choices)):
                 yield run
@@ -84,12 +87,6 @@ class StepRunner:
             self._observer.note_owners(run)
         return True
 
-    def _repeat(
-        self, state: State, step: Instance, picks: Sequence[int], choices: Sequence[Any] | Facts
-    ) -> None:
-        with running(Execution(self._context, dict(state.delta), picks, choices)) as run:
-            step.perform(cast(Any, run))
-
     def _has_chosen(
         self, state: State, step: Instance, run: Execution, choices: Sequence[Any] | Facts
     ) -> bool:
@@ -101,6 +98,12 @@ class StepRunner:
             text = f"{step.label()} makes no choice of {abridge(unmade[0])}"
             self._observer.reject(state, Mismatch(Stage.CHOICE, text, matched=len(run.picks)))
         return not unmade
+
+
+def _create_run(
+    state: State, picks: Sequence[int], choices: Sequence[Any] | Facts, context: Context
+) -> Execution:
+    return Execution(context, dict(state.delta), picks, choices)
 
 
 def _extend_picks(picks: tuple[int, ...], options: Sequence[int]) -> Iterator[tuple[int, ...]]:
