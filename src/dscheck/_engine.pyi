@@ -339,10 +339,11 @@ class SortedSetBase(set[Any]):
     """A set that iterates in canonical order."""
 
 def configure_codec(
-    describe: Callable[[type], tuple[str, type, list[tuple[str, bool]], bool, list[str], bool]],
+    describe: Callable[[type], object],
     identify_leaf: Callable[[Any], object],
     resolve_proxy: Callable[[Any], tuple[object, object]],
     sort_members: Callable[[Any], list[Any]],
+    sort_objects: Callable[[list[Any], Any], list[int]],
     common_classes: list[type],
 ) -> None:
     """Supply Python's part of the codec. Only the first call has an effect."""
@@ -354,7 +355,20 @@ def encode_key(object: Any, /) -> bytes:
     """Return bytes that identify an object by type and content, for as long as its parts are alive."""
 
 def list_containers(object: Any, /) -> list[Any]:
-    """Return the mutable parts of an object, each after its children and as often as it occurs."""
+    """Return the mutable parts of an object, each after its children and as often as it is encoded."""
+
+def list_repeated(object: Any, /) -> list[Any]:
+    """Return the mutable parts of an object that are encoded as references to an earlier occurrence."""
+
+def list_children(object: Any, /) -> list[Any]:
+    """Return what an object holds, even if it is a singleton. classes.rs gives the order."""
+
+def set_singleton(object: Any, stand_in: type | None, /) -> None:
+    """Make the codec treat an object as an instance of `stand_in`, or with None of its own class again."""
+
+def take_encountered() -> list[int]:
+    """Return the ids of the singletons, and of the classes of records with containers, that this thread has
+    encoded since the last call."""
 
 @final
 class Packed:
@@ -363,6 +377,9 @@ class Packed:
     @property
     def has_order(self) -> bool:
         """Whether it has a dict, other than an OrderedDict, with several keys."""
+    @property
+    def has_objects(self) -> bool:
+        """Whether it has an object, a cycle, or a singleton that is compared by content."""
     def thaw(self) -> Any: ...
     def thaw_with(self, replace: Callable[[Any], Any], /) -> Any:
         """Return a copy in which a function has replaced each immutable part."""
@@ -374,6 +391,9 @@ class Packed:
 @final
 class Sharing:
     """What a search has shown about the sites of one model, which are positions in its variables."""
+
+    is_paused: bool
+    """Whether it ignores where runs leave their containers."""
 
     def __new__(cls) -> Self: ...
     def count_facts(self) -> int:
@@ -406,8 +426,8 @@ class Sharing:
 class Heap:
     """Thaws and freezes the values of one tracked run, and reports their containers to a `Sharing`."""
 
-    def __new__(cls, sharing: Sharing, merge: Callable[[Any], Any] | None = None, /) -> Self:
-        """`merge` may replace each thawed container at a site that may be shared."""
+    def __new__(cls, sharing: Sharing, merge: Callable[[Any, bool], Any] | None = None, /) -> Self:
+        """`merge` may replace each thawed object. Its second argument is whether its site may be shared."""
     def thaw(self, packed: Packed, site: int, targets: dict[int, Any] | None = None, /) -> Any:
         """`targets` has containers to fill, by their positions among the distinct `list_containers`."""
     def thaw_entries(self, entries: dict[Any, Any], site: int, /) -> int:

@@ -453,18 +453,12 @@ def test_changes_in_place_and_sharing_mean_what_they_do_in_python(step, direct):
     assert (result.finding, result.states) == (None, 4)
 
 
-def contain_itself(self):
-    self.d[1] = inner = []
-    inner.append(inner)
-
-
 @pytest.mark.parametrize(
     ("step", "message"),
     [
-        (contain_itself, r"d\[1\]: a value contains itself"),
         (lambda self: setattr(self, "e", None), r"cannot become None; to empty it, call clear\(\)"),
         (lambda self: self.e.update(a=array("b")), r"e\['a'\]: array\('b'\) is an array"),
-        (lambda self: self.e.update({object(): 1}), "a key of e: .* is compared by identity"),
+        (lambda self: self.e.update({iter(()): 1}), "a key of e: .* can be iterated only once"),
         (
             lambda self: (self.d.clear(), self.d.update({True: 1})),
             "True equals 1 in Python, but has another type; use one type of keys",

@@ -219,7 +219,7 @@ STRANGER = Other().stranger
         ),
         (
             lambda: ANYTHING.send(S2, Vote(term=[array("b")])),  # type: ignore[arg-type]
-            f"s1.send(...): {AN_ARRAY}",
+            "s1.send(...): `Vote.term[0]` is an array, whose state cannot be read; store a list",
         ),
     ],
 )

@@ -14,7 +14,7 @@ from functools import partial
 
 import pytest
 
-from dscheck import Model, ModelError, Verdict, action, always, explore, follow, var
+from dscheck import Model, Verdict, action, always, explore, follow, var
 from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.models.commit.two_phase_commit import TM, TwoPhaseCommit
 
@@ -222,14 +222,14 @@ def test_a_subclass_of_list_is_a_list_unless_it_adds_behaviour():
 
     class Logged(Model):
         log: list[int] = var(Log([1]))
+        last: Bounded = var(Bounded())
 
         @action
         def cut(self) -> None:
             self.log.clear()
+            self.last.append(0)
 
-    assert explore(Logged()).states == 2
-    with pytest.raises(ModelError, match="is a Bounded"):
-        var(Bounded())
+    assert explore(Logged(), depth=3).states == 2
 
 
 def test_a_handler_alone_keeps_the_fine_footprints():

@@ -60,19 +60,6 @@ def test_a_cached_property_must_not_become_outdated():
         explore(ChangedShop(), depth=2)
 
 
-def test_a_mutable_record_must_not_have_a_cached_property():
-    @dataclass
-    class Basket:
-        price: int
-
-        @cached_property
-        def double(self) -> int:
-            return 2 * self.price
-
-    with pytest.raises(ModelError, match="Basket is mutable and has a cached_property"):
-        var(Basket(1))
-
-
 class Rows(Message):
     rows: list[list[int]]
 

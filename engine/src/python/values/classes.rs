@@ -10,9 +10,11 @@
 //! record             the value of each declared field, and then name, value, ... of other attributes
 //! ```
 //!
-//! Python's `describe` says which of these a class is. See `notation/codec.py`.
+//! Python's `describe` says which of these a class is; see `notation/classes.py`. It may also supply an
+//! *adapter*, which reads and builds the objects in Python, as for a subclass of `dict`. The children then
+//! begin with the declared fields, whatever the kind.
 
-use std::sync::{LazyLock, Mutex, OnceLock};
+use std::sync::{LazyLock, Mutex, MutexGuard, OnceLock};
 
 use pyo3::exceptions::{PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
@@ -31,14 +33,48 @@ pub struct Hooks {
     pub resolve_proxy: Py<PyAny>,
     /// Returns the members of a set in canonical order.
     pub sort_members: Py<PyAny>,
+    /// Sorts objects with containers, given the whole value that they are in.
+    pub sort_objects: Py<PyAny>,
     /// The classes of most objects, which are found without a lock.
     common: Vec<(usize, &'static Class)>,
 }
 
 static HOOKS: OnceLock<Hooks> = OnceLock::new();
 
-/// By the address of a class. Entries are never removed, and keep their classes alive.
-static CLASSES: LazyLock<Mutex<FastMap<usize, &'static Class>>> = LazyLock::new(Mutex::default);
+#[derive(Default)]
+struct Registry {
+    /// By the address of a class. Entries are never removed, and keep their classes alive.
+    classes: FastMap<usize, &'static Class>,
+    /// By the address of a singleton, which Python keeps alive: what replaces its class.
+    singletons: FastMap<usize, &'static Class>,
+}
+
+fn registry() -> MutexGuard<'static, Registry> {
+    static REGISTRY: LazyLock<Mutex<Registry>> = LazyLock::new(Mutex::default);
+    REGISTRY.lock().expect("no code panics with this lock")
+}
+
+/// Makes the codec store an object itself, and identify it by its address. `stand_in` describes it, as a
+/// `Singleton`; `None` ends that.
+#[pyfunction]
+#[pyo3(signature = (object, stand_in, /))]
+pub fn set_singleton(object: &Bound<PyAny>, stand_in: Option<&Bound<PyAny>>) -> PyResult<()> {
+    let (address, class) = (object.as_ptr() as usize, stand_in.map(Class::of_type).transpose()?);
+    match class {
+        Some(class) => registry().singletons.insert(address, class),
+        None => registry().singletons.remove(&address),
+    };
+    Ok(())
+}
+
+/// Returns the children of an object, also of a singleton.
+#[pyfunction]
+#[pyo3(signature = (object, /))]
+pub fn list_children<'py>(object: &Bound<'py, PyAny>) -> PyResult<Vec<Bound<'py, PyAny>>> {
+    let mut children = Vec::new();
+    Class::of_contents(object)?.list_children(object, &mut children)?;
+    Ok(children)
+}
 
 #[pyfunction]
 pub fn configure_codec(
@@ -46,6 +82,7 @@ pub fn configure_codec(
     identify_leaf: Py<PyAny>,
     resolve_proxy: Py<PyAny>,
     sort_members: Py<PyAny>,
+    sort_objects: Py<PyAny>,
     common_classes: Vec<Bound<PyAny>>,
 ) -> PyResult<()> {
     let load = |class: &Bound<PyAny>| Ok((class.as_ptr() as usize, Class::load(&describe, class)?));
@@ -55,6 +92,7 @@ pub fn configure_codec(
         identify_leaf,
         resolve_proxy,
         sort_members,
+        sort_objects,
         common,
     });
     Ok(())
@@ -68,6 +106,8 @@ pub fn hooks() -> PyResult<&'static Hooks> {
 pub enum Kind {
     /// Equal only to itself, like a node or a member of an enum.
     Identity,
+    /// A constant that is never copied.
+    Singleton,
     /// Any other immutable object that is not taken apart, such as a date; or an invalid object.
     Leaf,
     /// Stands for another object, like the object through which a method accesses a set variable.
@@ -87,6 +127,7 @@ pub enum Kind {
     Record,
 }
 
+#[derive(FromPyObject)]
 pub struct Class {
     pub kind: Kind,
     /// The class of the objects that are built. For a read-only constant list, it is `list`.
@@ -98,33 +139,28 @@ pub struct Class {
     caches: Vec<Py<PyString>>,
     /// Whether the user has declared one of them.
     pub has_own_caches: bool,
-    _described: Py<PyAny>,
+    /// Whether a value with such an object records which of its containers are one.
+    pub keeps_sharing: bool,
+    /// Whether `==` compares the identity. If it does not, a state holds a singleton only inside a `Packed`.
+    pub has_identity: bool,
+    /// Whether it does not keep its children alive.
+    pub is_weak: bool,
+    /// Whether an object cannot be created before its children, like a bound method.
+    pub needs_children: bool,
+    pub adapter: Option<Py<PyAny>>,
+    /// If some instances are immutable values: a function that returns a class of leaves for these, or None.
+    find_leaf_class: Option<Py<PyAny>>,
+    #[allow(dead_code)] // it keeps the class alive
+    described: Py<PyAny>,
 }
 
-/// The stand-in for a field that an object lacks.
-fn missing(py: Python<'_>) -> Bound<'_, PyAny> {
-    py.get_type::<InvalidValue>().into_any()
-}
+impl FromPyObject<'_, '_> for Kind {
+    type Error = PyErr;
 
-impl Class {
-    pub fn of(object: &Bound<PyAny>) -> PyResult<&'static Class> {
-        let (address, hooks) = (object.get_type_ptr() as usize, hooks()?);
-        if let Some((_, class)) = hooks.common.iter().find(|(common, _)| *common == address) {
-            return Ok(class);
-        }
-        let classes = || CLASSES.lock().expect("no code panics with this lock");
-        if let Some(class) = classes().get(&address) {
-            return Ok(class);
-        }
-        let class = Class::load(hooks.describe.bind(object.py()), object.get_type().as_any())?;
-        Ok(classes().entry(address).or_insert(class))
-    }
-
-    fn load(describe: &Bound<PyAny>, class: &Bound<PyAny>) -> PyResult<&'static Class> {
-        let (kind, built, fields, has_dict, caches, has_own_caches): (String, _, _, _, _, _) =
-            describe.call1((class,))?.extract()?;
-        let kind = match kind.as_str() {
+    fn extract(name: Borrowed<PyAny>) -> PyResult<Kind> {
+        Ok(match name.extract::<String>()?.as_str() {
             "identity" => Kind::Identity,
+            "singleton" => Kind::Singleton,
             "leaf" => Kind::Leaf,
             "proxy" => Kind::Proxy,
             "tuple" => Kind::Tuple,
@@ -139,27 +175,85 @@ impl Class {
             "defaultdict" => Kind::DefaultDict,
             "OrderedDict" => Kind::OrderedDict,
             "record" => Kind::Record,
-            _ => return Err(PyValueError::new_err(format!("there is no kind of class called {kind:?}"))),
+            other => {
+                return Err(PyValueError::new_err(format!("there is no kind of class called {other:?}")));
+            }
+        })
+    }
+}
+
+/// The stand-in for a field that an object lacks.
+fn missing(py: Python<'_>) -> Bound<'_, PyAny> {
+    py.get_type::<InvalidValue>().into_any()
+}
+
+impl Class {
+    pub fn of(object: &Bound<PyAny>) -> PyResult<&'static Class> {
+        Class::find(object, true)
+    }
+
+    /// Like `of`, but a singleton has its own class.
+    pub fn of_contents(object: &Bound<PyAny>) -> PyResult<&'static Class> {
+        Class::find(object, false)
+    }
+
+    fn find(object: &Bound<PyAny>, may_be_singleton: bool) -> PyResult<&'static Class> {
+        let address = object.get_type_ptr() as usize;
+        if let Some((_, class)) = hooks()?.common.iter().find(|(common, _)| *common == address) {
+            return Ok(class);
+        }
+        let known = {
+            let registry = registry();
+            let singleton = registry.singletons.get(&(object.as_ptr() as usize)).filter(|_| may_be_singleton);
+            singleton.or_else(|| registry.classes.get(&address)).copied()
         };
-        let _described = class.clone().unbind();
-        Ok(Box::leak(Box::new(Class { kind, built, fields, has_dict, caches, has_own_caches, _described })))
+        let class = known.map_or_else(|| Class::of_type(object.get_type().as_any()), Ok)?;
+        let Some(find_leaf_class) = &class.find_leaf_class else { return Ok(class) };
+        let leaf_class = find_leaf_class.bind(object.py()).call1((object,))?;
+        if leaf_class.is_none() { Ok(class) } else { Class::of_type(&leaf_class) }
+    }
+
+    fn of_type(class: &Bound<PyAny>) -> PyResult<&'static Class> {
+        let address = class.as_ptr() as usize;
+        if let Some(class) = registry().classes.get(&address) {
+            return Ok(class);
+        }
+        let class = Class::load(hooks()?.describe.bind(class.py()), class)?;
+        Ok(registry().classes.entry(address).or_insert(class))
+    }
+
+    fn load(describe: &Bound<PyAny>, class: &Bound<PyAny>) -> PyResult<&'static Class> {
+        Ok(Box::leak(Box::new(describe.call1((class,))?.extract()?)))
     }
 
     pub fn is_mutable(&self) -> bool {
-        !matches!(
-            self.kind,
-            Kind::Identity | Kind::Leaf | Kind::Proxy | Kind::Tuple | Kind::FrozenSet | Kind::FrozenRecord
-        )
+        use Kind::{FrozenRecord, FrozenSet, Identity, Leaf, Proxy, Singleton, Tuple};
+        !matches!(self.kind, Identity | Singleton | Leaf | Proxy | Tuple | FrozenSet | FrozenRecord)
+    }
+
+    /// Returns whether the objects are of this kind, and are read and built without an adapter.
+    pub fn is_plain(&self, kind: Kind) -> bool {
+        self.kind == kind && self.adapter.is_none()
     }
 
     /// Returns the position of the first child that is a key or a name, if the class has such children.
     pub fn first_key(&self) -> Option<usize> {
         match self.kind {
-            Kind::Dict | Kind::OrderedDict | Kind::Namespace => Some(0),
-            Kind::DefaultDict => Some(1),
-            Kind::Record | Kind::FrozenRecord => Some(self.fields.len()),
+            Kind::Dict | Kind::OrderedDict | Kind::Namespace | Kind::Record | Kind::FrozenRecord => {
+                Some(self.fields.len())
+            }
+            Kind::DefaultDict => Some(self.fields.len() + 1),
             _ => None,
         }
+    }
+
+    /// Returns the children that an object hashes: the members of a set, or the keys of a dict.
+    pub fn select_hashed<'a, T>(&self, children: &'a [T]) -> impl Iterator<Item = &'a T> {
+        let (first, stride) = match self.kind {
+            Kind::Set => (self.fields.len(), 1),
+            _ => (self.first_key().unwrap_or(children.len()), 2),
+        };
+        children[first..].iter().step_by(stride)
     }
 
     /// Appends the children of an object of this class.
@@ -169,6 +263,11 @@ impl Class {
         children: &mut Vec<Bound<'py, PyAny>>,
     ) -> PyResult<()> {
         let py = object.py();
+        if let Some(adapter) = &self.adapter {
+            let listed = adapter.bind(py).call_method1(intern!(py, "list_children"), (object,))?;
+            children.extend(listed.cast::<PyList>()?.iter());
+            return Ok(());
+        }
         match self.kind {
             Kind::List => children.extend(object.cast::<PyList>()?.iter()),
             Kind::Tuple => children.extend(object.cast::<PyTuple>()?.iter()),
@@ -198,7 +297,7 @@ impl Class {
                 }
             }
             Kind::Record | Kind::FrozenRecord | Kind::Namespace => self.list_attributes(object, children)?,
-            Kind::Identity | Kind::Leaf | Kind::Proxy => {}
+            Kind::Identity | Kind::Singleton | Kind::Leaf | Kind::Proxy => {}
         }
         Ok(())
     }
@@ -209,6 +308,7 @@ impl Class {
         // SAFETY: the kind gives the built-in base class of the object, and no Python code runs meanwhile.
         Ok(unsafe {
             match self.kind {
+                _ if self.adapter.is_some() => false,
                 Kind::List => {
                     ffi::PyList_Size(pointer) as usize == children.len()
                         && (0..)
@@ -222,6 +322,9 @@ impl Class {
                                 .all(|member| Some(member.as_ptr()) == expected.next()))
                 }
                 Kind::Dict => has_entries(pointer, children.chunks_exact(2).map(|pair| (&pair[0], &pair[1]))),
+                Kind::Record if self.fields.is_empty() => self.attributes(object)?.is_some_and(|dict| {
+                    has_entries(dict.as_ptr(), children.chunks_exact(2).map(|pair| (&pair[0], &pair[1])))
+                }),
                 Kind::Record if children.len() == self.fields.len() => {
                     let names = self.fields.iter().map(|(name, _)| name.as_any());
                     !self.fields.iter().any(|(_, is_slot)| *is_slot)
@@ -277,6 +380,9 @@ impl Class {
     /// Returns a new object with these children. It runs no constructor that a user has written.
     pub fn build<'py>(&self, py: Python<'py>, children: &[Bound<'py, PyAny>]) -> PyResult<Bound<'py, PyAny>> {
         let class = self.built.bind(py);
+        if let Some(adapter) = &self.adapter {
+            return adapter.bind(py).call_method1(intern!(py, "build"), (children,));
+        }
         let object = match self.kind {
             Kind::List => return Ok(PyList::new(py, children)?.into_any()),
             Kind::FrozenSet => return Ok(PyFrozenSet::new(py, children)?.into_any()),
@@ -289,16 +395,26 @@ impl Class {
                 };
             }
             Kind::ByteArray => return class.call1((PyTuple::new(py, children)?,)),
-            Kind::Set => class.call0()?,
             Kind::Deque => return class.call1((PyTuple::new(py, &children[1..])?, &children[0])),
-            Kind::Record | Kind::FrozenRecord => {
-                py.get_type::<PyAny>().call_method1(intern!(py, "__new__"), (class,))?
-            }
-            Kind::Dict if class.is(py.get_type::<PyDict>()) => PyDict::new(py).into_any(),
-            _ => class.call0()?,
+            _ => self.create(py)?,
         };
         self.fill(&object, children)?;
         Ok(object)
+    }
+
+    /// Returns a new object without children.
+    pub fn create<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {
+        let class = self.built.bind(py);
+        if let Some(adapter) = &self.adapter {
+            return adapter.bind(py).call_method0(intern!(py, "create"));
+        }
+        match self.kind {
+            Kind::Record | Kind::FrozenRecord => {
+                py.get_type::<PyAny>().call_method1(intern!(py, "__new__"), (class,))
+            }
+            Kind::Dict if class.is(py.get_type::<PyDict>()) => Ok(PyDict::new(py).into_any()),
+            _ => class.call0(),
+        }
     }
 
     /// Adds children to an empty set, dict or record.
@@ -327,6 +443,9 @@ impl Class {
     /// Replaces the children of a container.
     pub fn refill<'py>(&self, object: &Bound<'py, PyAny>, children: &[Bound<'py, PyAny>]) -> PyResult<()> {
         let py = object.py();
+        if let Some(adapter) = &self.adapter {
+            return adapter.bind(py).call_method1(intern!(py, "refill"), (object, children)).map(drop);
+        }
         if self.kind == Kind::Dict && replace_values(object.cast()?, children)? {
             return Ok(());
         }
@@ -335,10 +454,12 @@ impl Class {
                 object.cast::<PyList>()?.set_slice(0, usize::MAX, PyList::new(py, children)?.as_any())
             }
             Kind::Set => sorted_set::refill(object.cast()?, children),
-            Kind::Deque | Kind::ByteArray => {
-                let items = &children[usize::from(self.kind == Kind::Deque)..];
-                object.call_method0(intern!(py, "clear"))?;
-                object.call_method1(intern!(py, "extend"), (PyTuple::new(py, items)?,)).map(drop)
+            Kind::Deque => {
+                let arguments = (PyTuple::new(py, &children[1..])?, &children[0]);
+                object.call_method1(intern!(py, "__init__"), arguments).map(drop)
+            }
+            Kind::ByteArray => {
+                object.call_method1(intern!(py, "__init__"), (PyTuple::new(py, children)?,)).map(drop)
             }
             Kind::Record | Kind::Namespace => {
                 self.attributes(object)?.inspect(|dict| dict.clear());

@@ -9,11 +9,17 @@
 //!
 //! Classes and nodes appear by their addresses, so a key is valid only in one process, and only while its
 //! value is alive. The members of a set are sorted by their keys. The entries of a dict are not.
+//!
+//! A container that occurs twice is usually encoded twice. But from the first cycle on, and from the first
+//! object of a class that `keeps_sharing`, the second occurrence is a reference to the first. References
+//! depend on the order of the traversal, so parts with containers are then sorted before they are encoded.
 
+use std::cell::RefCell;
+use std::mem::take;
 use std::ops::Range;
 
 use pyo3::prelude::*;
-use pyo3::types::{PyBool, PyBytes, PyFloat, PyInt, PyString};
+use pyo3::types::{PyBool, PyBytes, PyFloat, PyInt, PyString, PyTuple};
 use pyo3::{PyTraverseError, PyVisit, intern};
 use smallvec::SmallVec;
 
@@ -22,7 +28,7 @@ use super::classes::{Class, Kind, hooks};
 use super::heap::Holders;
 use super::packed::{Instruction, Packed};
 use super::sharing::{Sharing, Site, Step};
-use crate::util::hashing::FastMap;
+use crate::util::hashing::{FastMap, FastSet};
 use crate::util::varint::write_varint;
 
 const MAX_DEPTH: usize = 100;
@@ -45,6 +51,33 @@ enum Tag {
     Leaf,
     Object,
     Reference,
+    Enclosing,
+}
+
+thread_local! {
+    /// The addresses that `take_encountered` returns.
+    static ENCOUNTERED: RefCell<FastSet<usize>> = RefCell::default();
+}
+
+/// A container whose children are being encoded.
+struct Open {
+    address: usize,
+    /// The positions of the instructions that refer back to it.
+    references: Vec<usize>,
+}
+
+/// The whole object that is encoded, and the children of its open parts.
+struct Stack<'a, 'py> {
+    root: &'a Bound<'py, PyAny>,
+    children: Vec<Bound<'py, PyAny>>,
+}
+
+/// Some children of an object, which are on the stack from `first` on.
+struct Children {
+    class: &'static Class,
+    first: usize,
+    positions: Range<usize>,
+    depth: usize,
 }
 
 /// Where to report the containers of the object that is frozen.
@@ -60,14 +93,25 @@ pub struct Encoder {
     instructions: Vec<Instruction>,
     /// Whether the object has a dict, other than an OrderedDict, with several keys.
     has_order: bool,
+    /// As in `Packed`.
+    has_objects: bool,
     /// Whether the entries of such dicts are sorted in the key.
     pub ignores_order: bool,
     /// Whether the part at hand is the identity of a leaf, whose own leaves are identified by address.
     is_in_leaf: bool,
-    /// If a container that occurs twice is to stay one object: the number of each, by its address.
+    /// Whether the encoding of a part ends at its first container, since it is only to find out if it has one.
+    is_probing: bool,
+    /// Whether the object will not be stored, so that `ENCOUNTERED` gets nothing from it.
+    is_listing: bool,
+    /// Whether all containers that occur twice are to stay one object.
+    keeps_sharing: bool,
+    /// Once a container that occurs twice is to stay one object: the number of each, by its address.
     numbers: Option<FastMap<usize, u32>>,
+    open: Vec<Open>,
     /// The containers so far, each after its children.
     containers: Vec<Py<PyAny>>,
+    /// The containers that were encoded as references.
+    repeated: Vec<Py<PyAny>>,
     /// A direct-mapped cache of the keys of immutable tuples and records. It is empty if it is not used.
     recent: Vec<Option<(Py<PyAny>, Vec<u8>)>>,
 }
@@ -90,6 +134,10 @@ pub fn step_to<'a, 'py>(
 }
 
 impl Encoder {
+    pub fn new(keeps_sharing: bool) -> Encoder {
+        Encoder { keeps_sharing, ..Encoder::default() }
+    }
+
     /// Returns an encoder for many objects with common parts.
     pub fn with_cache() -> Encoder {
         Encoder { recent: (0..1 << RECENT_BITS).map(|_| None).collect(), ..Encoder::default() }
@@ -109,11 +157,14 @@ impl Encoder {
         self.key.clear();
         self.instructions.clear();
         self.containers.clear();
-        (self.has_order, self.is_in_leaf) = (false, false);
+        self.repeated.clear();
+        self.open.clear();
+        self.numbers = self.keeps_sharing.then(FastMap::default);
+        (self.has_order, self.has_objects, self.is_in_leaf, self.is_probing) = Default::default();
         if self.append_scalar(object)? {
             return Ok(false);
         }
-        self.append(object, observed, &mut Vec::new(), 0)
+        self.append(object, observed, &mut Stack { root: object, children: Vec::new() }, 0)
     }
 
     /// Returns whether the last object has no parts, like a number or a node.
@@ -123,9 +174,9 @@ impl Encoder {
 
     /// Returns the value that a state stores for the last object, if `encode` has returned true.
     pub fn pack<'py>(&mut self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {
-        let packed =
-            Packed::new(self.key.as_slice().into(), self.instructions.drain(..).collect(), self.has_order);
-        if self.containers.is_empty() {
+        let (key, instructions) = (self.key.as_slice().into(), self.instructions.drain(..).collect());
+        let packed = Packed::new(key, instructions, self.has_order, self.has_objects);
+        if self.containers.is_empty() && !self.has_objects {
             return packed.thaw(py); // its proxies stood for immutable objects
         }
         Ok(Bound::new(py, packed)?.into_any())
@@ -180,12 +231,12 @@ impl Encoder {
         Ok(true)
     }
 
-    /// Appends an object that is no scalar, and returns the same as `encode`. `stack` is a buffer.
+    /// Appends an object that is no scalar, and returns the same as `encode`.
     fn append<'py>(
         &mut self,
         object: &Bound<'py, PyAny>,
         observed: Option<(&mut Observer, Site)>,
-        stack: &mut Vec<Bound<'py, PyAny>>,
+        stack: &mut Stack<'_, 'py>,
         depth: usize,
     ) -> PyResult<bool> {
         let line = (object.as_ptr() as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - RECENT_BITS);
@@ -210,6 +261,13 @@ impl Encoder {
                 self.instructions.truncate(length);
             }
             Kind::Identity | Kind::Leaf => self.start(Tag::Address, object.as_ptr() as u64),
+            Kind::Singleton => {
+                self.note_encountered(object.as_ptr() as usize);
+                self.start(Tag::Address, object.as_ptr() as u64);
+                self.instructions.push(Instruction::Keep(object.clone().unbind()));
+                self.has_objects |= !class.has_identity;
+                return Ok(!class.has_identity);
+            }
             Kind::Proxy => {
                 let (identity, content) = hooks()?.resolve_proxy.bind(py).call1((object,))?.extract()?;
                 match Class::of(&content)? {
@@ -242,68 +300,214 @@ impl Encoder {
         object: &Bound<'py, PyAny>,
         class: &'static Class,
         mut observed: Option<(&mut Observer, Site)>,
-        stack: &mut Vec<Bound<'py, PyAny>>,
+        stack: &mut Stack<'_, 'py>,
         depth: usize,
     ) -> PyResult<bool> {
-        let (py, address) = (object.py(), identity.as_ptr() as usize);
-        if let Some(&number) = self.numbers.as_ref().and_then(|numbers| numbers.get(&address)) {
-            self.start(Tag::Reference, number.into());
-            self.instructions.push(Instruction::Repeat(number));
+        if class.is_mutable() && (self.is_probing || !self.open(identity, class, &mut observed)) {
             return Ok(true);
         }
         self.check_limits(depth)?;
-        if let Some((observer, site)) = observed.as_mut().filter(|_| class.is_mutable()) {
-            observer.holders.note_held(identity, *site, observer.sharing);
-        }
-        let (first, length) = (stack.len(), self.instructions.len());
-        stack.reserve(32);
-        class.list_children(object, stack)?;
-        let count = stack.len() - first;
+        let (first, length) = (stack.children.len(), self.instructions.len());
+        stack.children.reserve(32);
+        class.list_children(object, &mut stack.children)?;
+        let count = stack.children.len() - first;
         self.start(Tag::Object, class.built.as_ptr() as u64);
         write_varint(&mut self.key, count as u64);
         self.instructions.push(Instruction::Build(class, count as u32));
+        if class.is_weak {
+            self.check_alive(&stack.children[first..])?;
+        }
 
-        let unordered = self.find_unordered(class, count);
-        let (mut starts, mut is_mutable) = (SmallVec::<[usize; 8]>::new(), class.is_mutable());
-        for position in 0..count {
-            if unordered.is_some_and(|(from, stride)| position >= from && (position - from) % stride == 0) {
+        let (from, stride) = self.find_unordered(class, count).unwrap_or((count, 0));
+        let children = |positions| Children { class, first, positions, depth };
+        let mut is_mutable = self.append_children(children(0..from), 0, &mut observed, stack)?;
+        if from < count {
+            is_mutable |= self.append_unordered(children(from..count), stride, &mut observed, stack)?;
+        }
+        stack.children.truncate(first);
+
+        if class.is_mutable() {
+            self.close(identity, length, count);
+        } else if !is_mutable {
+            self.instructions.truncate(length);
+            self.instructions.push(Instruction::Keep(object.clone().unbind()));
+        } else if matches!(class.kind, Kind::FrozenRecord | Kind::Tuple)
+            && !object.is_exact_instance_of::<PyTuple>()
+        {
+            self.note_encountered(class.built.as_ptr() as usize);
+        }
+        Ok(is_mutable || class.is_mutable())
+    }
+
+    /// Begins a container. Returns false if it has appended a reference to it instead.
+    fn open(
+        &mut self,
+        container: &Bound<PyAny>,
+        class: &'static Class,
+        observed: &mut Option<(&mut Observer, Site)>,
+    ) -> bool {
+        let address = container.as_ptr() as usize;
+        let number = self.numbers.as_ref().and_then(|numbers| numbers.get(&address)).copied();
+        let level = self.open.iter().position(|open| open.address == address);
+        if let Some((Observer { sharing, holders }, site)) = observed {
+            if number.is_some() || level.is_some() {
+                holders.note_repeated(container, *site, sharing);
+            } else {
+                holders.note_held(container, *site, sharing);
+            }
+            if class.has_identity {
+                sharing.note_changed(*site); // a copy of it differs even without a change
+            }
+        }
+        if class.keeps_sharing || level.is_some() {
+            self.has_objects = true;
+            self.numbers.get_or_insert_default();
+        }
+        if let Some(number) = number {
+            self.start(Tag::Reference, number.into());
+            self.instructions.push(Instruction::Repeat(number));
+        } else if let Some(level) = level.filter(|_| !class.needs_children) {
+            self.start(Tag::Enclosing, level as u64);
+            self.open[level].references.push(self.instructions.len());
+            self.instructions.push(Instruction::Enclosing(class, 0)); // `close` sets the number
+        } else {
+            if class.keeps_sharing || class.kind == Kind::Record {
+                self.note_encountered(class.built.as_ptr() as usize);
+            }
+            self.open.push(Open { address, references: Vec::new() });
+            return true;
+        }
+        self.repeated.push(container.clone().unbind());
+        false
+    }
+
+    /// Ends a container, whose instruction is at `position`, and which has `count` children.
+    fn close(&mut self, container: &Bound<PyAny>, position: usize, count: usize) {
+        let Open { address, references } = self.open.pop().expect("each container is opened");
+        let next = self.containers.len() as u32;
+        let number = self.numbers.as_mut().map_or(next, |numbers| *numbers.entry(address).or_insert(next));
+        if number != next {
+            self.instructions[position] = Instruction::RepeatAfter(count as u32, number);
+            self.start(Tag::Reference, number.into());
+            return;
+        }
+        self.containers.push(container.clone().unbind());
+        for reference in references {
+            if let Instruction::Enclosing(_, referred) = &mut self.instructions[reference] {
+                *referred = number;
+            }
+        }
+    }
+
+    fn note_encountered(&self, address: usize) {
+        if !self.is_listing {
+            ENCOUNTERED.with_borrow_mut(|addresses| addresses.insert(address));
+        }
+    }
+
+    /// Appends some children, and returns whether one has a container. Unless `stride` is 0, it sorts them in
+    /// groups of that size, as far as no reference can depend on their order.
+    fn append_children<'py>(
+        &mut self,
+        Children { class, first, positions, depth }: Children,
+        stride: usize,
+        observed: &mut Option<(&mut Observer, Site)>,
+        stack: &mut Stack<'_, 'py>,
+    ) -> PyResult<bool> {
+        let (mut starts, mut is_mutable) = (SmallVec::<[usize; 8]>::new(), false);
+        for (index, position) in positions.enumerate() {
+            if index.checked_rem(stride) == Some(0) {
                 starts.push(self.key.len());
             }
-            let child = stack[first + position].clone();
+            let child = stack.children[first + position].clone();
             if self.append_scalar(&child)? {
                 self.instructions.push(Instruction::Keep(child.unbind()));
                 continue;
             }
-            let observed = match &mut observed {
+            let observed = match observed {
                 Some((observer, site)) => {
-                    let site =
-                        observer.sharing.child(*site, step_to(py, class, &stack[first..], position))?;
+                    let step = step_to(child.py(), class, &stack.children[first..], position);
+                    let site = observer.sharing.child(*site, step)?;
                     Some((&mut **observer, site))
                 }
                 None => None,
             };
             is_mutable |= self.append(&child, observed, stack, depth + 1)?;
         }
-        stack.truncate(first);
-        self.sort_parts(&starts);
-
-        if class.is_mutable() {
-            if let Some(numbers) = &mut self.numbers {
-                numbers.insert(address, self.containers.len() as u32);
-            }
-            self.containers.push(identity.clone().unbind());
-        } else if !is_mutable {
-            self.instructions.truncate(length);
-            self.instructions.push(Instruction::Keep(object.clone().unbind()));
+        if !(is_mutable && self.numbers.is_some()) {
+            self.sort_parts(&starts);
         }
         Ok(is_mutable)
+    }
+
+    /// Like `append_children`, for members, entries or attributes whose order is no part of the key.
+    fn append_unordered<'py>(
+        &mut self,
+        children: Children,
+        stride: usize,
+        observed: &mut Option<(&mut Observer, Site)>,
+        stack: &mut Stack<'_, 'py>,
+    ) -> PyResult<bool> {
+        let has_names = matches!(children.class.kind, Kind::Record | Kind::FrozenRecord);
+        if self.is_probing || has_names || (stride == 2 && !self.keeps_sharing) {
+            return self.append_children(children, stride, observed, stack);
+        }
+        // Most sets have no container. So the members are first appended on that assumption.
+        let (key_length, length) = (self.key.len(), self.instructions.len());
+        let (first, positions) = (children.first, children.positions.clone());
+        let range = first + positions.start..first + positions.end;
+        let (mut has_containers, mut keys) = (false, Vec::new());
+        self.is_probing = true;
+        if stride == 1 {
+            has_containers = self.append_children(Children { positions, ..children }, 1, &mut None, stack)?;
+        } else {
+            for position in positions.step_by(stride) {
+                let key = Children { positions: position..position + 1, ..children };
+                has_containers |= self.append_children(key, 0, &mut None, stack)?;
+                keys.push(self.key.split_off(key_length));
+            }
+        }
+        self.is_probing = false;
+        if stride == 1 && !has_containers {
+            return Ok(false);
+        }
+        self.key.truncate(key_length);
+        self.instructions.truncate(length);
+
+        let listed = stack.children[range.clone()].to_vec();
+        let mut order: Vec<usize> = (0..keys.len()).collect();
+        if has_containers {
+            let objects: Vec<_> = listed.iter().step_by(stride).collect();
+            order = hooks()?.sort_objects.bind(stack.root.py()).call1((objects, stack.root))?.extract()?;
+        } else {
+            order.sort_by_key(|&index| &keys[index]);
+        }
+        let sorted = order.into_iter().flat_map(|index| &listed[index * stride..(index + 1) * stride]);
+        stack.children.splice(range, sorted.cloned());
+        self.append_children(children, stride, observed, stack)
+    }
+
+    /// Rejects a weak reference unless the value is known to keep its referent alive.
+    fn check_alive(&self, referents: &[Bound<PyAny>]) -> PyResult<()> {
+        for referent in referents {
+            let address = referent.as_ptr() as usize;
+            let is_held = self.open.iter().any(|open| open.address == address)
+                || self.numbers.as_ref().is_some_and(|numbers| numbers.contains_key(&address));
+            if !is_held && Class::of(referent)?.is_mutable() {
+                return Err(InvalidValue::new_err(
+                    "a weak reference refers to an object that does not contain it, so the checker cannot know \
+                     when that object is freed; store the object itself",
+                ));
+            }
+        }
+        Ok(())
     }
 
     fn check_limits(&self, depth: usize) -> PyResult<()> {
         if depth >= MAX_DEPTH && !self.is_in_leaf {
             return Err(InvalidValue::new_err(format!(
-                "a value contains itself, or is nested more than {MAX_DEPTH} levels deep; write one flat list \
-                 or tuple, such as (*xs, x) rather than (xs, x), and refer to other records by their keys"
+                "a value is nested more than {MAX_DEPTH} levels deep; write one flat list or tuple, \
+                 such as (*xs, x) rather than (xs, x), and refer to other records by their keys"
             )));
         }
         if self.containers.len() >= MAX_CONTAINERS {
@@ -317,12 +521,13 @@ impl Encoder {
     /// If the order of an object's children is no part of its key: returns the position from which that is
     /// so, and how many children belong together.
     fn find_unordered(&mut self, class: &Class, count: usize) -> Option<(usize, usize)> {
-        let (from, stride) = class.first_key().map_or((0, 1), |first| (first, 2));
+        let (from, stride) = class.first_key().map_or((class.fields.len(), 1), |first| (first, 2));
         if count - from <= stride {
             return None;
         }
         match class.kind {
-            Kind::Set | Kind::FrozenSet | Kind::Record | Kind::FrozenRecord => Some((from, stride)),
+            Kind::Set | Kind::FrozenSet => Some((from, stride)),
+            Kind::Record | Kind::FrozenRecord => (!class.keeps_sharing).then_some((from, stride)),
             Kind::Dict | Kind::DefaultDict => {
                 self.has_order = true;
                 self.ignores_order.then_some((from, stride))
@@ -348,14 +553,14 @@ impl Encoder {
 #[pyfunction]
 #[pyo3(signature = (object, /, *, keeps_sharing = false))]
 pub fn freeze<'py>(object: &Bound<'py, PyAny>, keeps_sharing: bool) -> PyResult<Bound<'py, PyAny>> {
-    Encoder { numbers: keeps_sharing.then(FastMap::default), ..Encoder::default() }.freeze(object, None)
+    Encoder::new(keeps_sharing).freeze(object, None)
 }
 
 /// In this key, a container that occurs twice differs from two equal ones.
 #[pyfunction]
 #[pyo3(signature = (object, /))]
 pub fn encode_key<'py>(object: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyBytes>> {
-    let mut encoder = Encoder { numbers: Some(FastMap::default()), ..Encoder::default() };
+    let mut encoder = Encoder::new(true);
     encoder.encode(object, None)?;
     Ok(PyBytes::new(object.py(), &encoder.key))
 }
@@ -363,7 +568,20 @@ pub fn encode_key<'py>(object: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyByte
 #[pyfunction]
 #[pyo3(signature = (object, /))]
 pub fn list_containers(object: &Bound<PyAny>) -> PyResult<Vec<Py<PyAny>>> {
-    let mut encoder = Encoder::default();
+    let mut encoder = Encoder { is_listing: true, ..Encoder::default() };
     encoder.encode(object, None)?;
     Ok(encoder.containers)
+}
+
+#[pyfunction]
+#[pyo3(signature = (object, /))]
+pub fn list_repeated(object: &Bound<PyAny>) -> PyResult<Vec<Py<PyAny>>> {
+    let mut encoder = Encoder { is_listing: true, ..Encoder::default() };
+    encoder.encode(object, None)?;
+    Ok(encoder.repeated)
+}
+
+#[pyfunction]
+pub fn take_encountered() -> Vec<usize> {
+    ENCOUNTERED.with_borrow_mut(take).into_iter().collect()
 }

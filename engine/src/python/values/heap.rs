@@ -6,7 +6,7 @@
 use std::ops::Range;
 
 use pyo3::prelude::*;
-use pyo3::types::PyDict;
+use pyo3::types::{PyBytes, PyDict, PyInt, PyString};
 use pyo3::{PyTraverseError, PyVisit};
 
 use super::classes::{Class, Kind};
@@ -47,13 +47,15 @@ impl Snapshot {
         if self.class.surely_has(object, before)? {
             return Ok(Change::None);
         }
-        if matches!(self.class.kind, Kind::List | Kind::Set | Kind::Dict) {
+        if [Kind::List, Kind::Set, Kind::Dict].into_iter().any(|kind| self.class.is_plain(kind)) {
             return Ok(Change::Any); // for these, that test is exact
         }
         self.class.list_children(object, stack)?;
         let now = &stack[first..];
-        let is_extended =
-            now.len() >= before.len() && now.iter().zip(before).all(|(now, before)| now.is(before));
+        let is_same = |(now, before): (&Bound<PyAny>, &Py<PyAny>)| {
+            now.is(before) || (self.class.adapter.is_some() && is_equal_data(now, before.bind(py)))
+        };
+        let is_extended = now.len() >= before.len() && now.iter().zip(before).all(is_same);
         let change = match (is_extended, now.len() > before.len()) {
             (true, false) => Change::None,
             (true, true) if self.class.kind == Kind::DefaultDict => Change::Defaults,
@@ -62,6 +64,15 @@ impl Snapshot {
         stack.truncate(first);
         Ok(change)
     }
+}
+
+/// Compares the bytes, strings and integers that an adapter creates each time that it lists them.
+fn is_equal_data(first: &Bound<PyAny>, second: &Bound<PyAny>) -> bool {
+    (first.is_exact_instance_of::<PyBytes>()
+        || first.is_exact_instance_of::<PyString>()
+        || first.is_exact_instance_of::<PyInt>())
+        && first.get_type_ptr() == second.get_type_ptr()
+        && first.eq(second).unwrap_or(false)
 }
 
 #[derive(Default)]
@@ -95,7 +106,7 @@ impl Snapshots {
         site: Site,
         children: &[Bound<'py, PyAny>],
     ) -> PyResult<()> {
-        if !matches!(class.kind, Kind::List | Kind::Dict | Kind::Record) {
+        if ![Kind::List, Kind::Dict, Kind::Record].into_iter().any(|kind| class.is_plain(kind)) {
             return self.add(object, class, Some(site), &mut Vec::with_capacity(children.len()));
         }
         let start = self.children.len();
@@ -203,6 +214,9 @@ impl Holders {
 
     /// Notes that the next state has a container at this site.
     pub fn note_held(&mut self, object: &Bound<PyAny>, site: Site, sharing: &mut Sharing) {
+        if sharing.is_paused {
+            return;
+        }
         let new = || Holding { _object: Some(object.clone().unbind()), ..Holding::default() };
         let holding = self.holdings.entry(object.as_ptr() as usize).or_insert_with(new);
         if let Some(before) = holding.before.or_else(|| sharing.globals.find_listed(object)) {
@@ -215,6 +229,15 @@ impl Holders {
         }
         if let Some(other) = holding.after.replace(site) {
             sharing.note_shared(other, site);
+        }
+    }
+
+    /// Notes that a value refers again to one of its own containers, and records that it does.
+    pub fn note_repeated(&self, object: &Bound<PyAny>, site: Site, sharing: &mut Sharing) {
+        if let Some(first) = self.holdings.get(&(object.as_ptr() as usize)).and_then(|holding| holding.after)
+        {
+            sharing.note_move(first, site);
+            sharing.note_move(site, first);
         }
     }
 
@@ -285,7 +308,7 @@ impl Heap {
 
     #[pyo3(signature = (object, site, /))]
     fn adopt(&mut self, object: Bound<PyAny>, site: Site) -> PyResult<()> {
-        let class = Class::of(&object)?;
+        let class = Class::of_contents(&object)?;
         if class.is_mutable() {
             return self.snapshots.add(&object, class, Some(site), &mut Vec::new());
         }

@@ -10,7 +10,7 @@
 //!
 //! A *container* is a mutable object: a list, set, dict, deque or record. A `Packed` does not show that two
 //! places held one container. `sharing` finds out whether that can matter, for each *site*: a position in the
-//! variables, such as `queue[*]`.
+//! variables, such as `queue[*]`. A *singleton* is a constant that is never copied.
 //!
 //! * `classes` reads and builds the objects of each class.
 //! * `encoder` freezes an object, and `packed` thaws it.
@@ -38,7 +38,11 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add("SortedSetBase", sorted_set::create(module.py())?)?;
     module.add("InvalidValue", module.py().get_type::<InvalidValue>())?;
     module.add_function(wrap_pyfunction!(classes::configure_codec, module)?)?;
+    module.add_function(wrap_pyfunction!(classes::set_singleton, module)?)?;
+    module.add_function(wrap_pyfunction!(classes::list_children, module)?)?;
     module.add_function(wrap_pyfunction!(encoder::freeze, module)?)?;
+    module.add_function(wrap_pyfunction!(encoder::list_repeated, module)?)?;
+    module.add_function(wrap_pyfunction!(encoder::take_encountered, module)?)?;
     module.add_function(wrap_pyfunction!(encoder::encode_key, module)?)?;
     module.add_function(wrap_pyfunction!(encoder::list_containers, module)?)
 }

@@ -78,6 +78,9 @@ pub struct Sharing {
     pub globals: Globals,
     #[pyo3(get)]
     is_used: bool,
+    /// Whether it ignores where runs leave their containers.
+    #[pyo3(get, set)]
+    pub is_paused: bool,
 }
 
 impl Sharing {

@@ -42,6 +42,9 @@ Values, and Python's meaning of them:
 
     values.py, introspection.py        decide which objects are immutable, and compare and order them
     codec.py, hashable.py              turn objects with containers into immutable values
+    classes.py, adapters.py            say how the codec reads and builds the instances of each class
+    object_graph.py                    walks the objects that one refers to
+    singletons.py, singleton_watch.py  the constants that are never copied
     precision.py                       says what states record beyond equality
     key_order.py, real_objects.py      the order of keys; built-in and shared containers
     global_objects.py, find_globals.py
@@ -59,6 +62,8 @@ members.py, member_code.py, code_names.py, source.py and bytecode.py examine cla
                        the container, and observes only what each of its methods needs.
     stand-in           a proxy, a set with a canonical order, or a read-only constant (stand_ins.py)
     borrowed           of a built-in container that a method has assigned to a variable (held_objects.py)
+    object             in the codec, a mutable value that is no plain data, such as a class without `__eq__`
+    singleton          a constant that states refer to, so that `is` finds it
     freeze, thaw       convert an object with containers to an immutable `Packed`, and back
     sealed             of a message with containers: the private copy that the network holds (messages.py)
     entry              of a dict variable: what the state stores for one key (entries.py)

@@ -7,29 +7,20 @@ gets built-in objects again:
 >>> packed.thaw(), packed.thaw() is packed.thaw(), pack((1, "a"), "an example")
 ({'b': [1], 'a': {2}}, False, (1, 'a'))
 
-The engine does the work (engine/src/python/values/). This module describes the classes to it.
+The engine does the work (engine/src/python/values/). This module supplies its callbacks.
 """
 
 from __future__ import annotations
 
-import sys
-from collections import Counter, OrderedDict, defaultdict, deque
+from collections import Counter, OrderedDict, defaultdict
 from collections.abc import Hashable
-from dataclasses import fields, is_dataclass
-from enum import Enum, Flag
-from types import SimpleNamespace
-from typing import Any, Final, NamedTuple, NoReturn, Self
+from typing import Any, Final, NoReturn, Self
 
 from dscheck._engine import InvalidValue, Packed, SortedSetBase, configure_codec, freeze
-from dscheck.checker.notation.introspection import NodeCopy, Ranked, inspect_type
-from dscheck.checker.notation.values import (
-    NotAValue,
-    find_problem,
-    format_value,
-    in_order,
-    is_valid_class,
-    key,
-)
+from dscheck.checker.notation.classes import Description, describe_class, is_object
+from dscheck.checker.notation.introspection import NodeCopy
+from dscheck.checker.notation.object_graph import explain_invalid_attribute, sort_objects
+from dscheck.checker.notation.values import NotAValue, find_problem, format_value, in_order, key, order
 from dscheck.common.errors import ModelError
 
 DICT_CLASSES: Final = (dict, defaultdict, Counter, OrderedDict)
@@ -97,7 +88,7 @@ def pack(value: Any, context: object, *, keeps_sharing: bool = False) -> Any:
     try:
         return freeze(value, keeps_sharing=keeps_sharing)
     except InvalidValue as error:
-        raise ModelError(f"{context}: {error}") from None
+        raise ModelError(f"{context}: {explain_invalid_attribute(value) or error}") from None
 
 
 def pack_whole(value: Any) -> Any:
@@ -130,65 +121,15 @@ def is_constant(value: object) -> bool:
     return hasattr(type(value), "_builtin_class")
 
 
-class _Description(NamedTuple):
-    """How the engine takes the instances of a class apart. See `Class` in classes.rs."""
-
-    kind: str
-    built: type
-    fields: list[tuple[str, bool]]
-    has_dict: bool
-    caches: list[str]
-    has_own_caches: bool = False
-
-
-_KINDS: Final[dict[type, str]] = {
-    **{cls: cls.__name__ for cls in (dict, list, set, tuple, frozenset, deque, defaultdict, OrderedDict)},
-    **{cls: cls.__name__ for cls in (bytearray, SimpleNamespace)},
-    SortedSet: "set",
-    HashOrderedSet: "set",
-    Counter: "dict",
-}
-
-
-def _describe_class(cls: Any) -> _Description:
-    if kind := _KINDS.get(builtin := getattr(cls, "_builtin_class", cls)):
-        return _Description(kind, SortedSet if kind == "set" else builtin, [], cls is SimpleNamespace, [])
-    kind, info = _find_kind(cls), inspect_type(cls)
-    if not kind.endswith("record"):
-        return _Description(kind, cls, [], False, [])
-    slots = [name for name, _ in info.slots if name not in info.caches]
-    declared = [field.name for field in fields(cls)] if is_dataclass(cls) and info.dict_descriptor else []
-    names = [(sys.intern(name), name in slots) for name in dict.fromkeys([*declared, *slots])]
-    caches = [*map(sys.intern, info.caches)]
-    return _Description(kind, cls, names, info.dict_descriptor is not None, caches, _has_own_caches(cls))
-
-
-def _has_own_caches(cls: Any) -> bool:
-    return bool(inspect_type(cls).caches - {"_key", "_packed"})
-
-
-def _find_kind(cls: Any) -> str:
+def _describe_class(cls: Any) -> Description:
     if issubclass(cls, Proxy | NodeCopy):
-        return "proxy"
-    if issubclass(cls, Ranked | type) or (issubclass(cls, Enum) and not issubclass(cls, Flag)):
-        return "identity"
-    info = inspect_type(cls)
-    if info.is_trusted or info.is_opaque or issubclass(cls, NotAValue) or cls.__eq__ is object.__eq__:
-        return "leaf"
-    if info.content:
-        is_named_tuple = issubclass(cls, tuple) and not (info.slots or info.dict_descriptor)
-        return "tuple" if is_named_tuple and is_valid_class(cls) else "leaf"
-    if getattr(vars(cls).get("__dataclass_params__"), "frozen", False):
-        return "frozen record" if is_valid_class(cls) else "leaf"
-    is_mutable = cls.__hash__ is None or (not is_valid_class(cls) and is_dataclass(cls))
-    return "record" if is_mutable and not _has_own_caches(cls) else "leaf"
+        return Description("proxy", cls, cls)
+    description = describe_class(set if issubclass(cls, SortedSet) else cls)
+    return description._replace(built=SortedSet) if description.built is set else description
 
 
 def _identify_leaf(value: object) -> Hashable:
     if problem := find_problem(value):
-        if type(value).__hash__ is None and _has_own_caches(type(value)):
-            name = type(value).__name__
-            problem = f"{name} is mutable and has a cached_property, which may be outdated; write @property"
         raise InvalidValue(problem)
     return key(value)
 
@@ -202,9 +143,19 @@ def _resolve_proxy(proxy: Any) -> tuple[object, object]:
 
 def _sort_members(members: SortedSet) -> list[Any]:
     listed = [member for member in members._order if member in members]
-    return listed if len(listed) == len(members) else in_order({*members})
+    if len(listed) == len(members):
+        return listed
+    if not any(map(is_object, listed)):
+        return in_order({*members})
+    added = set.difference(members, listed)
+    return sorted([*listed, *added], key=order)  # objects may differ only in their identity
 
 
 configure_codec(
-    _describe_class, _identify_leaf, _resolve_proxy, _sort_members, [dict, list, SortedSet, tuple, set]
+    _describe_class,
+    _identify_leaf,
+    _resolve_proxy,
+    _sort_members,
+    sort_objects,
+    [dict, list, SortedSet, tuple, set],
 )

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, NoReturn
 
 from dscheck.checker.notation.annotations import resolve_variable
 from dscheck.checker.notation.codec import hide_dict
+from dscheck.checker.notation.introspection import HasIdentity
 from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.parameters import Param
 from dscheck.checker.notation.values import NotAValue
@@ -36,7 +37,7 @@ def check_names(cls: type, base: type) -> None:
             )
 
 
-class VariableOwner:
+class VariableOwner(HasIdentity):
     """The base class of models and nodes: routes assignments to variables, and rejects most others."""
 
     _plain_writers: Mapping[str, Callable[[Any], None]] = MappingProxyType({})

@@ -1,7 +1,8 @@
 """Finds the globals that a model's code names, for global_objects.py.
 
 The walk starts at the methods of the model's class, and follows the functions, classes and modules that they
-name, as far as these are the user's. Names are not resolved further, so it may find too much.
+name, as far as these are the user's. A package whose objects are in the state counts as the user's too.
+Names are not resolved further, so it may find too much.
 """
 
 from __future__ import annotations
@@ -9,12 +10,13 @@ from __future__ import annotations
 import gc
 import sys
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Iterator, Mapping
 from functools import cache, cached_property, lru_cache
 from itertools import chain
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 
+from dscheck._engine import VariableBase
 from dscheck.checker.notation.bytecode import may_need_builtin_classes
 from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.code_names import (
@@ -24,6 +26,7 @@ from dscheck.checker.notation.code_names import (
     may_inspect_proxy,
     used_names,
 )
+from dscheck.checker.notation.introspection import HasIdentity
 from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.type_calls import TypeSubstitutes
 from dscheck.checker.notation.values import SCALARS
@@ -50,7 +53,8 @@ class Binding(NamedTuple):
 
 
 class NamedObjects:
-    def __init__(self, model_class: type) -> None:
+    def __init__(self, model_class: type, modules: frozenset[str] = frozenset()) -> None:
+        """`modules` are those of `Precision`."""
         self.type_substitutes = TypeSubstitutes()
         self._functions: list[FunctionType] = []
         self._unnamed: set[FunctionType] = set()
@@ -59,9 +63,17 @@ class NamedObjects:
         self._bindings: list[Binding] = []
         # The modules that define the model count as the user's even in an installed package.
         self._modules = {cls.__module__ for cls in model_class.__mro__ if not _is_built_in(cls)}
+        self._of_state = [sys.modules[name] for name in sorted(modules) if name in sys.modules]
+        self.packages = {find_package(name) for name in modules if self.is_third_party(name)}
+        self._namespaces: dict[int, Mapping[str, Any]] = {}
+        """The globals of the functions that were found."""
         self._setup_methods = find_setup_methods(model_class)
         self._seen: set[object] = {model_class}
         self._pending: deque[Any] = deque(self._seen)
+        for module in self._of_state:
+            for cls in _list_classes(vars(module)):
+                if not issubclass(cls, HasIdentity):  # another model, or its nodes
+                    self._add_code(cls)
         self._walk()
         # Of what only set-up names, the classes matter: steps get their instances from the state.
         for function in chain.from_iterable(self._setup_methods.values()):
@@ -114,8 +126,41 @@ class NamedObjects:
             if binding.name is None or self.may_use(binding.name)
         ]
 
+    def list_constants(self) -> Iterator[tuple[str, Any]]:
+        """Yield more than `list_bindings`: also what only `setup` or a declaration may use, and closures."""
+        yield from ((binding.label, binding.namespace.get(binding.name)) for binding in self._bindings)
+        named = [function for function in self._functions if function in self._seen]  # not those in variables
+        for function in [*named, *chain.from_iterable(self._setup_methods.values())]:
+            yield from list_captured(function).items()
+            yield function.__qualname__, function
+        names = self._names.union(*(used_names(function.__code__) for function in self._functions))
+        packages = (sys.modules.get(find_package(module.__name__)) for module in self._of_state)
+        modules = [*map(sys.modules.get, sorted(self._modules)), *self._of_state, *packages]
+        namespaces = {id(vars(module)): vars(module) for module in modules if module} | self._namespaces
+        for namespace in namespaces.values():
+            if find_package(str(namespace.get("__name__"))) == "dscheck" and not self._is_users(
+                namespace["__name__"]
+            ):
+                continue
+            for name, value in list(namespace.items()):
+                if type(value) is ModuleType:
+                    yield from (
+                        (f"{name}.{used}", vars(value)[used]) for used in sorted(names & vars(value).keys())
+                    )
+                elif not name.startswith("__"):
+                    yield name, value
+            for cls in _list_classes(namespace):
+                members = (item for item in list_attributes(cls) if not item[0].startswith("__"))
+                yield from ((f"{cls.__name__}.{name}", value) for name, value in members)
+
+    def is_third_party(self, module: str) -> bool:
+        """Return whether a module is from an installed package, other than dscheck and that of the model."""
+        package, file = find_package(module), getattr(sys.modules.get(module), "__file__", None)
+        is_known = package in (*sys.stdlib_module_names, "dscheck", *map(find_package, self._modules))
+        return not is_known and isinstance(file, str) and not _is_user_file(file)
+
     def _is_users(self, module: Any) -> bool:
-        if not isinstance(module, str) or module in self._modules:
+        if not isinstance(module, str) or module in self._modules or find_package(module) in self.packages:
             return isinstance(module, str)
         file = getattr(sys.modules.get(module), "__file__", None)
         return isinstance(file, str) and _is_user_file(file)
@@ -132,6 +177,9 @@ class NamedObjects:
             self._add_code(base)
         for name, member in list_attributes(cls):
             self.type_substitutes.add_member(cls, name, member)
+            if issubclass(type(member), VariableBase):
+                for record in member.records:
+                    self._add_code(type(record))
             is_in_setup = any(member is method for method in self._setup_methods.get(name, ()))
             if not is_in_setup and (not name.startswith("__") or type(member) is FunctionType):
                 self._add(Binding(f"{cls.__name__}.{name}", name, vars(cls), cls))
@@ -203,6 +251,7 @@ class NamedObjects:
     def _note_container_uses(self, function: FunctionType) -> None:
         self.type_substitutes.add_uses(function)
         self._functions.append(function)
+        self._namespaces[id(function.__globals__)] = function.__globals__
 
     def _uses_library(self, function: FunctionType) -> bool:
         """Return whether a function may call code that accepts only built-in containers."""
@@ -224,7 +273,21 @@ class NamedObjects:
             self._pending.append(code)
 
 
-find_named_objects: Callable[[type], NamedObjects] = lru_cache(maxsize=16)(NamedObjects)
+_find_cached = lru_cache(maxsize=16)(NamedObjects)
+
+
+def find_named_objects(model_class: type, modules: frozenset[str] = frozenset()) -> NamedObjects:
+    return _find_cached(model_class, modules)
+
+
+def find_package(module: str) -> str:
+    return module.partition(".")[0]
+
+
+def _list_classes(namespace: Mapping[str, Any]) -> list[type]:
+    """Return the classes that a module defines."""
+    classes = (value for value in list(namespace.values()) if issubclass(type(value), type))
+    return [cls for cls in classes if cls.__module__ == namespace.get("__name__")]
 
 
 def _is_built_in(cls: type) -> bool:

@@ -21,12 +21,12 @@ from threading import RLock
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck._engine import Heap, InvalidValue, Sharing, freeze, list_containers
+from dscheck._engine import Heap, freeze, list_containers
 from dscheck.checker.notation.codec import is_constant, pack_whole
 from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.run import current_run
-from dscheck.common.errors import ModelError
+from dscheck.checker.notation.singleton_watch import take_snapshot
 from dscheck.common.new_builtins import FrozenDict
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ class Global:
 
     def __post_init__(self) -> None:
         self.value = _open_frozendict(self.value)
-        self.snapshot = _take_snapshot(self.containers)
+        self.snapshot = take_snapshot(self.containers)
 
 
 class Globals:
@@ -65,7 +65,7 @@ class Globals:
         self._watched: list[Global] = []
         self._by_id: dict[int, Global] = {}
         """By the id of each of its containers, each watched global."""
-        self._layout, self._named = layout, find_named_objects(type(layout.model))
+        self._layout, self._named = layout, find_named_objects(type(layout.model), layout.precision.modules)
         self._of_code = list(self._list_named())
         self._index(self._of_code)
 
@@ -78,16 +78,32 @@ class Globals:
             attribute, is_kept = None, label in self._layout.precision.globals
             if is_kept and binding.cls and binding.name and is_constant(value):
                 attribute, value = (binding.cls, binding.name), pack_whole(value).thaw()
-            if binding.name not in _INTERNAL and (containers := _list_distinct(value)):
+            if is_kept and self._layout.precision.modules:
+                self._layout.singletons.unregister(value)
+            if binding.name not in _INTERNAL and (containers := self._list_distinct(value)):
                 labels.add(label)
                 yield Global(label, value, containers, attribute)
+
+    def _list_distinct(self, value: object) -> list[Any]:
+        """Return the containers of an object; none if a state cannot hold it."""
+        value = _open_frozendict(value)
+        if issubclass(cls := type(value), _COMPOUND) or is_dataclass(cls) or self._layout.precision.modules:
+            with suppress(Exception):  # besides InvalidValue, a lazy proxy may raise anything
+                containers = {id(container): container for container in list_containers(value)}
+                containers |= {
+                    id(part): part for part in self._layout.singletons.list_inner_containers(value)
+                }
+                return list(containers.values()) if len(containers) <= _MAX_CONTAINERS else []
+        return []
 
     def add_attributes(self) -> None:
         attributes = [
             Global(f"{owner}.{name}", value, containers)
             for owner in (self._layout.model, *self._layout.nodes)
             for name, value in vars(owner).items()
-            if self._named.may_use(name) and name not in _INTERNAL and (containers := _list_distinct(value))
+            if self._named.may_use(name)
+            and name not in _INTERNAL
+            and (containers := self._list_distinct(value))
         ]
         if attributes or len(self._of_code) < len(self.kept) + len(self._watched):
             self._index(self._of_code + attributes)
@@ -111,6 +127,12 @@ class Globals:
         """Return whether a container belongs to a listed global that is not kept."""
         return id(container) in self._by_id
 
+    def list_stored(self) -> Iterator[tuple[str, Any]]:
+        """Yield the containers of the watched globals that runs have stored, each with the global's name."""
+        for one in self._watched:
+            if self._layout.sharing.has_moves(one.site):
+                yield from ((one.name, container) for container in one.containers)
+
     def find_site(self, constant: Any, is_setup: bool) -> int | None:
         """Return the site of a read-only constant. One that only `setup` uses is a literal, and has none."""
         if listed := self._by_id.get(id(constant)):
@@ -124,6 +146,8 @@ class Globals:
 
         `origin` names one of which the state has a copy that was changed, at the site `changed`.
         """
+        if self._layout.sharing.is_paused:  # an audit has put a global in the place of a copy
+            return
         stored = [
             one for one in self._watched if self._layout.sharing.has_moves(one.site) or one.name == origin
         ]
@@ -141,7 +165,7 @@ class Globals:
     def lend(self) -> Callable[[], None]:
         """Let a run change the kept globals. Return the function that restores them."""
         _lock.acquire()
-        snapshot = _take_snapshot([part for one in self.kept for part in one.containers])
+        snapshot = take_snapshot([part for one in self.kept for part in one.containers])
         constants = [(*one.class_attribute, one.value) for one in self.kept if one.class_attribute]
         originals = [(cls, name, vars(cls)[name]) for cls, name, _ in constants]
 
@@ -180,27 +204,10 @@ def _list_named_parts(kept: Global, others: Iterable[Global]) -> list[Any]:
     """Return the containers of a global that code can reach other than through one of its containers."""
     nested = {id(part) for container in kept.containers for part in list_containers(container)[:-1]}
     nested -= {id(part) for other in others for part in other.containers}
+    nested.discard(id(kept.value))  # its own parts may refer back to it
     return [container for container in kept.containers if id(container) not in nested]
-
-
-def _list_distinct(value: object) -> list[Any]:
-    """Return the containers of an object; none if a state cannot hold it."""
-    value = _open_frozendict(value)
-    if issubclass(cls := type(value), _COMPOUND) or is_dataclass(cls):
-        with suppress(InvalidValue, ModelError):
-            containers = {id(container): container for container in list_containers(value)}
-            return list(containers.values()) if len(containers) <= _MAX_CONTAINERS else []
-    return []
 
 
 def _open_frozendict(value: object) -> object:
     """Return a tuple for a frozendict: the codec finds no containers in that, but a state can share them."""
     return tuple(map(_open_frozendict, value.values())) if isinstance(value, FrozenDict) else value
-
-
-def _take_snapshot(containers: list[Any]) -> Heap:
-    heap = Heap(sharing := Sharing())
-    site = sharing.root("")
-    for container in containers:
-        heap.adopt(container, site)
-    return heap

@@ -24,7 +24,7 @@ import sys
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, Self
 
-from dscheck._engine import Heap, encode_key
+from dscheck._engine import Heap
 from dscheck.checker.notation.bytecode import is_augmented_assignment
 from dscheck.checker.notation.key_order import current_variation
 from dscheck.checker.notation.values import format_value
@@ -146,10 +146,10 @@ class Bindings:
         self._heaps: dict[Layout, Heap] = {}
         self._adopted = 0
         """The number of proxies in `_original` that the heaps know."""
-        self.merge: Callable[[Any], Any] | None = None
+        self.merge: Callable[[Any, bool], Any] | None = None
         """In the audit of `is`: a function that may replace a thawed container by an equal one."""
         if (variation := current_variation.get()) is not None and variation.varies_identity:
-            self.merge = variation.create_merge(encode_key)
+            self.merge = variation.create_merge(self.at_end)
 
     @property
     def has_containers(self) -> bool:

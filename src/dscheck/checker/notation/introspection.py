@@ -24,26 +24,34 @@ recognise them without importing their modules.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Container, Hashable
 from dataclasses import dataclass
 from enum import Enum, Flag
 from functools import cache, cached_property
-from operator import is_
+from operator import attrgetter, is_
 from types import (
     BuiltinFunctionType,
     EllipsisType,
     FunctionType,
     GetSetDescriptorType,
     MemberDescriptorType,
+    MethodDescriptorType,
+    ModuleType,
     NotImplementedType,
+    WrapperDescriptorType,
 )
 from typing import Any, Self
 
 from dscheck._engine import Packed, freeze
+from dscheck.checker.notation.singletons import find_singleton
 from dscheck.common.new_builtins import FrozenDict, Sentinel
 
 
-class ComparedByIdentity:
+class HasIdentity:
+    """An object that equals only itself, and that a state refers to without reading it."""
+
+
+class ComparedByIdentity(HasIdentity):
     """An object that equals only itself. A copy of a value that contains it does not copy it."""
 
     def __copy__(self) -> Self:
@@ -95,10 +103,13 @@ class NodeCopy:
 
 
 _IDENTITY_CLASSES = (
-    ComparedByIdentity,
+    HasIdentity,
     type,
+    ModuleType,
     FunctionType,
     BuiltinFunctionType,
+    MethodDescriptorType,
+    WrapperDescriptorType,
     EllipsisType,
     NotImplementedType,
     Sentinel,
@@ -131,6 +142,8 @@ _IDENTIFIED_BY_REPR = (
     "datetime.date",
     "datetime.timedelta",
     "datetime.timezone",
+    "operator.attrgetter",
+    "operator.itemgetter",
     *(f"ipaddress.{name}" for name in _ADDRESSES),
     *(f"{module}.{name}" for module in ("pathlib", "pathlib._local") for name in _PATHS),
 )
@@ -141,10 +154,16 @@ _LIBRARY_READERS: dict[str, Callable[[Any], Hashable]] = {
         lambda moment: (repr(moment.replace(tzinfo=None)), moment.tzinfo),
     ),
     "re.Pattern": lambda pattern: (pattern.pattern, pattern.flags),
+    "_struct.Struct": lambda struct: struct.format,
     # `Box[int](1)` stores `Box[int]` in the new object.
-    "typing._GenericAlias": lambda alias: (alias.__origin__, repr(alias)),
+    **dict.fromkeys(
+        ("typing._GenericAlias", "types.GenericAlias"), lambda alias: (alias.__origin__, repr(alias))
+    ),
 }
 """Readers for immutable library classes whose attributes do not show their content."""
+
+_LOGGER = "logging.Logger"
+"""Logging cannot affect a model, so a logger is only its name."""
 
 _CACHED_HASHES = ("_attrs_cached_hash", "__msgspec_cached_hash__")
 """Slots in which attrs and msgspec cache the hash."""
@@ -197,11 +216,18 @@ def inspect_type(cls: Any) -> TypeInfo:
         return TypeInfo(is_trusted=True, content=cls._content)
     if name in _LIBRARY_READERS:
         return TypeInfo(is_trusted=True, content=_LIBRARY_READERS[name])
-    # Any other class is read through the descriptors of its bases, which bypass a user's `__getattribute__`.
+    if any(f"{base.__module__}.{base.__qualname__}" == _LOGGER for base in cls.__mro__):
+        return TypeInfo(is_trusted=True, content=attrgetter("name"))
+    return inspect_attributes(cls, [object, *_BUILTIN_READERS])
+
+
+def inspect_attributes(cls: Any, readable: Container[type]) -> TypeInfo:
+    """Inspect a class, whose bases among the `readable` ones are not opaque."""
+    # It is read through the descriptors of its bases, which bypass a user's `__getattribute__`.
     # A nonzero `__dictoffset__` means that instances have a dict. Without the standard descriptor of
     # `__dict__`, that dict cannot be read safely, so the class is opaque.
-    bases = [base for base in cls.__mro__ if base is not object and base not in _BUILTIN_READERS]
-    dicts = (vars(base).get("__dict__") for base in bases)
+    bases = [base for base in cls.__mro__ if base not in readable]
+    dicts = (vars(base).get("__dict__") for base in cls.__mro__)
     dict_descriptor = next(
         (descriptor for descriptor in dicts if isinstance(descriptor, GetSetDescriptorType)), None
     )
@@ -215,10 +241,17 @@ def inspect_type(cls: Any) -> TypeInfo:
     )
 
 
+@cache
+def is_internal(cls: type) -> bool:
+    """Return whether a class is part of dscheck, or derived from such a class. The catalogue is no part."""
+    modules = (str(base.__module__).split(".") for base in cls.__mro__)
+    return any(module[0] == "dscheck" and module[1:2] != ["models"] for module in modules)
+
+
 def is_rebuilt(value: object) -> bool:
     """Return whether `rebuild` takes a value apart: a tuple, frozenset, frozendict or record."""
     cls: Any = type(value)
-    return _is_rebuilt_class(cls)
+    return _is_rebuilt_class(cls) and find_singleton(id(value)) is None
 
 
 @cache

@@ -15,15 +15,20 @@ That gives Python's result unless the method depends on the order. To find out, 
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
+from functools import partial
 from math import factorial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
+from dscheck._engine import encode_key
+from dscheck.checker.notation.precision import Precision
+
 if TYPE_CHECKING:
-    from dscheck._engine import Packed
-    from dscheck.checker.notation.precision import Precision
+    from dscheck._engine import Heap, Packed
+    from dscheck.checker.notation.singleton_watch import Candidate
 
 T = TypeVar("T")
 
@@ -76,11 +81,32 @@ class Decision(NamedTuple):
     """Their number. The first is what the search uses."""
 
 
+class _Occurrence(NamedTuple):
+    """The nth container of a run with this `encode_key`."""
+
+    key: bytes
+    number: int
+
+
+class Identities(NamedTuple):
+    """What a variation may put in the place of a thawed container."""
+
+    keeps_sharing: bool
+    """If not, an equal container of the same state."""
+    candidates: Mapping[Hashable, Sequence[Candidate]]
+    """The constants, by their `encode_key`."""
+
+
 class Variation:
     """Selects an alternative at each decision of some runs. `picks` has those that are not the first."""
 
-    def __init__(self, picks: Mapping[Hashable, int], *, varies_identity: bool = False) -> None:
-        self._picks, self.varies_identity = picks, varies_identity
+    def __init__(self, picks: Mapping[Hashable, int], *, identities: Identities | None = None) -> None:
+        self._picks, self.varies_identity = picks, identities is not None
+        self._keeps_sharing, self.candidates = identities or (False, {})
+        self.needed = Precision(keeps_sharing=True)
+        """What would record the last identity that it has selected."""
+        self.has_changed_constant = False
+        """Whether a run has changed a constant that it got instead of a copy."""
         self.decisions: dict[Hashable, Decision] = {}
         """Those that the runs have met, in order, by where they are."""
 
@@ -103,16 +129,38 @@ class Variation:
             permuted.append(rest.pop(position))
         return permuted
 
-    def create_merge(self, identify: Callable[[Any], Hashable]) -> Callable[[Any], Any]:
-        """Return a function for one run, which may replace a container by an equal one that it has seen."""
-        seen: dict[Hashable, list[Any]] = {}
+    def create_merge(self, at_end: list[Callable[[], object]]) -> Callable[[Any, bool], Any]:
+        """Return a function for one run, which may replace a container by a constant, or by an equal one that
+        it has seen. The run calls the functions in `at_end` when it ends."""
+        seen: dict[bytes, list[Any]] = {}
+        counts: Counter[bytes] = Counter()
 
-        def merge(container: Any) -> Any:
-            earlier = seen.setdefault(identity := identify(container), [])
+        def merge(container: Any, may_be_shared: bool) -> Any:
+            may_be_shared &= not self._keeps_sharing
+            if not (may_be_shared or self.candidates):
+                return container
+            counts[identity := encode_key(container)] += 1
+            constants = self.candidates.get(identity, ())
+            earlier = seen.setdefault(identity, []) if may_be_shared else []
+            options = [container, *(constant.value for constant in constants), *earlier]
             earlier.append(container)
-            return earlier[self.pick((identity, len(earlier)), IDENTITY, len(earlier)) - 1]
+            picked = self.pick(_Occurrence(identity, counts[identity]), IDENTITY, len(options))
+            # Two copies may be one only because both are the constant, which is cheaper to record.
+            if picked and constants:
+                self.needed = constants[min(picked, len(constants)) - 1].precision
+            if 0 < picked <= len(constants):
+                at_end.append(partial(self._restore, constants[picked - 1].take_snapshot()))
+            return options[picked]
 
         return merge
+
+    @property
+    def may_pick_constant(self) -> bool:
+        return any(type(where) is _Occurrence and where.key in self.candidates for where in self._picks)
+
+    def _restore(self, snapshot: Heap) -> None:
+        self.has_changed_constant |= bool(snapshot.compare())
+        snapshot.restore()
 
 
 current_variation: ContextVar[Variation | None] = ContextVar("the variation of runs", default=None)

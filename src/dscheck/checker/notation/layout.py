@@ -37,6 +37,7 @@ from dscheck.checker.notation.precision import NeedsPrecision, Precision, label_
 from dscheck.checker.notation.quantifiers import enumerate_range, suggest_finite_type, universe
 from dscheck.checker.notation.real_objects import load_links
 from dscheck.checker.notation.run import Collection, Place, Run, name_holder
+from dscheck.checker.notation.singleton_watch import SingletonWatch
 from dscheck.checker.notation.stand_ins import PlainConstants, current_replacement
 from dscheck.checker.notation.tables import DICT_ADVICE
 from dscheck.checker.notation.variables import (
@@ -78,8 +79,9 @@ class Layout:
         self.precision = requested.get()
         self.sharing = Sharing()
         """What all runs so far have shown about shared containers."""
+        self.singletons = SingletonWatch(self)
         self.globals = Globals(self)
-        named = find_named_objects(type(model))
+        named = find_named_objects(type(model), self.precision.modules)
         self.type_substitutes, self._exposed = named.type_substitutes, named.exposed_names
         self.plain_constants = PlainConstants(self, named.may_use)
         self._whole_variables: dict[Variable, Variable] = {}
@@ -180,13 +182,15 @@ class Layout:
             NeedsPrecision: States can record that, but these do not.
             ModelError: They cannot.
         """
+        self.singletons.check()
         self.globals.check()
         for reason, first, second, changed in self.sharing.conflicts:
             if reason == "global":
                 self.globals.check(first, changed)
                 raise ModelError(
                     f"steps store one object from outside the state in {first}, and {changed} is changed in "
-                    "place, which would change that object too; store a copy, such as deepcopy(...)"
+                    "place or compared by identity, so a copy would differ; store a deepcopy(...) of it, or "
+                    "give it a name in a module"
                 )
             if reason == "cached":
                 raise ModelError(

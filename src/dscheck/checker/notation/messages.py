@@ -99,7 +99,8 @@ def unwrap_hash(method: Any) -> Any:
 
 def from_packed(packed: Packed) -> Any:
     message = packed.thaw()
-    if packed != pack(message, type(message).__name__):  # it has one container in two places
+    # Its fields alone do not show an object's identity, or that it has one container in two places.
+    if packed.has_objects or packed != pack(message, type(message).__name__):
         vars(message)["_key"] = Packed, packed
     vars(message)["_packed"] = packed
     return message

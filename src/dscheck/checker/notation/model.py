@@ -19,7 +19,6 @@ from dscheck.checker.notation.annotations import capture_local_names
 from dscheck.checker.notation.behaviour import Behaviour
 from dscheck.checker.notation.constants import (
     VariableOwner,
-    allow_none_if_annotated,
     check_names,
     freeze_class_constants,
 )
@@ -271,7 +270,6 @@ def _initialize(model: Model, cls: type[Model], params: Mapping[str, Any]) -> No
     object.__setattr__(model, "__class__", cls)
     values = resolve_parameters(cls, params)
     _check_budgets(cls)
-    allow_none_if_annotated(cls, cls)
     # A parameter becomes an ordinary attribute. A budget does not, because it is a variable.
     plain = {name: value for name, value in values.items() if isinstance(getattr(cls, name), Param)}
     vars(model).update(plain, params=values)

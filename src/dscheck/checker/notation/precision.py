@@ -12,6 +12,7 @@ caller starts again with the same model at a higher precision:
     a function such as `heapq.heappush` on a variable      that variable in `real`         (real_objects.py)
     one such as `marshal.dumps` on a set or a constant     its holder in `exact`           (stand_ins.py)
     a mutable member or key, or an assigned subclass       that variable in `whole`        (variables.py)
+    an object, or `is` on a constant                       `modules` or `singletons`      (singleton_watch.py)
 
 The precision only grows, so there are few such restarts.
 """
@@ -53,9 +54,12 @@ class Precision(NamedTuple):
     A method that uses such a variable does not run directly."""
     whole: frozenset[str] = frozenset()
     """The container variables that are stored as one value; for a table, each of its entries is."""
-    classes: frozenset[str] = frozenset()
-    constants: frozenset[str] = frozenset()
-    changed_constants: frozenset[str] = frozenset()
+    modules: frozenset[str] = frozenset()
+    """The modules of the classes in the state, if it has objects. Their code counts as the model's."""
+    singletons: frozenset[str] = frozenset()
+    """The constants that are singletons although they are compared by content."""
+    changed_singletons: frozenset[str] = frozenset()
+    """The constants that are no singletons, since a step changes them."""
 
     def keeps_order(self, label: str) -> bool:
         return self.keeps_all_orders or label in self.ordered

@@ -14,16 +14,15 @@ from there. After `self.queue.append(job)` and `self.index[1] = job`:
 
 from __future__ import annotations
 
-from collections import Counter, deque
-from collections.abc import Iterator
+from collections import Counter
 from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from dscheck._engine import Packed, list_containers
+from dscheck._engine import Packed, list_containers, list_repeated
 from dscheck.checker.notation.codec import HashOrderedSet, Proxy, SortedSet, pack_whole
 from dscheck.checker.notation.held_objects import CHANGED, Target, Write
-from dscheck.checker.notation.introspection import inspect_type
+from dscheck.checker.notation.object_graph import list_steps
 from dscheck.checker.notation.precision import label_variable
 from dscheck.checker.notation.run import Place, Run
 from dscheck.checker.notation.stand_ins import create_sets, find_set_class, may_replace_sets
@@ -63,17 +62,8 @@ def _collect_paths(value: Any, path: str, paths: dict[int, list[str]]) -> None:
         paths.setdefault(id(value), []).append(path)
         if len(paths[id(value)]) > 1:
             return
-    for step, child in _list_children(value):
+    for step, child in list_steps(value):
         _collect_paths(child, path + step, paths)
-
-
-def _list_children(value: Any) -> Iterator[tuple[str, Any]]:
-    if isinstance(value, dict):
-        return ((f"[{format_value(name)}]", child) for name, child in value.items())
-    if isinstance(value, list | tuple | deque):
-        return ((f"[{index}]", child) for index, child in enumerate(value))
-    cls: Any = type(value)
-    return ((f".{name}", child) for name, child in inspect_type(cls).attributes(value))
 
 
 def load(run: Run, target: Target, proxy: Any) -> Any:
@@ -89,8 +79,8 @@ def load(run: Run, target: Target, proxy: Any) -> Any:
             if isinstance(entry, Proxy):
                 container[name] = load(run, target._replace(key=name), entry)
     run.adopt(container, target)
-    if run.bindings.merge is not None and layout.sharing.may_be_shared(layout.find_site(target)):
-        return run.bindings.merge(container)
+    if run.bindings.merge is not None:
+        return run.bindings.merge(container, layout.sharing.may_be_shared(layout.find_site(target)))
     return container
 
 
@@ -158,6 +148,10 @@ def _prepare_links(run: Run, layout: Layout, place: Place) -> Write:
         if variable.owner.layout is layout:
             held[None if variable.owner is layout.model else variable.owner, variable.name] = value
     containers = {variable: list_containers(value) for variable, value in held.items()}
+    # A value records the references among its objects, but a list or dict variable stores its items apart.
+    for (node, name), value in held.items():
+        if not layout.variable(layout.model if node is None else node, name).holds_value:
+            containers[node, name] += list_repeated(value)
     kept, of_globals = layout.globals.kept, layout.globals.filled
     counts = Counter(
         id(part) for listed in (*containers.values(), *map(list_containers, of_globals)) for part in listed

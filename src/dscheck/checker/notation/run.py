@@ -22,7 +22,7 @@ from dataclasses import dataclass
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
-from dscheck._engine import Heap, Packed, Sharing
+from dscheck._engine import Heap, Packed, Sharing, take_encountered
 from dscheck.checker.notation.codec import copy_value, pack
 from dscheck.checker.notation.held_objects import Bindings, Target
 from dscheck.checker.notation.introspection import Ranked
@@ -225,11 +225,14 @@ class Run(ABC):
     def thaw_message(self, packed: Packed, message: Message) -> Any:
         """Return a copy of a sealed message, whose value is `packed`."""
         packed = self.vary(packed, packed, type(message))
-        if self.layout is None or not may_replace_sets(self.layout):
+        merge = (
+            self.bindings.merge if (variation := current_variation.get()) and variation.candidates else None
+        )
+        if self.layout is None or not (merge or may_replace_sets(self.layout)):
             return packed.thaw()
         sharing = Sharing()  # the copy is no part of the state
         sets = create_sets(packed, self.layout, type(message).__name__)
-        return Heap(sharing).thaw(packed, sharing.root(""), sets)
+        return Heap(sharing, merge).thaw(packed, sharing.root(""), sets)
 
     def thaw_entries(self, entries: dict[Any, Any], holder: Collection) -> None:
         """Like `thaw`, for each value of a dict, in place."""
@@ -449,6 +452,8 @@ class running(Generic[R]):  # noqa: N801 - it is used like a function
 
     def __enter__(self) -> R:
         self._run.bindings = Bindings()
+        if _current.get() is None:
+            take_encountered()  # what was encoded between runs is in no state
         self._token = _current.set(self._run)
         if (layout := self._run.layout) is not None and layout.type_substitutes.found:
             self._run.bindings.at_end.append(layout.type_substitutes.bind())
@@ -466,9 +471,13 @@ class running(Generic[R]):  # noqa: N801 - it is used like a function
     def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
         bindings = self._run.bindings
         try:
-            bindings.report_changes()
-            if error is None:
-                bindings.commit(self._run)
+            try:
+                bindings.report_changes()
+                if error is None:
+                    bindings.commit(self._run)
+            finally:  # an error may be due to the copy of a singleton
+                if self._run.layout is not None and not isinstance(error, KeyboardInterrupt | MemoryError):
+                    self._run.layout.singletons.check()
             if not isinstance(error, KeyboardInterrupt | MemoryError):
                 bindings.check_sharing()
         finally:

@@ -26,7 +26,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.precision import Precision, repeat_precisely, requested, requesting
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, name_holder, running
 from dscheck.checker.notation.stand_ins import confirm_error
-from dscheck.checker.notation.variables import variables_of
+from dscheck.checker.notation.variables import update_declarations, variables_of
 from dscheck.common.errors import ModelError, user_code
 
 if TYPE_CHECKING:
@@ -56,6 +56,7 @@ def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:
             f"{model}.setup: there is no initial state, because every choice fails a require(...); relax one"
         )
     layout = Layout(model, tuple(draft.nodes), draft.domains)
+    layout.singletons.continue_from(draft.layout.singletons)
     starts: dict[Hashable, InitialState] = {}
     previous_attributes: dict[str, Any] = {}
     numbering = _AssignmentNumbers(layout)
@@ -116,6 +117,11 @@ class _AssignmentNumbers:
         return self._numbers[place, key]
 
 
+def _prepare_class(cls: type, model: Model) -> None:
+    update_declarations(cls)
+    allow_none_if_annotated(cls, type(model))
+
+
 def _enumerate_runs(
     model: Model, original_attributes: dict[str, Any], created: list[Node], layout: Layout | None
 ) -> Iterator[SetupRun]:
@@ -136,6 +142,8 @@ def _enumerate_runs(
         vars(model).update(original_attributes, layout=run.layout, _setup_run=run)
         run.layout.plain_constants.install_exact()
         with running(run), user_code(name):
+            if layout is None:
+                _prepare_class(type(model), model)
             for owner, variable in shared:
                 variable.reset(owner)
             check_returns_none(name, cast(object, model.setup()))
@@ -242,7 +250,7 @@ class SetupRun(Run):
         # the draft's object at this position, and uses `fresh` only to reset that object's attributes.
         fresh = kind._create(self._model, name, self._position)
         if self._position == len(self._created):
-            allow_none_if_annotated(kind, type(self._model))
+            _prepare_class(kind, self._model)
             self._created.append(fresh)
         node = self._created[self._position]
         self.check_same("a node", (node.name, type(node).__name__), (name, kind.__name__))

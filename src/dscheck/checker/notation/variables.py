@@ -25,11 +25,12 @@ from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Hashable, Iterable, Set
 from copy import copy, deepcopy
-from typing import Any, Final, NoReturn, TypeVar, cast
+from typing import Any, Final, NamedTuple, NoReturn, TypeVar, cast
 
-from dscheck._engine import Packed, VariableBase, list_containers
+from dscheck._engine import Packed, VariableBase, list_containers, list_repeated
 from dscheck.checker.notation import real_objects, values
-from dscheck.checker.notation.codec import DICT_CLASSES, is_packed, pack, unpack
+from dscheck.checker.notation.classes import is_record
+from dscheck.checker.notation.codec import DICT_CLASSES, is_packed, pack, pack_whole, unpack
 from dscheck.checker.notation.counters import Counter, CounterStart
 from dscheck.checker.notation.dicts import BorrowedDict, TrackedDict, open_buffer
 from dscheck.checker.notation.entries import list_entries
@@ -38,10 +39,12 @@ from dscheck.checker.notation.held_objects import CHANGED, Target, Write
 from dscheck.checker.notation.item_buffer import freeze_items
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.members import list_members
+from dscheck.checker.notation.object_graph import walk_state
 from dscheck.checker.notation.precision import NeedsPrecision, Precision, label_variable
 from dscheck.checker.notation.run import ABSENT, Place, Run, current_run, reject_cached_caller, require_run
 from dscheck.checker.notation.sequences import BorrowedSequence, TrackedDeque, TrackedList, TrackedSequence
 from dscheck.checker.notation.sets import TrackedSet
+from dscheck.checker.notation.singletons import find_singleton
 from dscheck.checker.notation.tables import Each, TrackedTable, reject_nested_table
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import with_article
@@ -61,11 +64,11 @@ def var(initial: T, *, fixed_keys: bool = True) -> T:
     """Declare a state variable of a model or node: ``term: int = var(0)``. It survives crashes.
 
     Args:
-        initial: The initial value: any plain data, `each(...)` or `counter(...)`.
+        initial: The initial value: any plain data or object, `each(...)` or `counter(...)`.
         fixed_keys: Whether a `dict` with entries declares a table, which keeps exactly those keys.
 
     Raises:
-        ModelError: A part of the value cannot be compared with others, such as an open file.
+        ModelError: The state of a part of the value cannot be read, as with an open file.
     """
     return cast(T, _declare(initial, durable=True, fixed_keys=fixed_keys))
 
@@ -84,15 +87,56 @@ def volatile(initial: T, *, fixed_keys: bool = True) -> T:
 
 def _declare(initial: Any, *, durable: bool, fixed_keys: bool = False) -> Variable:
     initial = _drop_empty_subclass(initial)
-    variable = _choose_kind(initial, durable=durable, fixed_keys=fixed_keys)
-    variable.declared_as = deepcopy(initial)
-    while isinstance(initial, Each):
-        initial = initial.value
+    variable, content = _choose_kind(initial, durable=durable, fixed_keys=fixed_keys), _unwrap(initial)
     if not isinstance(getattr(variable, "entries", variable), CounterVariable):
-        pack(initial, _INITIAL)  # raises if no state can hold it
-        containers = list_containers(initial)
+        has_containers = type(pack(content, _INITIAL)) is Packed  # it raises if no state can hold it
+        containers = [*list_containers(content), *list_repeated(content)]
         variable.has_shared_initial = len(set(map(id, containers))) < len(containers)
+        parts = (part for _, part in walk_state(content) if is_record(part))
+        variable.records = tuple(part for part in parts if has_containers or find_singleton(id(part)))
+    variable.declared_as = _copy_declared(initial) if variable.records else deepcopy(initial)
+    if variable.records:
+        variable.declaration = Declaration(initial, fixed_keys, _list_singletons(variable))
     return variable
+
+
+def _unwrap(initial: Any) -> Any:
+    return _unwrap(initial.value) if isinstance(initial, Each) else initial
+
+
+def _copy_declared(initial: Any) -> Any:
+    """Unlike `deepcopy`, this keeps singletons, and copies locks and closures."""
+    return Each(_copy_declared(initial.value)) if isinstance(initial, Each) else unpack(pack_whole(initial))
+
+
+class Declaration(NamedTuple):
+    """The arguments of `var`, if the value has records. Its copies depend on which are singletons."""
+
+    initial: Any
+    fixed_keys: bool
+    singletons: list[bool]
+
+
+def _list_singletons(variable: Variable) -> list[bool]:
+    return [find_singleton(id(record)) is not None for record in variable.records]
+
+
+def update_declarations(cls: type) -> None:
+    """Declare again each variable of a class whose initial value has gained or lost a singleton.
+
+    A run of `setup` calls this, and so learns of the classes and singletons in these values.
+    """
+    for name, variable in variables_of(cls).items():
+        if (declaration := variable.declaration) is None:
+            continue
+        if declaration.singletons != _list_singletons(variable):
+            updated = _declare(
+                declaration.initial, durable=variable.durable, fixed_keys=declaration.fixed_keys
+            )
+            updated.is_declared_durable = variable.is_declared_durable
+            updated.__set_name__(owner := next(base for base in cls.__mro__ if name in vars(base)), name)
+            setattr(owner, name, variable := updated)
+        pack(_unwrap(variable.declared_as), _INITIAL)
 
 
 def _drop_empty_subclass(initial: Any) -> Any:
@@ -103,7 +147,10 @@ def _drop_empty_subclass(initial: Any) -> Any:
 
 
 def _choose_kind(initial: Any, *, durable: bool, fixed_keys: bool) -> Variable:
-    if isinstance(initial, set):
+    # The places of a set or dict need immutable members. Otherwise it is one value, as a subclass is.
+    if isinstance(initial, set | dict) and not all(map(values.is_value, initial)):
+        return Variable(initial, durable)
+    if initial.__class__ is set:
         return SetVariable(frozenset(initial), durable)
     if isinstance(initial, Each):
         return TableVariable(_declare(initial.value, durable=durable))
@@ -113,7 +160,7 @@ def _choose_kind(initial: Any, *, durable: bool, fixed_keys: bool) -> Variable:
         return DictVariable(initial, durable)
     if isinstance(initial, CounterStart):
         return CounterVariable(initial.value, durable)
-    if isinstance(initial, list | deque) and getattr(initial, "maxlen", None) is None:
+    if initial.__class__ in (list, deque) and getattr(initial, "maxlen", None) is None:
         return SequenceVariable(initial, durable)
     return Variable(initial, durable)
 
@@ -151,6 +198,9 @@ class Variable(VariableBase):
     """For a dict: an empty dict of its class."""
     declared_as: Any = None
     """The argument of `var`."""
+    records: tuple[Any, ...] = ()
+    """The mutable records and objects in that argument, and not their copies."""
+    declaration: Declaration | None = None
     has_shared_initial = False
     """Whether a container occurs twice in that. `initial` has two copies, so `reset` must supply it."""
 
@@ -192,7 +242,7 @@ class Variable(VariableBase):
             run.bindings.changes[layout] = CHANGED
 
     def reset(self, owner: Any) -> None:
-        self.set(owner, deepcopy(self.declared_as))
+        self.set(owner, _copy_declared(self.declared_as) if self.records else deepcopy(self.declared_as))
 
     def coerce(self, owner: Any, value: Any, key: Hashable = None) -> Any:
         pack(value, owner.layout.place(owner, self.name, key))
@@ -216,7 +266,14 @@ class Variable(VariableBase):
         return self._copy_declaration(WholeVariable(self.declared_as, self.durable))
 
     def _copy_declaration(self, other: Variable) -> Variable:
-        for name in ("name", "is_declared_durable", "declared_as", "has_shared_initial"):
+        for name in (
+            "name",
+            "is_declared_durable",
+            "declared_as",
+            "has_shared_initial",
+            "records",
+            "declaration",
+        ):
             setattr(other, name, getattr(self, name))
         return other
 

@@ -2,6 +2,7 @@
 
     trace.py, finding.py   the plain data of a counterexample: its steps, and what they violate
     changes.py             prints only the changed part of a value
+    hidden_changes.py      finds the changes that a `repr` omits
     from_engine.py         decodes a path into a `Trace`
     slicing.py             marks the steps that do not matter
     ordering.py            groups the steps by node

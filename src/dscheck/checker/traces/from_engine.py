@@ -18,6 +18,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.operations import Abandoned, Failed, Invoked, Responded
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.slot import state_at
+from dscheck.checker.traces.hidden_changes import format_completely, hides_change
 from dscheck.checker.traces.itf_values import (
     EncodedValues,
     encode_fields,
@@ -174,7 +175,15 @@ def describe_event(event: Event) -> OperationEvent:
 
 def diff_variables(system: System, before: State, after: State) -> Iterator[Change]:
     old, new = format_variables(system, before), format_variables(system, after)
-    return (Change(name, old[name], value) for name, value in new.items() if old[name] != value)
+    earlier, later = (
+        {str(variable): value for variable, value in read_variables(system, state).items()}
+        for state in (before, after)
+    )
+    for name, text in new.items():
+        if hides_change(earlier[name], later[name]):
+            yield Change(name, format_completely(earlier[name]), format_completely(later[name]))
+        elif old[name] != text:
+            yield Change(name, old[name], text)
 
 
 def read_variables(system: System, state: State) -> dict[Place | Collection, Any]:

@@ -17,7 +17,6 @@ from dataclasses import fields, replace
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.properties import LIVENESS, SAFETY
@@ -159,7 +158,7 @@ def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
         yield f"values taken from the log: {', '.join(trusted)}"
     if note := describe_former_revision(type(attempt.model)):
         yield note
-    yield from find_named_objects(type(attempt.model)).type_substitutes.list_assumptions()
+    yield from attempt.model.layout.type_substitutes.list_assumptions()
     if request.hidden:
         yield describe_hidden(attempt)
     if request.follows_time:

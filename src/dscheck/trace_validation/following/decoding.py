@@ -14,7 +14,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from itertools import islice
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.network import NETWORK_KINDS
@@ -22,6 +22,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import format_value, order
 from dscheck.checker.traces.changes import format_entry_changes
 from dscheck.checker.traces.from_engine import describe_event, describe_message, encode_messages
+from dscheck.checker.traces.hidden_changes import format_completely, hides_change
 from dscheck.checker.traces.itf_values import (
     EncodedValues,
     encode_fields,
@@ -34,13 +35,15 @@ from dscheck.trace_validation.readings import Reading
 from dscheck.trace_validation.semantics.large_values import Entries
 from dscheck.trace_validation.semantics.matching import abridge, describe
 from dscheck.trace_validation.semantics.network import Envelope, count_copies
-from dscheck.trace_validation.semantics.state import Cell, Cells, Move, Write
+from dscheck.trace_validation.semantics.state import Cell, Cells, Move, Write, decode
 from dscheck.trace_validation.semantics.steps import get_actor
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
     from dscheck.trace_validation.following.search import Snapshot
     from dscheck.trace_validation.semantics.mismatch import Mismatch
+
+_MAX_SEARCHED_TEXT: Final = 2_000
 
 
 def build_trace(model: Model, snapshot: Snapshot, length: int | None) -> tuple[Trace, tuple[str, ...]]:
@@ -76,17 +79,17 @@ def build_trace(model: Model, snapshot: Snapshot, length: int | None) -> tuple[T
     return trace, tuple(lines)
 
 
+def _describe_change(move: Move, cell: Cell, value: Any, renderer: Renderer) -> Change:
+    before, after = renderer.format(cell, move.old[cell]), renderer.format(cell, value)
+    # The search for a hidden attribute reads the whole value, which a long log may have made large.
+    is_searched = before == after or len(after) <= _MAX_SEARCHED_TEXT
+    if is_searched and hides_change(old := decode(cell, move.old[cell]), new := decode(cell, value)):
+        return Change(str(cell), format_completely(old), format_completely(new))
+    return Change(str(cell), before, after, _summarize_entries(move, cell, value))
+
+
 def _build_step(move: Move, after: Cells, renderer: Renderer) -> Step:
-    changes = [
-        Change(
-            str(cell),
-            renderer.format(cell, move.old[cell]),
-            renderer.format(cell, after[cell]),
-            _summarize_entries(move, cell, after[cell]),
-        )
-        for cell in after
-        if cell in move.changed
-    ]
+    changes = [_describe_change(move, cell, after[cell], renderer) for cell in after if cell in move.changed]
     changed = tuple(change for change in changes if change.before != change.after)
     variables = renderer.encode((cell, after[cell]) for cell in after if cell in move.changed)
     if (step := move.step) is None:

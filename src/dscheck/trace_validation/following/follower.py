@@ -17,7 +17,7 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 from dataclasses import replace
-from itertools import islice
+from itertools import chain, islice
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final
 
@@ -154,15 +154,19 @@ def _account_for_identity(attempt: Attempt) -> Account:
     Keeping the sharing makes each step read whole variables. So a long log that fits gets an assumption.
     """
     layout = attempt.model.layout
-    if attempt.stop or layout.precision.keeps_sharing or not layout.sharing.is_used:
+    needed = layout.precision.join(Precision(keeps_sharing=layout.sharing.is_used))
+    for candidate in chain.from_iterable(layout.singletons.find_candidates().values()):
+        needed = needed.join(candidate.precision)
+    if attempt.stop or needed == layout.precision:
         return Account()
     from dscheck.checker.rules.audits.reachable import Reachable  # imported lazily: few models get here
 
     if not Reachable(attempt.model).may_compare_identity:
         return Account()
-    if attempt.search and attempt.search.goals and attempt.furthest > _MAX_EVENTS_WITH_SHARING:
+    is_slower = needed.keeps_sharing and not layout.precision.keeps_sharing
+    if is_slower and attempt.search and attempt.search.goals and attempt.furthest > _MAX_EVENTS_WITH_SHARING:
         return Account(assumptions=("no method applies `is` to a shared container",))
-    raise NeedsPrecision("the model may apply `is` to a shared container", Precision(keeps_sharing=True))
+    raise NeedsPrecision("the model may apply `is` to a shared container", needed)
 
 
 def _conclude(attempt: Attempt, extra_account: Account, budget: Budget) -> Validation:

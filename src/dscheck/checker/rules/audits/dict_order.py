@@ -22,7 +22,7 @@ from math import inf
 from random import Random
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, cast
 
-from dscheck.checker.notation.key_order import IDENTITY
+from dscheck.checker.notation.key_order import IDENTITY, Identities
 from dscheck.checker.rules.audits.variations import Comparison, Evaluation, evaluate_tree
 from dscheck.checker.rules.instances import CONTINUATION, STEPS
 from dscheck.checker.rules.slot import State, number_at, trim_state
@@ -184,9 +184,16 @@ class DictOrderAudit:
 
     @property
     def _varies_identity(self) -> bool:
-        system = self._system
-        may_compare = system.surroundings is None or system.surroundings.may_compare_identity
-        return may_compare and system.model.layout.sharing.is_used
+        return self._find_identities() is not None
+
+    def _find_identities(self) -> Identities | None:
+        """Return what else a thawed container may be in Python; None if nothing, or no method can notice."""
+        surroundings, layout = self._system.surroundings, self._system.model.layout
+        if surroundings is not None and not surroundings.may_compare_identity:
+            return None
+        candidates, keeps_sharing = layout.singletons.find_candidates(), layout.precision.keeps_sharing
+        is_shared = layout.sharing.is_used and not keeps_sharing
+        return Identities(keeps_sharing, candidates) if candidates or is_shared else None
 
     @property
     def _alternatives(self) -> tuple[int, int, bool]:
@@ -202,7 +209,7 @@ class DictOrderAudit:
     def _may_matter(self) -> bool:
         layout = self._system.model.layout
         if layout.precision.keeps_sharing:
-            return False
+            return self._varies_identity
         has_dicts = any(dict_.empty is not None and not dict_.has_positions for dict_ in layout.collections)
         has_listed_keys = has_dicts and (self._has_met_order or bool(self._direct_runs.kept))
         return bool(
@@ -270,7 +277,7 @@ class DictOrderAudit:
 
     def _create_comparison(self, tree: int, evaluate: Callable[[], Evaluation]) -> Comparison:
         name = self._system.instances[tree].name
-        return Comparison(self._system, name, evaluate, varies_identity=self._varies_identity)
+        return Comparison(self._system, name, evaluate, self._find_identities())
 
     def _check_step(self, tree: int, before: State, after: State) -> Evaluation:
         self._runs_left -= 1

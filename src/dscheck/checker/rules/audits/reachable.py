@@ -33,6 +33,7 @@ from dataclasses import is_dataclass
 from enum import Enum
 from functools import _lru_cache_wrapper, cached_property, partial
 from inspect import unwrap
+from operator import itemgetter
 from random import SystemRandom
 from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any
@@ -44,10 +45,14 @@ from dscheck.checker.notation.code_names import (
     find_setup_methods,
     used_names,
 )
-from dscheck.checker.notation.codec import is_constant
+from dscheck.checker.notation.codec import is_constant, unpack
+from dscheck.checker.notation.find_globals import find_named_objects, find_package
 from dscheck.checker.notation.introspection import inspect_type
+from dscheck.checker.notation.items import Items
+from dscheck.checker.notation.layout import Layout
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.object_graph import walk
 from dscheck.checker.notation.variables import Variable, variables_of
 from dscheck.checker.rules.audits import randomness, snapshots
 from dscheck.checker.rules.audits.snapshots import Mutable
@@ -92,6 +97,8 @@ class Reachable:
         classes = dict.fromkeys(base for owner in owners for base in type(owner).__mro__)
         self._modules = {cls.__module__ for cls in classes if cls not in (*Model.__mro__, *Node.__mro__)}
         """The modules that define the model and its nodes. They never count as libraries."""
+        self._packages = find_named_objects(type(model), model.layout.precision.modules).packages
+        """Nor do the packages whose objects are in the state."""
         self._state_names = {*_STATE_ACCESSORS, *(name for cls in classes for name in variables_of(cls))}
         self._calls = CallGraph()
         self._codes: list[CodeType] = []
@@ -105,6 +112,8 @@ class Reachable:
         """The visited objects by id. Holding them keeps the ids valid."""
         self._watched_globals: set[tuple[int, str]] = set()
         self._shared: deque[_Named] = deque(model.params.items())
+        self._shared += _list_stored_code(model.layout)
+        self.may_compare_identity |= FunctionType in model.layout.singletons.classes  # its `==` does
         owned: deque[_Named] = deque((str(owner), owner) for owner in owners)
         owned += [(cls.__name__, cls) for cls in classes]
         self._walk_owned(owned, model.params.values())
@@ -129,7 +138,7 @@ class Reachable:
         return names
 
     def _is_library(self, module: Any) -> bool:
-        if module in self._modules or not isinstance(module, str):
+        if not isinstance(module, str) or module in self._modules or find_package(module) in self._packages:
             return False
         package = module.partition(".")[0]
         if package == "dscheck":
@@ -328,6 +337,21 @@ class Reachable:
             )
         yield from ((f"{cls.__name__}.{name}", member) for name, member in members.items())
         self._shared += [(base.__name__, base) for base in cls.__bases__]
+
+
+def _list_stored_code(layout: Layout) -> Iterator[_Named]:
+    """Yield the classes of the records in the initial states, and the functions and modules in these."""
+    if not layout.singletons.classes:
+        return
+    yield from sorted(((cls.__name__, cls) for cls in layout.singletons.classes), key=itemgetter(0))
+    initial = {place: layout.default(place) for place in layout.places} | layout.starts[0].values
+    for name, part in walk((str(place), _thaw(value)) for place, value in initial.items()):
+        if type(part) in (FunctionType, BuiltinFunctionType, ModuleType):
+            yield name, part
+
+
+def _thaw(value: Any) -> Any:
+    return [*map(_thaw, value)] if type(value) in (Items, tuple) else unpack(value)
 
 
 def _may_inspect_caller(value: Any) -> bool:

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from dscheck.checker.notation.key_order import IDENTITY, Decision, Variation, varying
+from dscheck.checker.notation.key_order import IDENTITY, Decision, Identities, Variation, varying
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.slot import State, trim_state
@@ -86,10 +86,14 @@ class Comparison:
     """The runs of a method in one state, or of a step property on one transition."""
 
     def __init__(
-        self, system: CompiledModel, name: str, evaluate: Callable[[], Evaluation], *, varies_identity: bool
+        self,
+        system: CompiledModel,
+        name: str,
+        evaluate: Callable[[], Evaluation],
+        identities: Identities | None,
     ) -> None:
-        self._slots, self._name = system.encoding.slots, name
-        self._function, self._varies_identity = evaluate, varies_identity
+        self._slots, self._sharing, self._name = system.encoding.slots, system.model.layout.sharing, name
+        self._function, self._identities = evaluate, identities
         self._expected = Evaluation(None)
         self.labels: set[str] = set()
         """The variables and message classes for which it has alternatives."""
@@ -104,8 +108,8 @@ class Comparison:
             NeedsPrecision: One has another outcome.
         """
         yield True
-        self._expected, decisions = self._evaluate({}, varies_identity=False)
-        if self._varies_identity:  # that replaces the proxies by built-in containers, which are read whole
+        self._expected, decisions = self._evaluate(variation := Variation({})), variation.decisions
+        if self._identities is not None:  # built-in containers then replace the proxies, and are read whole
             decisions = self._compare({}, decisions)
         self.labels |= {decision.label for decision in decisions.values()}
         # Each entry has some picks, and the decisions that they lead to. It is extended by each decision that
@@ -126,7 +130,10 @@ class Comparison:
 
     def _compare(self, picks: Picks, known: Decisions) -> Decisions:
         """Raise NeedsPrecision if a variation has another outcome; otherwise return its decisions."""
-        varied, decisions = self._evaluate(picks, varies_identity=self._varies_identity)
+        variation = Variation(picks, identities=self._identities)
+        varied, decisions = self._evaluate(variation), variation.decisions
+        if variation.has_changed_constant or (variation.may_pick_constant and varied.outcome is ModelError):
+            return decisions  # had Python changed the constant here, the search would have noticed that
         if varied.outcome == self._expected.outcome:
             self._note_loose_slots(varied.branches)
             return decisions
@@ -135,8 +142,7 @@ class Comparison:
         )
         if IDENTITY in labels or not labels:
             raise NeedsPrecision(
-                f"{self._name} depends on whether two containers are one object",
-                Precision(keeps_sharing=True),
+                f"{self._name} depends on whether two containers are one object", variation.needed
             )
         raise NeedsPrecision(
             f"{self._name} depends on the order of the keys in {join_with_and(sorted(labels))}; use an "
@@ -158,13 +164,16 @@ class Comparison:
             slots.update(branch.written, *map(self._slots.observed_slots, branch.observations - ignored))
         return slots
 
-    def _evaluate(self, picks: Picks, *, varies_identity: bool) -> tuple[Evaluation, Decisions]:
-        with varying(Variation(picks, varies_identity=varies_identity)) as variation:
+    def _evaluate(self, variation: Variation) -> Evaluation:
+        self._sharing.is_paused = variation.may_pick_constant  # Python may not have it there
+        with varying(variation):
             try:
                 evaluation = self._function()
             except NeedsPrecision:
                 raise
             except ModelError:
                 evaluation = Evaluation(ModelError)
+            finally:
+                self._sharing.is_paused = False
         self.used_slots |= self._list_slots(evaluation.branches)
-        return evaluation, variation.decisions
+        return evaluation

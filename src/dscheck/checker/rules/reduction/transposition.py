@@ -22,6 +22,7 @@ from dscheck.checker.notation.introspection import FrozenContainer, Ranked, insp
 from dscheck.checker.notation.messages import Message, from_packed
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Collection, Place
+from dscheck.checker.notation.singletons import find_singleton
 from dscheck.checker.notation.values import key, order
 from dscheck.checker.rules.networks import Queue
 from dscheck.common.errors import ModelError
@@ -119,7 +120,12 @@ class Transposition:
         if isinstance(value, Message) and value._packed is not None:
             return self._contains_atom(value._packed)
         # An object that is compared by identity is opaque. `parts` gives the content of any other.
-        if cls in _PLAIN or issubclass(cls, Enum) or inspect_type(cls).has_identity:
+        if (
+            cls in _PLAIN
+            or issubclass(cls, Enum)
+            or inspect_type(cls).has_identity
+            or find_singleton(id(value))
+        ):
             return False
         return any(self._contains_atom(part) for _, part in inspect_type(cls).parts(value))
 

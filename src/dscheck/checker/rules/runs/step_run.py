@@ -29,11 +29,14 @@ from inspect import isroutine
 from types import CodeType, FunctionType, GeneratorType, MethodType, ModuleType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, NoReturn
 
+from dscheck.checker.notation.classes import is_object
+from dscheck.checker.notation.codec import copy_value
 from dscheck.checker.notation.conditions import describe_value
 from dscheck.checker.notation.introspection import ComparedByIdentity
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.run import running
+from dscheck.checker.notation.singletons import find_singleton
 from dscheck.checker.notation.values import NotAValue
 from dscheck.checker.rules.runs.read_only_runs import ReadOnlyRun
 from dscheck.common.errors import ControlFlow, ModelError
@@ -126,12 +129,16 @@ def detach(result: Any) -> Any:
     if isroutine(result) or isinstance(result, Iterator):
         _reject_lazy(result)
     views: list[Any] = []
+    copies: dict[int, Any] = {}
     seen, todo = set(), [result]
     while todo:
         part = todo.pop()
         if type(part) in _PLAIN or id(part) in seen or isinstance(part, _NOT_TRAVERSED):
             continue
         seen.add(id(part))
+        if find_singleton(id(part)) or (is_object(part) and not isroutine(part)):
+            copies[id(part)] = copy_value(part)  # it may have a lock or a closure
+            continue
         is_local = isinstance(part, FunctionType) and "<locals>" in part.__qualname__
         if is_local or isinstance(part, GeneratorType | MethodType | Model):
             _reject_lazy(part)
@@ -139,7 +146,6 @@ def detach(result: Any) -> Any:
             views.append(part)
         if not isinstance(part, FunctionType):
             todo += gc.get_referents(part)
-    copies: dict[int, Any] = {}
     # deepcopy cannot copy a dict view such as `d.keys()`. So copy its dict, make the same view of the copy,
     # and put that in deepcopy's memo. The reverse order handles a view inside another view's dict first.
     for view in reversed(views):
