@@ -42,6 +42,7 @@ class Box(Model):
     result: object = var(None)
     members: set = var({{1}})
     items: list = var([1, 2, 3, 4, 5])
+    others: list = var([9])
     queue: deque = var(deque([1, 2, 3, 4, 5]))
     entries: dict = var({{}})
     table: dict = var({{"a": {{1}}, "b": {{2}}}})
@@ -85,7 +86,7 @@ CASES = {
     "an error of the library": ("self.result = json.dumps(self.members)",),
     "an error after the library": ("heapq.heappush(self.items, 1); self.result = 1 // (self.steps - 2)",),
     "a proxy in a real variable": (
-        "heapq.heappush(self.items, 0); self.nested = self.items = self.table and list(self.queue)",
+        "heapq.heappush(self.items, 0); self.items, self.others = self.others, self.items",
     ),
     "silent for a list": (
         "self.items.append(0); self.result = reprlib.repr(self.items)",
@@ -124,11 +125,11 @@ CASES = {
 }
 
 
-def write_model(step: str, invariant: str = "True or self.steps", setup: str = "pass") -> str:
+def write_model(step: str, invariant: str = "True", setup: str = "pass") -> str:
     return SOURCE.format(step=step, invariant=f"self.steps >= 0 and ({invariant})", setup=setup)
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(8, ci=4)
 @pytest.mark.parametrize("name", CASES)
 def test_a_search_agrees_with_python(name):
     comparison = Comparison(write_model(*CASES[name]), depends_only_on_contents=False)
