@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import re
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from textwrap import dedent, indent
 
 import pytest
 
-from dscheck import Verdict, explore, prove
+from dscheck import Verdict, explore, follow, prove
 from dscheck.checker.catalogue import load_class, model_class
+from dscheck.checker.search import walks
 
 TEMPLATE = """
 import heapq
@@ -193,6 +195,7 @@ def test_a_dependence_is_undecided_under_strict(tmp_path):
         "for name in self.finite: self.log.append(name)",
         "for name in self.open: self.result = name; break",
         "require(next(iter(self.finite), 'a') == 'a')",
+        "self.result = list(islice(Group(set('ab')).members, 1))",
         "heapq.heappush(self.log, next(iter(self.finite), 'a'))",
     ],
 )
@@ -216,6 +219,8 @@ def test_a_step_that_shows_the_order_is_named(tmp_path, use):
         "self.result = next(iter(self.finite)) if len(self.finite) == 1 else None",
         "self.result = 0\nwhile self.finite: self.result += ord(self.finite.pop())",
         "self.result = len(list({first, len, object()}))",
+        "self.result = list(self.group.members) == list(self.group.members)",
+        "self.nested = {0: {name: 1 for name in self.finite}}",
         "for name in self.finite: self.counts[name] = 1",
         "for name in self.open: self.p.send(self.q, Hello(names=name))",
         "for name in self.finite:\n    if choose((True, False)): self.open.add(name)",
@@ -304,6 +309,21 @@ def test_every_kind_of_search_gives_the_warning(tmp_path, options):
 
 
 @pytest.mark.slow
+def test_walks_in_several_parts_keep_the_assumption(tmp_path, monkeypatch):
+    monkeypatch.setattr(walks, "MAX_CACHE_BYTES", 1)
+    result = explore(write_model(tmp_path, PICK), deadlock=False, walks=300, workers=1)
+    assert sum("one order of the set" in text for text in result.account.assumptions) == 1
+
+
+@pytest.mark.slow
+def test_concurrent_searches_of_one_class_all_give_the_warning(tmp_path):
+    cls = type(write_model(tmp_path, PICK))
+    with ThreadPoolExecutor(3) as threads:
+        found = list(threads.map(lambda _: search(tmp_path, cls()), range(6)))
+    assert found == [[("use", PICK)]] * 6
+
+
+@pytest.mark.slow
 def test_a_proof_gives_the_warning(tmp_path):
     pytest.importorskip("z3")
     proof = prove(write_model(tmp_path, PICK))
@@ -320,6 +340,40 @@ def test_a_model_with_shared_containers_gives_the_warning(tmp_path):
     """
     use = "self.result = next(iter(self.nested.get(1, ())), None)"
     assert search(tmp_path, write_model(tmp_path, use, members=members)) == [("use", use)]
+
+
+@pytest.mark.slow
+def test_a_set_has_the_same_order_before_and_after_a_step_that_leaves_it_alone(tmp_path):
+    members = """
+        @every_step
+        def keeps_members(self):
+            old, new = before(lambda: list(self.group.members)), list(self.group.members)
+            return len(old) != len(new) or old == new
+    """
+    assert search(tmp_path, write_model(tmp_path, members=members)) == []
+
+
+@pytest.mark.slow
+def test_a_dict_in_a_value_hands_the_order_of_a_set_on_to_a_later_step(tmp_path):
+    members = """
+        @action
+        def pick(self):
+            require(self.nested)
+            self.result = next(iter(self.nested[0]), None)
+    """
+    use = "self.nested[0] = {name: 1 for name in self.finite}"
+    assert search(tmp_path, write_model(tmp_path, use, members=members)) == [("use", use)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("elected", "count"), [("b", 1), ("c", 0)])
+def test_a_refuted_log_has_a_warning_if_it_fits_another_order(tmp_path, elected, count):
+    log = [{"action": "add", "name": name} for name in "ab"] + [{"action": "use", "result": elected}]
+    result = follow(write_model(tmp_path, PICK), log)
+    assert result.verdict is Verdict.VIOLATED
+    assert (
+        sum("another order of the set in subject.py, line" in one for one in result.account.warnings) == count
+    )
 
 
 @pytest.mark.slow

@@ -153,6 +153,18 @@ def list_bound_names(code: CodeType, kind: Literal["global", "nonlocal", "attrib
     return {one.argval for steps in _iter_having(code, opname) for one in steps if one.opname == opname}
 
 
+def may_build_set(code: CodeType) -> bool:
+    """Return whether a function may have a set display or comprehension.
+
+    >>> [may_build_set(compile(x, "", "eval")) for x in ("{a, b}", "[x for x in {1, 2}]", "{a: b}")]
+    [True, True, False]
+    """
+    return not is_bytecode_known() or any(
+        dis.opmap["BUILD_SET"] in nested.co_code[::2] or frozenset in map(type, nested.co_consts)
+        for nested in nested_codes(code)
+    )
+
+
 def may_use_is(code: CodeType) -> bool:
     """Return whether a function may apply `is`. A test for None in a condition has another opcode.
 

@@ -71,6 +71,16 @@ class KeyOrders:
                 self.is_complete = False
         return first
 
+    @contextmanager
+    def tentatively(self) -> Iterator[None]:
+        """Forget the orders that the block meets, since no run of the search has them."""
+        variants = {first: list(others) for first, others in self.variants.items()}
+        saved = variants, set(self.reordered_tables), self.count, self.is_complete
+        try:
+            yield
+        finally:
+            self.variants, self.reordered_tables, self.count, self.is_complete = saved
+
 
 class Decision(NamedTuple):
     """A point at which a run could have found something else."""

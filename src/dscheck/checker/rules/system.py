@@ -34,6 +34,7 @@ from dscheck.checker.rules.audits.set_order import (
     SetOrderAudit,
     StoredSearch,
     assume_order,
+    find_dependences,
 )
 from dscheck.checker.rules.audits.stand_ins import StandInAudit
 from dscheck.checker.rules.audits.surroundings import Surroundings
@@ -93,7 +94,7 @@ class System(CompiledModel):
         self.identity_audit = IdentityAudit(self, self.direct)
         self.set_order_dependences: list[Dependence] = []
         """What `audit_set_order` has found."""
-        self._only, self._seed = only, seed
+        self._properties, self._only, self._seed = properties, only, seed
         self._permutations: PermutationTables | None = None
         self._add(fixed_steps(model))
         # The steps that deliver a message are added when it is first sent. `setup` may have sent some.
@@ -170,16 +171,19 @@ class System(CompiledModel):
         Call it after the other audits, since its runs may meet values that no state has. `stored` is None
         if the search has not kept its states.
         """
-        audit = SetOrderAudit(self, budget, is_exhaustive=mode == "all")
-        self.set_order_dependences = audit.dependences
+        found = self.set_order_dependences
         if report.finding is not None:
+            audit = SetOrderAudit(self, budget, is_exhaustive=False)
             audit.check_counterexample(report.trace, report.finding)
+            found += audit.dependences
             return
-        audit.check_search(report.states, stored)
+        found += find_dependences(self, report.states, stored, budget, is_exhaustive=mode == "all")
         if self.spec is not None:
-            abstract = SetOrderAudit(self.spec, budget, is_exhaustive=mode == "all")
-            abstract.check_search(report.states, None)
-            self.set_order_dependences += abstract.dependences
+            found += find_dependences(self.spec, report.states, None, budget, is_exhaustive=mode == "all")
+
+    def create_copy(self) -> System:
+        """Return a system for the same model and properties, without footprints."""
+        return System(self.model, properties=self._properties, surroundings=self.surroundings, direct="off")
 
     def list_assumptions(self) -> list[str]:
         """Return where the search may differ from Python, as far as it has not ruled that out."""

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 from dscheck._engine import Report, Search
 from dscheck.checker.rules.audits.dict_order import Scope, StoredStates
 from dscheck.checker.rules.audits.identity_search import IDENTITY_ADVICE, IdentitySearch
-from dscheck.checker.rules.audits.set_order import StoredSearch
+from dscheck.checker.rules.audits.set_order import Dependence, StoredSearch
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.lint.mistakes import are_mistakes_skipped
 from dscheck.checker.search.request import Request
@@ -53,6 +53,7 @@ class Auditor:
         """The number of footprints that were run again."""
         self.is_complete = False
         self.identity_warnings: list[str] = []
+        self.set_order_dependences: list[Dependence] = []
         self.needs_tracked_runs = False
         """Whether the search must be repeated with `direct="off"`."""
 
@@ -79,6 +80,7 @@ class Auditor:
             )
             self._audit_identity(system, report)
             if not (self.needs_tracked_runs or are_mistakes_skipped()):
+                self.set_order_dependences = system.set_order_dependences  # the audit fills it
                 system.audit_set_order(report, stored, self._budget, audit)
         except KeyboardInterrupt:  # the result of the search remains valid
             return

@@ -33,6 +33,7 @@ from dscheck.common.account import Doubt
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 
 if TYPE_CHECKING:
+    from dscheck.checker.rules.audits.set_order import Dependence
     from dscheck.checker.rules.reduction.quotient import Quotient
     from dscheck.checker.search.symbolic.report import SymbolicReport
     from dscheck.checker.search.temporal.liveness import LivenessResult
@@ -91,6 +92,10 @@ class Exploration:
     def needs_tracked_runs(self) -> bool:
         """Whether the caller must search again with `direct="off"`, so that the audit can check all runs."""
         return self._auditor.needs_tracked_runs
+
+    @property
+    def set_order_dependences(self) -> list[Dependence]:
+        return self._auditor.set_order_dependences
 
     def run(self, progress: Progress | None) -> Result:
         on_progress = partial(self._report_progress, progress) if progress else None

@@ -16,6 +16,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import LimitReached
 
 if TYPE_CHECKING:
+    from dscheck.checker.rules.audits.set_order import Dependence
     from dscheck.checker.search.result import Result
 
 _SUMMED: Final = ("walks", "transitions", "python_calls")
@@ -34,6 +35,7 @@ class Part:
     """Whether the caller must repeat all walks with `direct="off"`, to audit a method that depends on `is`.
     """
     error: DscheckError | None = None
+    set_order_dependences: Sequence[Dependence] = ()
 
     @property
     def is_final(self) -> bool:

@@ -4,6 +4,7 @@
     follower.py         finds the parameters and the order of one run's logs, and decides the verdict
     attempt.py          makes one or more passes over them
     search.py           the search of one pass
+    set_order.py        follows a refuted log again, with other orders of the model's sets
     conclusion.py       turns the last pass into a result
     accounting.py       lists what was checked, assumed and left out
     ignored_fields.py   finds the ignored fields that may matter

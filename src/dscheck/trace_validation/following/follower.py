@@ -195,6 +195,10 @@ def _conclude(attempt: Attempt, extra_account: Account, budget: Budget) -> Valid
     if may_need_other_order(attempt):
         ordered = replace(attempt.request, compares_order=True)
         return _conclude(search_fully(attempt.model, ordered, budget), extra_account, budget)
+    from dscheck.trace_validation.following.set_order import warn_of_set_order  # only a refutation needs it
+
+    if warnings := warn_of_set_order(attempt, budget):
+        conclusion = Conclusion(attempt, extra_account + Account(warnings=warnings))
     return conclusion.describe_mismatch(search.dead_end)
 
 

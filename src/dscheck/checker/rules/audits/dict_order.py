@@ -23,6 +23,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, cast
 
 from dscheck.checker.notation.key_order import IDENTITY, Identities
+from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.rules.audits.variations import Comparison, Evaluation, evaluate_tree
 from dscheck.checker.rules.instances import CONTINUATION, STEPS
 from dscheck.checker.rules.slot import State, number_at, trim_state
@@ -174,6 +175,19 @@ class DictOrderAudit:
             self._runs_left = _RUNS_IF_SMALL
             for subject in self._list_along(path):  # in order, since a step may reveal an order for the next
                 self._audit([subject], None)
+
+    def finds_dependence(self, path: Sequence[EngineStep], budget: Budget) -> bool:
+        """Audit a counterexample, or else a few runs, again, without a change of what the verdict assumes."""
+        trial = DictOrderAudit(self._system)
+        trial._samples, trial._has_met_order = self._samples, self._has_met_order
+        try:
+            if path:
+                trial.check_path(path)
+            else:
+                trial.run((), SMALL_SEARCH, budget, mode="none")
+        except NeedsPrecision:
+            return True
+        return False
 
     def check(self, runs: Iterable[tuple[int, State]]) -> None:
         if self._may_matter():

@@ -202,8 +202,10 @@ class _Rewriter:
         new.body = self._rewrite(function.body)
         if isinstance(new, ast.Lambda):
             return ast.copy_location(ast.Expr(new), new)
+        # A decorator decides the first line, by which other threads may look for the function's source.
+        decorators = [_locate(ast.Constant(None), first) for first in new.decorator_list[:1]]
         # With its own name, a recursive call would refer to the enclosing scope instead of the global one.
-        vars(new).update(name="<function>", decorator_list=[], returns=None, type_params=[])
+        vars(new).update(name="<function>", decorator_list=decorators, returns=None, type_params=[])
         return new
 
     def _rewrite(self, node: Any) -> Any:
@@ -232,7 +234,7 @@ class _Rewriter:
         return new
 
     def _rewrite_children(self, node: Any) -> Any:
-        new = type(node).__new__(type(node))
+        new = node.__new__(node.__class__)  # `copy` is slow
         for name, child in vars(node).items():
             setattr(new, name, child if name in ("annotation", "returns") else self._rewrite(child))
         return new

@@ -17,7 +17,7 @@ import ast
 import heapq
 import itertools
 from collections import Counter, OrderedDict, deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import partial, reduce
@@ -64,19 +64,27 @@ class SetOrders:
     """Selects the order of each set in the runs of one method in one state."""
 
     def __init__(
-        self, picks: Mapping[int, int], only: Site | None = None, *, is_read_only: bool = False
+        self,
+        picks: Mapping[int, int],
+        only: Site | None = None,
+        *,
+        default: int | None = None,
+        is_read_only: bool = False,
+        merges_equal: bool = False,
     ) -> None:
-        """`picks` has an order for some sets, by their numbers; the others have the canonical order 0.
+        """`picks` has an order for some sets, by their numbers; the others have `default`, or else 0.
 
-        With `only`, all other sites get the canonical order.
+        That is the canonical order. With `only`, all other sites get it. With `merges_equal`, equal sets
+        count as one, as a set before a step and the same set after it must.
         """
-        self._picks, self._only, self.is_read_only = picks, only, is_read_only
+        self._picks, self._default, self._only = picks, default, only
+        self.is_read_only, self._merges_equal = is_read_only, merges_equal
         self.has_met_set = False
         self.counts: dict[int, int] = {}
         """The number of orders of each set that has several."""
         self.sites: dict[Site, None] = {}
         """Those that have iterated over a set in one of the picked orders."""
-        self._numbers: dict[int, tuple[int, object]] = {}
+        self._numbers: dict[Hashable, tuple[int, object]] = {}
         """The number of each set of this run, by its id. Holding the set keeps the id valid."""
 
     def begin_run(self) -> None:
@@ -92,12 +100,13 @@ class SetOrders:
         if (size := len(listed)) < 2 or relies_on_canonical_order(site.file):
             return listed
         identity = _identify(members)
-        number, _ = self._numbers.setdefault(id(identity), (len(self._numbers), identity))
+        key = frozenset(listed) if self._merges_equal else id(identity)
+        number, _ = self._numbers.setdefault(key, (len(self._numbers), identity))
         self.counts[number] = max(self.counts.get(number, 0), 2 * size if size > 2 else 2)
-        if number not in self._picks or self._only not in (None, site):
+        if (pick := self._picks.get(number, self._default)) is None or self._only not in (None, site):
             return listed
         self.sites[site] = None
-        shift, is_reversed = divmod(self._picks[number] % (2 * size), 2)
+        shift, is_reversed = divmod(pick % (2 * size), 2)
         rotated = listed[shift:] + listed[:shift]
         return rotated[::-1] if is_reversed else rotated
 

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import cached_property
 from itertools import chain, pairwise
 from math import inf
@@ -24,24 +24,26 @@ from random import Random
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from dscheck._engine import Search
+from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.notation.source import format_line
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.dict_order import SMALL_SEARCH
 from dscheck.checker.rules.audits.instrumenting import instrumenting
 from dscheck.checker.rules.audits.set_iteration import SetOrders, Site, ordering_sets
-from dscheck.checker.rules.audits.set_uses import SetUses, list_entry_points
+from dscheck.checker.rules.audits.set_uses import MESSAGES, SetUses, list_entry_points
 from dscheck.checker.rules.audits.variations import Branch, Evaluation, summarize_runs
-from dscheck.checker.rules.instances import CONTINUATION, STEPS, SYMMETRY_CHECK
+from dscheck.checker.rules.instances import CONTINUATION, STEPS, SYMMETRY_CHECK, Instance
 from dscheck.checker.rules.slot import State, pad_state
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import join_with_and
 from dscheck.common.limits import Budget, raise_if_out_of_memory
 
 if TYPE_CHECKING:
-    from dscheck._engine import Finding as EngineFinding
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.rules.system import System
+
+EngineFinding = tuple[str, int, list[int]]
 
 
 class _Effort(NamedTuple):
@@ -87,6 +89,25 @@ class _Subject(NamedTuple):
     after: State | None = None
 
 
+def find_dependences(
+    system: System, state_count: int, stored: StoredSearch | None, budget: Budget, *, is_exhaustive: bool
+) -> Iterator[Dependence]:
+    """Audit a search. `stored` is None if it has not kept its states."""
+    audit = SetOrderAudit(system, budget, is_exhaustive=is_exhaustive)
+    audit.check_search(state_count, stored)
+    yield from audit.dependences
+    if stored is not None or not audit.may_need_states or budget.is_expired:
+        return
+    # The first states are searched again, with another system: its footprints must not reach the result.
+    with suppress(ModelError):  # it is about states that the verdict does not cover
+        fresh = system.create_copy()
+        spec = None if fresh.spec is None else (fresh.spec.rules, fresh.spec, fresh.spec.initial)
+        search = Search(fresh.rules, fresh, fresh.initial, spec=spec)
+        report = search.breadth_first(states=SMALL_SEARCH, seconds=budget.seconds_left)
+        stored = StoredSearch(search, sum(report.stored))
+        yield from find_dependences(fresh, report.states, stored, budget, is_exhaustive=is_exhaustive)
+
+
 def warn_of_order(dependences: Iterable[Dependence]) -> tuple[str, ...]:
     methods: defaultdict[Site, list[str]] = defaultdict(list)
     for site, method in sorted(set(dependences)):
@@ -108,8 +129,14 @@ class SetOrderAudit:
     def __init__(self, system: System, budget: Budget, *, is_exhaustive: bool) -> None:
         self._system, self._budget, self._is_exhaustive = system, budget, is_exhaustive
         self.dependences: list[Dependence] = []
+        self.may_need_states = False
+        """Whether a method may have a dependence that only other states show."""
         self._run_count = 0
-        self._methods = _select_methods(system)
+        self._states = _States(None, _FOR_LARGE_SEARCH, is_reduced=False)
+        self._dict_fillers: set[Dependence] = set()
+        """The lines at which another order of a set has given a stored dict a new order of its keys."""
+        with self._exclusively():  # another thread's audit may have instrumented the same functions
+            self._methods = _select_methods(system)
         """The trees of each method that may show the order of a set."""
 
     def check_counterexample(self, path: Sequence[EngineStep], finding: EngineFinding) -> None:
@@ -128,38 +155,35 @@ class SetOrderAudit:
         if subjects := [one for one in subjects if system.instances[one.tree].name in self._methods]:
             with self._instrumenting():
                 for subject in subjects:
-                    self._compare(
-                        subject, _Memo(system.rules.slot_count()), self._run_count + _FOR_LARGE_SEARCH.runs
-                    )
+                    self._check_method([subject], _FOR_LARGE_SEARCH, path)
 
     def check_search(self, state_count: int, stored: StoredSearch | None) -> None:
+        """Without `stored`, only the states of the search's own runs are used."""
         effort = _FOR_SMALL_SEARCH if state_count <= SMALL_SEARCH else _FOR_LARGE_SEARCH
         effort = _FOR_ALL if self._is_exhaustive else effort
         if not self._methods:
             return
         samples = self._group_samples()
-        with self._instrumenting():
-            # The search's runs of a step property have only one of its two states, so they are no use here.
-            suspects = [
-                name
-                for name in self._methods
-                if self._is_step_property(name) or self._probe(samples[name], effort)
-            ]
-        if not suspects:
-            return
         is_reduced = self._system.has_symmetry or bool(self._system.trees(VIEW))
-        states = _States(stored or self._search_again(), effort, is_reduced=is_reduced)
+        self._states = _States(stored, effort, is_reduced=is_reduced)
         with self._instrumenting():
-            for name in suspects:
-                if not self._is_step_property(name) or self._probe(self._list_subjects(name, states), effort):
-                    self._check_method(chain(self._list_subjects(name, states), samples[name]), effort)
+            for name in self._methods:
+                # The search's runs of a step property have only one of its two states.
+                is_step_property = self._is_step_property(name)
+                if self._probe(self._list_subjects(name) if is_step_property else samples[name], effort):
+                    self.may_need_states = True
+                    self._check_method(chain(self._list_subjects(name), samples[name]), effort)
+                self.may_need_states |= is_step_property
+
+    def _exclusively(self) -> AbstractContextManager[None]:
+        surroundings = self._system.surroundings
+        return surroundings.preserve() if surroundings else nullcontext()
 
     @contextmanager
     def _instrumenting(self) -> Iterator[None]:
         """Instrument the model for a block, in which no other thread runs a model."""
         system = self._system
-        exclusively = system.surroundings.preserve() if system.surroundings else nullcontext()
-        with exclusively, instrumenting() as instrumentation:
+        with self._exclusively(), instrumenting() as instrumentation:
             instances = (system.instances[tree] for trees in self._methods.values() for tree in trees)
             for root in (system.model, *system.model.layout.nodes, *list_entry_points(instances)):
                 instrumentation.add(root)
@@ -185,20 +209,11 @@ class SetOrderAudit:
     def _is_step_property(self, name: str) -> bool:
         return self._system.instances[self._methods[name][0]].kind == "every_step"
 
-    def _search_again(self) -> StoredSearch:
-        """Return the first states, for a search that has kept none."""
-        system, calls = self._system, self._system.python_calls
-        spec = system.spec and (system.spec.rules, system.spec, system.spec.initial)
-        search = Search(system.rules, system, system.initial, spec=spec)
-        report = search.breadth_first(states=SMALL_SEARCH, seconds=self._budget.seconds_left)
-        system.python_calls = calls
-        return StoredSearch(search, sum(report.stored))
-
-    def _list_subjects(self, name: str, states: _States) -> Iterator[_Subject]:
+    def _list_subjects(self, name: str) -> Iterator[_Subject]:
         trees = self._methods[name]
         if self._is_step_property(name):
-            return (_Subject(tree, *pair) for pair in states.transitions for tree in trees)
-        return (_Subject(tree, state) for state in states.selected for tree in trees)
+            return (_Subject(tree, *pair) for pair in self._states.transitions for tree in trees)
+        return (_Subject(tree, state) for state in self._states.selected for tree in trees)
 
     # -- the two phases
 
@@ -214,14 +229,27 @@ class SetOrderAudit:
             memo.add(subject, self._list_slots([evaluation]))
         return False
 
-    def _check_method(self, subjects: Iterable[_Subject], effort: _Effort) -> None:
+    def _check_method(
+        self, subjects: Iterable[_Subject], effort: _Effort, path: Sequence[EngineStep] = ()
+    ) -> None:
+        """Note the first dependence in these runs, which belong to `path` if that is a counterexample."""
         memo, limit = _Memo(self._system.rules.slot_count()), self._run_count + effort.runs
-        for subject in memo.filter(subjects):
-            if self._is_over(limit) or self._compare(subject, memo, limit):
-                return
+        self._dict_fillers.clear()
+        with self._system.encoding.key_orders.tentatively():
+            for subject in memo.filter(subjects):
+                if self._is_over(limit):
+                    break
+                if found := self._compare(subject, memo, limit):
+                    self.dependences += found
+                    return
+            # A dict that is filled from a set hands its order on to later steps, although states ignore it.
+            if self._dict_fillers and self._system.dict_order_audit.finds_dependence(path, self._budget):
+                self.dependences += self._dict_fillers
 
-    def _compare(self, subject: _Subject, memo: _Memo, limit: float) -> bool:
-        """Try the other orders of each set, and of all sets at once. Return whether an outcome differs."""
+    def _compare(self, subject: _Subject, memo: _Memo, limit: float) -> list[Dependence]:
+        """Try the other orders of each set, and of all sets at once, until an outcome differs."""
+        name, key_orders = self._system.instances[subject.tree].name, self._system.encoding.key_orders
+        known = key_orders.count, len(key_orders.reordered_tables)
         expected, orders = self._evaluate(subject, {})
         counts, evaluations = orders.counts, [expected]
         variations = [{number: pick} for number, count in counts.items() for pick in range(1, count)]
@@ -232,16 +260,16 @@ class SetOrderAudit:
             if self._is_over(limit):
                 break
             varied, orders = self._evaluate(subject, picks)
-            if _differs(varied, expected) and orders.sites:
+            sites = list(orders.sites)
+            if sites and _differs(varied, expected):
                 # Several lines may iterate over the set. Name those that make a difference on their own.
-                sites = list(orders.sites)
                 alone = [one for one in sites if _differs(self._evaluate(subject, picks, one)[0], expected)]
-                name = self._system.instances[subject.tree].name
-                self.dependences += [Dependence(site, name) for site in alone or sites]
-                return True
+                return [Dependence(site, name) for site in alone or sites]
+            if known != (known := (key_orders.count, len(key_orders.reordered_tables))):
+                self._dict_fillers.update(Dependence(site, name) for site in sites)
             evaluations.append(varied)
         memo.add(subject, self._list_slots(evaluations))
-        return False
+        return []
 
     def _is_over(self, limit: float) -> bool:
         return self._run_count >= limit or self._budget.is_expired
@@ -250,7 +278,8 @@ class SetOrderAudit:
         self, subject: _Subject, picks: dict[int, int], only: Site | None = None
     ) -> tuple[Evaluation, SetOrders]:
         system, (tree, state, after) = self._system, subject
-        orders = SetOrders(picks, only, is_read_only=system.instances[tree].kind not in STEPS)
+        is_step = system.instances[tree].kind in STEPS
+        orders = SetOrders(picks, only, is_read_only=not is_step, merges_equal=after is not None)
         self._run_count += 1
         try:
             with ordering_sets(orders):
@@ -297,10 +326,20 @@ def _select_methods(system: System) -> dict[str, list[int]]:
     for tree, instance in enumerate(system.instances):
         if instance.kind not in (CONTINUATION, SYMMETRY_CHECK):
             trees[instance.name].append(tree)
-    uses = SetUses(system)
-    return {
-        name: own for name, own in trees.items() if uses.may_show_order([system.instances[t] for t in own])
-    }
+    of_network = set(system.encoding.network.places())
+    stored = (
+        (MESSAGES if slot.place in of_network else slot.place.name, (slot.place.key, slot.values))
+        for slot in system.encoding.slots.all()
+    )
+    uses = SetUses(system.model, stored)
+
+    def may_show_order(instances: list[Instance]) -> bool:
+        kind, arguments = instances[0].kind, [argument for one in instances for argument in one.args]
+        # A handler's instance has its message, unless it has a FIFO channel or takes a batch.
+        names = [MESSAGES] if kind == "receive" and not isinstance(arguments[-1], Message) else []
+        return uses.may_show_order([*list_entry_points(instances), *arguments], names, is_step=kind in STEPS)
+
+    return {name: own for name, own in trees.items() if may_show_order([system.instances[t] for t in own])}
 
 
 _UNKNOWN: Final = Evaluation(NeedsPrecision)
@@ -314,21 +353,25 @@ def _differs(first: Evaluation, second: Evaluation) -> bool:
 class _States:
     """A seeded sample of the stored states, in random order."""
 
-    def __init__(self, stored: StoredSearch, effort: _Effort, *, is_reduced: bool) -> None:
+    def __init__(self, stored: StoredSearch | None, effort: _Effort, *, is_reduced: bool) -> None:
         """With `is_reduced`, a stored state stands for others, so it may not be the real result of a step."""
-        self._search, self._effort, self._is_reduced = stored.search, effort, is_reduced
-        self._indexes = Random(0).sample(range(stored.size), int(min(stored.size, effort.states)))
+        self._stored, self._effort, self._is_reduced = stored, effort, is_reduced
+
+    def _sample(self) -> Iterator[tuple[Search, int]]:
+        if self._stored is not None:
+            search, size = self._stored
+            for index in Random(0).sample(range(size), int(min(size, self._effort.states))):
+                yield search, index
 
     @cached_property
     def selected(self) -> list[State]:
-        return list(map(self._search.state, self._indexes))
+        return [search.state(index) for search, index in self._sample()]
 
     @cached_property
     def transitions(self) -> list[tuple[State, State]]:
         """The steps from these states or, where the engine does not know them, the step to each."""
-        search = self._search
         transitions: list[tuple[State, State]] = []
-        for index in self._indexes:
+        for search, index in self._sample():
             if len(transitions) >= self._effort.runs:
                 break
             if steps := () if self._is_reduced else search.successors(index):

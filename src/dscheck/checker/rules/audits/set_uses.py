@@ -12,15 +12,16 @@ from __future__ import annotations
 import ast
 import gc
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from types import CodeType, FunctionType, ModuleType
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from dscheck._engine import Packed
+from dscheck.checker.notation.bytecode import list_bound_names, may_build_set
 from dscheck.checker.notation.code_names import used_names
 from dscheck.checker.notation.layout import Layout
-from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param
@@ -29,84 +30,112 @@ from dscheck.checker.notation.values import SCALARS
 from dscheck.checker.notation.variables import Variable
 from dscheck.checker.rules.audits.instrumenting import is_model_code, list_site_kinds
 from dscheck.checker.rules.audits.set_iteration import is_consumer
-from dscheck.checker.rules.instances import STEPS, Instance
+from dscheck.checker.rules.instances import Instance
 from dscheck.common.annotations import list_attributes
 from dscheck.common.syntax import Function, find_definition
-
-if TYPE_CHECKING:
-    from dscheck.checker.rules.compiled_model import CompiledModel
 
 _MAX_OBJECTS: Final = 2_000
 """A longer walk would cost more than the runs that it can save."""
 _VIEWS: Final = frozenset(("keys", "items", "in_flight"))
 """An operator on the result of one of these gives a set."""
 _DYNAMIC: Final = frozenset(("getattr", "attrgetter", "methodcaller", "vars", "globals", "__dict__", "eval"))
-_MESSAGES: Final = "in_flight"
+_SET_OPERATOR: Final = ast.Sub | ast.BitAnd | ast.BitOr | ast.BitXor
+MESSAGES: Final = "in_flight"
+"""The name under which messages are stored."""
+
+
+@dataclass
+class _Reach:
+    """What some objects lead to, without entering the model's functions."""
+
+    functions: list[FunctionType] = field(default_factory=list)
+    has_set: bool = False
+    has_consumer: bool = False
+    """Whether it has a function such as `islice`, which code may call by another name."""
 
 
 class SetUses:
-    def __init__(self, system: CompiledModel) -> None:
-        model = system.model
-        self._attributes: defaultdict[str, list[Any]] = defaultdict(list)
-        """What each name may stand for, as an attribute of the model or a node."""
+    def __init__(self, model: Model, stored: Iterable[tuple[str, object]]) -> None:
+        """`stored` has the values that variables have had, and the messages, each with its name."""
         owners = (model, *model.layout.nodes)
-        named = [*model.params.items(), *(item for owner in owners for item in vars(owner).items())]
+        named = [*stored, *model.params.items(), *(item for owner in owners for item in vars(owner).items())]
         for cls in dict.fromkeys(base for owner in owners for base in type(owner).__mro__):
             named += _list_members(cls)
+        for collection in model.layout.collections:
+            named.append((collection.name, set() if collection.empty is None else collection.empty))
+        self._attributes: defaultdict[str, list[Any]] = defaultdict(list)
+        """What each name may stand for, as an attribute of the model or a node."""
         for name, value in named:
             self._attributes[name].append(value)
-        self._special = [value for name, value in named if name.startswith("__")]
-        of_network = set(system.encoding.network.places())
-        for slot in system.encoding.slots.all():
-            name = _MESSAGES if slot.place in of_network else slot.place.name
-            self._attributes[name] += (slot.place.key, slot.values)
-        for collection in model.layout.collections:
-            self._attributes[collection.name].append(set() if collection.empty is None else collection.empty)
+        self._special = [name for name in self._attributes if name.startswith("__")]
+        self._reaches: dict[str | FunctionType, _Reach] = {}
 
-    def may_show_order(self, instances: Sequence[Instance]) -> bool:
-        """Return whether the instances of a method may iterate over a set in a way that shows its order."""
-        kind = instances[0].kind
-        pending = [*list_entry_points(instances), *self._special]
-        pending += [argument for instance in instances for argument in instance.args]
-        if kind == "receive" and not isinstance(instances[0].args[-1], Message):  # a channel or a batch
-            pending += self._attributes[_MESSAGES]
-        seen: dict[int, object] = {}
-        codes: list[CodeType] = []
-        has_set = has_loop = False
+    def may_show_order(self, roots: Iterable[Any], names: Iterable[str], *, is_step: bool) -> bool:
+        """Return whether code may iterate over a set in a way that shows its order.
+
+        `roots` are its functions and arguments, and `names` the attributes that it gets without naming them.
+        """
+        first = _walk(roots)
+        has_set, has_consumer = first.has_set, first.has_consumer
+        pending: list[str | FunctionType] = [*first.functions, *names, *self._special]
+        seen: set[str | FunctionType] = set()
         while pending:
-            if type(value := pending.pop()) in SCALARS or id(value) in seen:
+            if (subject := pending.pop()) in seen:
                 continue
-            seen[id(value)] = value
-            if len(seen) > _MAX_OBJECTS:
-                return True
-            has_set |= issubclass(type(value), (set, frozenset)) or value is set or value is frozenset
-            has_loop |= is_consumer(value)
-            if type(value) is FunctionType and is_model_code(value.__globals__.get("__name__")):
-                if not _DYNAMIC.isdisjoint(names := used_names(value.__code__)):
-                    return True
-                codes.append(value.__code__)
-                pending += self._list_named(value, names)
-            else:
-                pending += _list_parts(value)
-        if any(map(_imports, codes)):
-            return True
-        kinds = {"iterate", "iterate_items", "consume", *(("iterate_in_step",) if kind in STEPS else ())}
-        return (has_set or any(map(_builds_set, codes))) and (
-            has_loop or any(not kinds.isdisjoint(_list_site_kinds(code)) for code in codes)
-        )
+            seen.add(subject)
+            if subject not in self._reaches:
+                self._reaches[subject] = self._follow(subject)
+            reach = self._reaches[subject]
+            has_set, has_consumer = has_set or reach.has_set, has_consumer or reach.has_consumer
+            pending += reach.functions
+            if isinstance(subject, FunctionType):
+                pending += used_names(subject.__code__) & self._attributes.keys()
+        kinds = {"iterate", "iterate_items", "consume", *(("iterate_in_step",) if is_step else ())}
+        codes = (subject.__code__ for subject in seen if isinstance(subject, FunctionType))
+        return has_set and (has_consumer or any(kinds & _list_site_kinds(code) for code in codes))
 
-    def _list_named(self, function: FunctionType, names: set[str]) -> Iterator[Any]:
-        yield from (function.__closure__, function.__defaults__, function.__kwdefaults__, vars(function))
-        namespaces, modules = [function.__globals__], set()
-        for namespace in namespaces:
-            for value in (namespace[name] for name in names if name in namespace):
-                if not issubclass(type(value), ModuleType):
-                    yield value
-                elif value not in modules:
-                    modules.add(value)
-                    namespaces.append(vars(value))
-        for name in names:
-            yield from self._attributes.get(name, ())
+    def _follow(self, subject: str | FunctionType) -> _Reach:
+        if isinstance(subject, str):
+            return _walk(self._attributes[subject])
+        code, names = subject.__code__, used_names(subject.__code__)
+        if not _DYNAMIC.isdisjoint(names) or list_bound_names(code, "module"):
+            return _UNKNOWN
+        own = (subject.__closure__, subject.__defaults__, subject.__kwdefaults__, vars(subject))
+        reach = _walk([*own, *_list_globals(subject, names)])
+        return replace(reach, has_set=reach.has_set or _builds_set(code, names))
+
+
+_UNKNOWN: Final = _Reach(has_set=True, has_consumer=True)
+
+
+def _walk(roots: Iterable[Any]) -> _Reach:
+    reach, pending = _Reach(), list(roots)
+    seen: dict[int, object] = {}
+    while pending:
+        if type(value := pending.pop()) in SCALARS or id(value) in seen:
+            continue
+        seen[id(value)] = value
+        if len(seen) > _MAX_OBJECTS:
+            return _UNKNOWN
+        reach.has_set |= issubclass(type(value), (set, frozenset)) or value is set or value is frozenset
+        reach.has_consumer |= is_consumer(value)
+        if type(value) is FunctionType and is_model_code(value.__globals__.get("__name__")):
+            reach.functions.append(value)
+        else:
+            pending += _list_parts(value)
+    return reach
+
+
+def _list_globals(function: FunctionType, names: set[str]) -> Iterator[Any]:
+    """Yield the globals with these names, also those of the modules among them."""
+    namespaces, modules = [function.__globals__], set()
+    for namespace in namespaces:
+        for value in (namespace[name] for name in names if name in namespace):
+            if not issubclass(type(value), ModuleType):
+                yield value
+            elif value not in modules:
+                modules.add(value)
+                namespaces.append(vars(value))
 
 
 def list_entry_points(instances: Iterable[Instance]) -> list[Any]:
@@ -148,21 +177,11 @@ def _find_syntax(code: CodeType) -> Function | None:
     return found[0] if found else None
 
 
-@lru_cache(maxsize=1024)
-def _list_node_classes(code: CodeType) -> frozenset[type]:
-    definition = _find_syntax(code)
-    return frozenset(map(type, ast.walk(definition)) if definition else ())
-
-
-def _imports(code: CodeType) -> bool:
-    return not _list_node_classes(code).isdisjoint((ast.Import, ast.ImportFrom))
-
-
-def _builds_set(code: CodeType) -> bool:
-    classes, names = _list_node_classes(code), used_names(code)
-    has_operator = not classes.isdisjoint((ast.Sub, ast.BitAnd, ast.BitOr, ast.BitXor))
-    is_named = not names.isdisjoint(("set", "frozenset")) or (has_operator and not names.isdisjoint(_VIEWS))
-    return is_named or not classes.isdisjoint((ast.Set, ast.SetComp))
+def _builds_set(code: CodeType, names: set[str]) -> bool:
+    if may_build_set(code) or not names.isdisjoint(("set", "frozenset")):
+        return True
+    definition = None if names.isdisjoint(_VIEWS) else _find_syntax(code)
+    return definition is not None and any(isinstance(node, _SET_OPERATOR) for node in ast.walk(definition))
 
 
 @lru_cache(maxsize=1024)

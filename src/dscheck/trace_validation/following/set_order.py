@@ -1,0 +1,74 @@
+"""Tests whether a log is refuted only because the model iterates over a set in one order.
+
+The implementation may have elected `next(iter(alive))` with another hash seed. So the log is followed again
+with other orders, the same one for all sets. If that gets further, the refutation has a warning.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from typing import Final
+
+from dscheck.checker.notation.marks import declared_in
+from dscheck.checker.notation.source import format_line
+from dscheck.checker.notation.variables import variables_of
+from dscheck.checker.rules.audits.instrumenting import instrumenting
+from dscheck.checker.rules.audits.set_iteration import SetOrders, Site, ordering_sets
+from dscheck.checker.rules.audits.set_uses import SetUses
+from dscheck.checker.rules.audits.surroundings import Surroundings
+from dscheck.common.errors import DscheckError
+from dscheck.common.limits import Budget
+from dscheck.trace_validation.following.attempt import Attempt
+from dscheck.trace_validation.inputs.events import Restart
+
+_MAX_EVENTS: Final = 2_000
+"""A log that fails later is not followed again."""
+_MAX_ORDERS: Final = 6
+_MAX_SITES: Final = 6
+"""With more lines that iterate over a set, they are not tried one by one."""
+
+
+def warn_of_set_order(attempt: Attempt, budget: Budget) -> tuple[str, ...]:
+    model = attempt.model
+    owners = (model, *model.layout.nodes)
+    functions = [declared.function for declared in declared_in(type(model))]
+    initial = [(name, one.initial) for owner in owners for name, one in variables_of(type(owner)).items()]
+    uses = SetUses(model, initial)
+    if attempt.furthest > _MAX_EVENTS or not uses.may_show_order(functions, (), is_step=True):
+        return ()
+    sites = []
+    # After Ctrl-C or a limit, the refutation still stands.
+    with suppress(KeyboardInterrupt), Surroundings(model).preserve(), instrumenting() as instrumentation:
+        for root in (*owners, *functions):
+            instrumentation.add(root)
+        sites = _find_sites(attempt, budget)
+    return tuple(
+        f"the log fits further with another order of the set in {format_line(*site)}, which Python leaves "
+        "open; write choose(...) for any member, or sorted(...) or min(...) for a fixed order"
+        for site in sorted(sites)
+    )
+
+
+def _find_sites(attempt: Attempt, budget: Budget) -> list[Site]:
+    def gets_further(orders: SetOrders) -> bool:
+        try:
+            with ordering_sets(orders):
+                other = Attempt(attempt.model, replace(attempt.request, failures={}), budget).run()
+        except (DscheckError, Restart):
+            return False
+        if other.was_interrupted:
+            raise KeyboardInterrupt
+        return other.fits or other.furthest > attempt.furthest
+
+    # The search had the hash order for a built-in set, so the canonical one, 0, is another one too.
+    for pick in (1, 0, *range(2, _MAX_ORDERS)):
+        orders = SetOrders({}, default=pick)
+        if gets_further(orders):
+            sites = list(orders.sites)
+            if not 1 < len(sites) <= _MAX_SITES:
+                return sites
+            return [site for site in sites if gets_further(SetOrders({}, site, default=pick))] or sites
+        if not orders.counts:
+            break
+    return []
