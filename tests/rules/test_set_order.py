@@ -45,6 +45,19 @@ class Ring(Group):
         yield from self.members  # ring
 
 
+class Worker:
+    def __init__(self, name):
+        self.name = name
+
+
+class Pool:
+    def __init__(self):
+        self.idle, self.busy = {{Worker("a"), Worker("b")}}, []
+
+    def acquire(self):
+        self.busy.append(self.idle.pop())  # pool
+
+
 def first(items):
     for item in items:  # first
         return item
@@ -67,6 +80,7 @@ class Subject(Model):
     nested: dict = var({{}})
     group: Group = var(Group())
     ring: Ring = var(Ring())
+    pool: object = var(None)
     log: list = var([])
     counts: dict = var({{}})
     result: object = var(None)
@@ -194,6 +208,7 @@ def test_a_dependence_is_undecided_under_strict(tmp_path):
         "self.log += self.open",
         "for name in self.finite: self.log.append(name)",
         "for name in self.open: self.result = name; break",
+        "assert next(iter(self.finite), 'a') == min(self.finite, default='a')",
         "require(next(iter(self.finite), 'a') == 'a')",
         "self.result = list(islice(Group(set('ab')).members, 1))",
         "heapq.heappush(self.log, next(iter(self.finite), 'a'))",
@@ -238,6 +253,7 @@ def test_a_step_whose_outcome_is_the_same_in_any_order_is_not(tmp_path, use):
     [
         ("self.result = self.group.head", "# head"),
         ("self.result = first(self.finite)", "# first"),
+        ("self.pool = Pool()\nself.pool.acquire()", "# pool"),
         ("self.result = list(self.ring)", "# ring"),
         ("for name in self.open: self.counts[name] = 1\nself.result = list(self.open)  # second", "# second"),
     ],
@@ -246,6 +262,18 @@ def test_the_line_is_where_the_order_matters(tmp_path, use, comment):
     [(method, line)] = search(tmp_path, write_model(tmp_path, use))
     assert method == "use"
     assert line.endswith(comment)
+
+
+@pytest.mark.slow
+def test_a_stored_object_may_depend_on_a_set_of_objects(tmp_path):
+    members = """
+        @action
+        def acquire(self):
+            require(self.pool is not None and not self.pool.busy)
+            self.pool.acquire()
+    """
+    [(method, line)] = search(tmp_path, write_model(tmp_path, "self.pool = Pool()", members=members))
+    assert (method, line[-6:]) == ("acquire", "# pool")
 
 
 @pytest.mark.slow

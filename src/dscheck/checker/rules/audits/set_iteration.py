@@ -26,6 +26,7 @@ from typing import Any, Final, NamedTuple
 
 from dscheck._compat.catalogue import relies_on_canonical_order
 from dscheck.checker.notation.codec import SortedSet
+from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.sets import TrackedSet
 from dscheck.checker.notation.values import in_order
 from dscheck.common.errors import ModelError
@@ -86,9 +87,7 @@ class SetOrders:
         """Those that have iterated over a set in one of the picked orders."""
         self._numbers: dict[Hashable, tuple[int, object]] = {}
         """The number of each set of this run, by its id. Holding the set keeps the id valid."""
-
-    def begin_run(self) -> None:
-        self._numbers.clear()
+        self._run: object = None
 
     def arrange(self, members: Any, site: Site) -> list[Any]:
         """Return a set's members, in a rotation of the canonical order or of its reverse.
@@ -99,6 +98,9 @@ class SetOrders:
         listed = _list_canonically(members)
         if (size := len(listed)) < 2 or relies_on_canonical_order(site.file):
             return listed
+        # `before(...)` has a run of its own, whose sets must keep their numbers.
+        if not self._merges_equal and self._run is not current_run():
+            self._run, self._numbers = current_run(), {}
         identity = _identify(members)
         key = frozenset(listed) if self._merges_equal else id(identity)
         number, _ = self._numbers.setdefault(key, (len(self._numbers), identity))

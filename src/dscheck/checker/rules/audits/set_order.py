@@ -51,13 +51,13 @@ class _Effort(NamedTuple):
     """The runs of each method in phase 1."""
     runs: float
     """The runs of each method in phase 2."""
-    states: float
+    states: int
     """The stored states for phase 2."""
 
 
 _FOR_SMALL_SEARCH: Final = _Effort(300, 1_000, SMALL_SEARCH)
 _FOR_LARGE_SEARCH: Final = _Effort(30, 150, 500)
-_FOR_ALL: Final = _Effort(inf, inf, inf)
+_FOR_ALL: Final = _Effort(inf, inf, 100_000)
 
 
 class Dependence(NamedTuple):
@@ -137,7 +137,6 @@ class SetOrderAudit:
         """The lines at which another order of a set has given a stored dict a new order of its keys."""
         with self._exclusively():  # another thread's audit may have instrumented the same functions
             self._methods = _select_methods(system)
-        """The trees of each method that may show the order of a set."""
 
     def check_counterexample(self, path: Sequence[EngineStep], finding: EngineFinding) -> None:
         """Audit the steps of a path, and what is wrong at its end."""
@@ -265,7 +264,8 @@ class SetOrderAudit:
                 # Several lines may iterate over the set. Name those that make a difference on their own.
                 alone = [one for one in sites if _differs(self._evaluate(subject, picks, one)[0], expected)]
                 return [Dependence(site, name) for site in alone or sites]
-            if known != (known := (key_orders.count, len(key_orders.reordered_tables))):
+            if (current := (key_orders.count, len(key_orders.reordered_tables))) != known:
+                known = current
                 self._dict_fillers.update(Dependence(site, name) for site in sites)
             evaluations.append(varied)
         memo.add(subject, self._list_slots(evaluations))
@@ -285,10 +285,7 @@ class SetOrderAudit:
             with ordering_sets(orders):
                 if after is not None:
                     return self._check_step(tree, state, after), orders
-                footprints = []
-                for footprint in system.runs(tree, state):
-                    footprints.append(footprint)
-                    orders.begin_run()
+                footprints = list(system.runs(tree, state))
         except NeedsPrecision:
             return _UNKNOWN, orders
         except ModelError:
@@ -322,6 +319,7 @@ class SetOrderAudit:
 
 
 def _select_methods(system: System) -> dict[str, list[int]]:
+    """Return the trees of each method that may show the order of a set."""
     trees: defaultdict[str, list[int]] = defaultdict(list)
     for tree, instance in enumerate(system.instances):
         if instance.kind not in (CONTINUATION, SYMMETRY_CHECK):
@@ -360,7 +358,7 @@ class _States:
     def _sample(self) -> Iterator[tuple[Search, int]]:
         if self._stored is not None:
             search, size = self._stored
-            for index in Random(0).sample(range(size), int(min(size, self._effort.states))):
+            for index in Random(0).sample(range(size), min(size, self._effort.states)):
                 yield search, index
 
     @cached_property
