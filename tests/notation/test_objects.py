@@ -295,6 +295,25 @@ def test_a_cached_property_is_state():
     assert len(explore(Caching()).trace.steps) == 2
 
 
+@both_ways
+def test_a_property_discards_what_reading_does_to_an_object(direct):
+    class Reading(Model):
+        cycle: Cycle = var(Cycle())
+
+        @action
+        def advance(self) -> None:
+            require(self.cycle.count == 0)
+            self.cycle.advance()
+
+        @always
+        def is_ahead(self) -> bool:
+            self.cycle.advance()
+            return self.cycle.count in (1, 2)
+
+    result = explore(Reading(), direct=direct)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, 2)
+
+
 class Job:
     def __init__(self, owner=None):
         self.owner = owner
@@ -522,6 +541,24 @@ def test_a_constant_stays_that_object(make, direct):
 
     model = Cluster()
     assert [explore(model, direct=direct).verdict for _ in range(2)] == [Verdict.HOLDS] * 2
+
+
+def test_before_keeps_a_constant():
+    idle = Record("idle")
+
+    class Stepping(Model):
+        role: Record = var(idle)
+        is_done: bool = var(False)
+
+        @action
+        def finish(self) -> None:
+            self.is_done = True
+
+        @every_step
+        def was_busy(self) -> bool:
+            return before(lambda: self.role) is not idle
+
+    assert explore(Stepping()).verdict is Verdict.VIOLATED
 
 
 def make_election(make):

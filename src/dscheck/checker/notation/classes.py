@@ -21,9 +21,16 @@ from types import BuiltinFunctionType, FunctionType, SimpleNamespace
 from typing import Any, Final, NamedTuple
 
 from dscheck.checker.notation.adapters import Adapter, find_adapter, is_compared_by_identity
-from dscheck.checker.notation.introspection import Ranked, inspect_type, is_internal
+from dscheck.checker.notation.introspection import HasIdentity, inspect_type, is_internal
 from dscheck.checker.notation.singletons import WithIdentity, WithoutIdentity
-from dscheck.checker.notation.values import NotAValue, is_immutable, is_valid_class
+from dscheck.checker.notation.values import (
+    NotAValue,
+    is_global_function,
+    is_immutable,
+    is_unbound,
+    is_valid_class,
+)
+from dscheck.common.user_frames import is_user_code
 
 
 class Description(NamedTuple):
@@ -58,6 +65,12 @@ _KINDS: Final[dict[type, str]] = {
     WithoutIdentity: "singleton",
 }
 
+_FINDERS: Final[dict[type, Callable[[Any], type | None]]] = {
+    FunctionType: lambda function: HasIdentity if is_global_function(function) else None,
+    BuiltinFunctionType: lambda function: HasIdentity if is_unbound(function) else None,
+}
+"""The `find_leaf_class` of the classes whose valid values are identified by their address."""
+
 described: dict[int, type] = {}
 """By id, the classes so far."""
 
@@ -77,9 +90,9 @@ def describe_class(cls: Any) -> Description:
 
 def _find_kind(cls: Any) -> str:
     """Return the kind of a class of plain data, and "leaf" for any other."""
-    if issubclass(cls, Ranked | type) or (issubclass(cls, Enum) and not issubclass(cls, Flag)):
-        return "identity"
     info = inspect_type(cls)
+    if (info.has_identity and cls not in _FINDERS) or (issubclass(cls, Enum) and not issubclass(cls, Flag)):
+        return "identity"
     if info.is_trusted or info.is_opaque or issubclass(cls, NotAValue) or cls.__eq__ is object.__eq__:
         return "leaf"
     if info.content:
@@ -88,7 +101,15 @@ def _find_kind(cls: Any) -> str:
     if getattr(vars(cls).get("__dataclass_params__"), "frozen", False):
         return "frozen record" if is_valid_class(cls) else "leaf"
     is_mutable = cls.__hash__ is None or (not is_valid_class(cls) and is_dataclass(cls))
-    return "record" if is_mutable and not _has_own_caches(info.caches) else "leaf"
+    is_data = (
+        is_mutable and not _has_own_caches(info.caches) and (is_dataclass(cls) or not _is_installed(cls))
+    )
+    return "record" if is_data else "leaf"
+
+
+def _is_installed(cls: type) -> bool:
+    file = getattr(sys.modules.get(cls.__module__), "__file__", None)
+    return isinstance(file, str) and not is_user_code(file) and not is_internal(cls)
 
 
 def _has_own_caches(caches: frozenset[str]) -> bool:
@@ -114,7 +135,7 @@ def _describe_record(kind: str, cls: Any, caches: frozenset[str]) -> Description
 def _describe_object(cls: Any) -> Description | None:
     """Return None if the instances are all immutable values, or all invalid."""
     info = inspect_type(cls)
-    if is_internal(cls) or (info.is_trusted and cls not in (FunctionType, BuiltinFunctionType)):
+    if is_internal(cls) or (info.is_trusted and cls not in _FINDERS):
         return None
     if (adapter := find_adapter(cls)) is not None:
         description = Description(
@@ -131,7 +152,7 @@ def _describe_object(cls: Any) -> Description | None:
         return None
     else:  # what a `cached_property` has stored is part of the state, since it may be outdated
         description = _describe_record("record", cls, frozenset())
-    find_leaf_class = _find_leaf_class if is_valid_class(cls) else None
+    find_leaf_class = _FINDERS.get(cls, _find_leaf_class) if is_valid_class(cls) else None
     return description._replace(keeps_sharing=True, find_leaf_class=find_leaf_class)
 
 
@@ -142,7 +163,9 @@ def _find_leaf_class(value: object) -> type | None:
 def is_object(value: object) -> bool:
     """Return whether something is a mutable object, and neither plain data nor an immutable value."""
     description = describe_class(type(value))
-    return description.keeps_sharing and not (description.find_leaf_class and _find_leaf_class(value))
+    return description.keeps_sharing and not (
+        description.find_leaf_class and description.find_leaf_class(value)
+    )
 
 
 def is_record(value: object) -> bool:

@@ -34,7 +34,8 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.run import Collection, Place, Run
 
 UNCHANGED, DEFAULTS_ADDED, CHANGED = range(3)
-"""What a run has done to the containers of a model. Reading a `defaultdict` adds a default."""
+"""What a run has done to the containers of a model. Reading a `defaultdict` adds a default,
+which a property discards."""
 
 Write = Callable[[], None]
 
@@ -189,13 +190,15 @@ class Bindings:
                 self.open_heap(layout).adopt(proxy, layout.find_site(target))
         self._adopted = len(self._original)
 
-    def report_changes(self) -> None:
+    def report_changes(self, run: Run) -> None:
         """Report the containers that the method has changed. Call it however the method has ended."""
         for container in self._changed_proxies:
             layout = container.owner.layout
             layout.sharing.note_changed(layout.find_site(container))
         for layout, heap in self._heaps.items():
             if change := heap.compare():
+                if layout.precision.modules and run.is_read_only(layout):
+                    change = DEFAULTS_ADDED  # reading an object may change it, as with a cache
                 self.changes[layout] = max(change, self.changes.get(layout, UNCHANGED))
 
     def commit(self, run: Run) -> None:

@@ -20,6 +20,7 @@ from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import partial
+from itertools import chain
 from math import factorial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
@@ -144,10 +145,11 @@ class Variation:
         it has seen. The run calls the functions in `at_end` when it ends."""
         seen: dict[bytes, list[Any]] = {}
         counts: Counter[bytes] = Counter()
+        classes = {constants[0].value.__class__ for constants in self.candidates.values()}
 
         def merge(container: Any, may_be_shared: bool) -> Any:
             may_be_shared &= not self._keeps_sharing
-            if not (may_be_shared or self.candidates):
+            if not (may_be_shared or container.__class__ in classes):
                 return container
             counts[identity := encode_key(container)] += 1
             constants = self.candidates.get(identity, ())
@@ -167,6 +169,10 @@ class Variation:
     @property
     def may_pick_constant(self) -> bool:
         return any(type(where) is _Occurrence and where.key in self.candidates for where in self._picks)
+
+    def may_be_singleton(self, value: object) -> bool:
+        constants = chain.from_iterable(self.candidates.values())
+        return any(constant.value is value and constant.precision.singletons for constant in constants)
 
     def _restore(self, snapshot: Heap) -> None:
         self.has_changed_constant |= bool(snapshot.compare())

@@ -472,7 +472,7 @@ class running(Generic[R]):  # noqa: N801 - it is used like a function
         bindings = self._run.bindings
         try:
             try:
-                bindings.report_changes()
+                bindings.report_changes(self._run)
                 if error is None:
                     bindings.commit(self._run)
             finally:  # an error may be due to the copy of a singleton

@@ -18,6 +18,7 @@ import sys
 from collections.abc import Hashable, Iterable, Iterator
 from contextlib import suppress
 from functools import cached_property
+from types import BuiltinFunctionType, CellType, MethodType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dscheck._engine import Heap, InvalidValue, Sharing, encode_key, list_containers, take_encountered
@@ -156,8 +157,9 @@ class SingletonWatch:
 
     def _list_candidates(self) -> Iterator[Candidate]:
         layout, records = self._layout, set()
-        for name, value in self._constants if self.classes else ():
-            if type(value) in self.classes and not singletons.was_removed(value) and _has_containers(value):
+        classes = self.classes.keys() - {CellType, MethodType, BuiltinFunctionType}  # no code applies `is`
+        for name, value in self._constants if classes else ():
+            if type(value) in classes and not singletons.was_removed(value) and _has_containers(value):
                 records.add(id(value))
                 yield Candidate(value, Precision(singletons=frozenset([name])))
         for name, container in layout.globals.list_stored():

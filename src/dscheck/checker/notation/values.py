@@ -481,12 +481,12 @@ def _suggest_replacement(cls: type) -> str:
 
 
 def _find_instance_problem(value: object) -> str | None:
-    if type(value) is FunctionType and _is_local(value):
+    if type(value) is FunctionType and not is_global_function(value):
         return (
             "a local function, which is created again on every call, so no two states would be equal; "
             "define it at module level"
         )
-    if isinstance(value, BuiltinFunctionType) and not isinstance(value.__self__, ModuleType | None):
+    if isinstance(value, BuiltinFunctionType) and not is_unbound(value):
         return f"a bound method, which is compared by identity; {_WRITE_RECORD}"
     if name := _find_assignable(value):
         return (
@@ -495,14 +495,18 @@ def _find_instance_problem(value: object) -> str | None:
     return None
 
 
-def _is_local(function: FunctionType) -> bool:
-    """Return whether another function has defined this one, other than as the decorator of a global one."""
+def is_unbound(function: BuiltinFunctionType) -> bool:
+    return isinstance(function.__self__, ModuleType | None)
+
+
+def is_global_function(function: FunctionType) -> bool:
+    """Return whether a module or class has defined a function, or has it as the result of a decorator."""
     if "<locals>" not in function.__code__.co_qualname:
-        return "<locals>" in function.__qualname__
+        return "<locals>" not in function.__qualname__
     found: Any = sys.modules.get(function.__module__)
     for name in function.__qualname__.split("."):
         found = getattr(found, name, None)
-    return found is not function
+    return found is function
 
 
 def _find_assignable(value: object) -> str | None:

@@ -34,17 +34,20 @@ def _format_changed_parts(variable: str, before: str, after: str) -> str | None:
             keeps_order = [key for key in entries if key in later] == [key for key in later if key in entries]
             return format_entry_changes(variable, entries, later) if keeps_order else None
         case ast.Call(args=[]), ast.Call(args=[]) if ast.dump(old.func) == ast.dump(new.func):
-            fields = [f"{variable}.{keyword.arg}" for keyword in old.keywords]
-            if fields != [f"{variable}.{keyword.arg}" for keyword in new.keywords]:
-                return None
-            old_values = _list_sources(before, (keyword.value for keyword in old.keywords))
-            new_values = _list_sources(after, (keyword.value for keyword in new.keywords))
-            return _format_replaced(fields, old_values, new_values)
+            fields, later = _list_fields(variable, before, old), _list_fields(variable, after, new)
+            if list(fields) == list(later):
+                return _format_replaced(list(fields), list(fields.values()), list(later.values()))
+            return _format_assignments(fields, later) or None  # an object has gained or lost an attribute
         case (ast.List(was), ast.List(now)) | (ast.Tuple(was), ast.Tuple(now)):
             return _format_items(variable, _list_sources(before, was), _list_sources(after, now))
         case ast.Set(), ast.Set():
             return _format_members(variable, _list_sources(before, old.elts), _list_sources(after, new.elts))
     return None
+
+
+def _list_fields(variable: str, text: str, call: ast.Call) -> dict[str, str]:
+    values = _list_sources(text, (keyword.value for keyword in call.keywords))
+    return {f"{variable}.{keyword.arg}": value for keyword, value in zip(call.keywords, values, strict=True)}
 
 
 def _format_replaced(names: list[str], old: list[str], new: list[str]) -> str | None:
@@ -109,12 +112,17 @@ def format_addition(before: str, after: str) -> str | None:
 
 
 def format_entry_changes(variable: str, old: Mapping[str, str], new: Mapping[str, str]) -> str:
-    parts = [f"del {variable}[{key}]" for key in old if key not in new]
-    for key, value in new.items():
-        if key not in old:
-            parts.append(f"{variable}[{key}] = {value}")
-        elif old[key] != value:
-            parts.append(format_change(f"{variable}[{key}]", old[key], value))
+    return _format_assignments(*({f"{variable}[{key}]": one[key] for key in one} for one in (old, new)))
+
+
+def _format_assignments(old: Mapping[str, str], new: Mapping[str, str]) -> str:
+    """The keys are targets, such as ``rows['a']``."""
+    parts = [f"del {target}" for target in old if target not in new]
+    for target, value in new.items():
+        if target not in old:
+            parts.append(f"{target} = {value}")
+        elif old[target] != value:
+            parts.append(format_change(target, old[target], value))
     return "; ".join(parts)
 
 

@@ -33,6 +33,7 @@ from dscheck.checker.notation.classes import is_object
 from dscheck.checker.notation.codec import copy_value
 from dscheck.checker.notation.conditions import describe_value
 from dscheck.checker.notation.introspection import ComparedByIdentity
+from dscheck.checker.notation.key_order import current_variation
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.run import running
@@ -130,12 +131,15 @@ def detach(result: Any) -> Any:
         _reject_lazy(result)
     views: list[Any] = []
     copies: dict[int, Any] = {}
-    seen, todo = set(), [result]
+    seen, todo, variation = set(), [result], current_variation.get()
     while todo:
         part = todo.pop()
         if type(part) in _PLAIN or id(part) in seen or isinstance(part, _NOT_TRAVERSED):
             continue
         seen.add(id(part))
+        if variation is not None and variation.may_be_singleton(part):
+            copies[id(part)] = part
+            continue
         if find_singleton(id(part)) or (is_object(part) and not isroutine(part)):
             copies[id(part)] = copy_value(part)  # it may have a lock or a closure
             continue
