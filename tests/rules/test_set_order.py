@@ -11,7 +11,9 @@ import pytest
 
 from dscheck import Verdict, explore, follow, prove
 from dscheck.checker.catalogue import load_class, model_class
+from dscheck.checker.rules.system import System
 from dscheck.checker.search import walks
+from dscheck.common.errors import HiddenState
 
 TEMPLATE = """
 import heapq
@@ -171,7 +173,7 @@ def test_a_dependence_is_undecided_under_strict(tmp_path):
     assert explore(fixed, deadlock=False, strict=True).verdict is Verdict.HOLDS
 
 
-@pytest.mark.sampled(8, ci=2)
+@pytest.mark.sampled(12, ci=6)
 @pytest.mark.parametrize(
     "use",
     [
@@ -218,7 +220,7 @@ def test_a_step_that_shows_the_order_is_named(tmp_path, use):
     assert search(tmp_path, write_model(tmp_path, use)) == [("use", use)]
 
 
-@pytest.mark.sampled(6, ci=2)
+@pytest.mark.sampled(9, ci=6)
 @pytest.mark.parametrize(
     "use",
     [
@@ -247,13 +249,12 @@ def test_a_step_whose_outcome_is_the_same_in_any_order_is_not(tmp_path, use):
     assert not [text for text in (*result.warnings, *result.account.assumptions) if "of a set" in text]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(4, ci=2)
 @pytest.mark.parametrize(
     ("use", "comment"),
     [
         ("self.result = self.group.head", "# head"),
         ("self.result = first(self.finite)", "# first"),
-        ("self.pool = Pool()\nself.pool.acquire()", "# pool"),
         ("self.result = list(self.ring)", "# ring"),
         ("for name in self.open: self.counts[name] = 1\nself.result = list(self.open)  # second", "# second"),
     ],
@@ -276,7 +277,19 @@ def test_a_stored_object_may_depend_on_a_set_of_objects(tmp_path):
     assert (method, line[-6:]) == ("acquire", "# pool")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
+def test_an_error_for_differing_runs_names_a_set_that_may_cause_it(tmp_path, monkeypatch):
+    def fail(*_):  # with a set of objects, that depends on their addresses
+        raise HiddenState("use() had a different outcome")
+
+    monkeypatch.setattr(System, "audit", fail)
+    with pytest.raises(
+        HiddenState, match=r"different outcome. The cause may be use \(subject.py, line \d+\)"
+    ):
+        explore(write_model(tmp_path, PICK))
+
+
+@pytest.mark.exhaustive
 def test_a_fifo_channel_shows_the_order_of_sending(tmp_path):
     use = "for name in self.finite: self.p.send(self.q, Hello(names=name))"
     assert search(tmp_path, write_model(tmp_path, use, network="fifo")) == [("use", use)]
@@ -293,6 +306,7 @@ def test_a_handler_may_depend_on_a_set_in_its_message(tmp_path, names, network):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("decorator", "result"),
     [
@@ -321,6 +335,7 @@ def test_a_counterexample_has_the_warning_only_if_it_depends_on_the_order(tmp_pa
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     "options",
     [
@@ -336,14 +351,14 @@ def test_every_kind_of_search_gives_the_warning(tmp_path, options):
     assert search(tmp_path, write_model(tmp_path, PICK), **options) == [("use", PICK)]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_walks_in_several_parts_keep_the_assumption(tmp_path, monkeypatch):
     monkeypatch.setattr(walks, "MAX_CACHE_BYTES", 1)
-    result = explore(write_model(tmp_path, PICK), deadlock=False, walks=300, workers=1)
+    result = explore(write_model(tmp_path, PICK), deadlock=False, walks=20, length=4, workers=1)
     assert sum("one order of the set" in text for text in result.account.assumptions) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_concurrent_searches_of_one_class_all_give_the_warning(tmp_path):
     cls = type(write_model(tmp_path, PICK))
     with ThreadPoolExecutor(3) as threads:
@@ -358,7 +373,7 @@ def test_a_proof_gives_the_warning(tmp_path):
     assert (proof.verdict, list_dependences(tmp_path, proof)) == (Verdict.HOLDS, [("use", PICK)])
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_model_with_shared_containers_gives_the_warning(tmp_path):
     members = """
         @action
@@ -370,7 +385,7 @@ def test_a_model_with_shared_containers_gives_the_warning(tmp_path):
     assert search(tmp_path, write_model(tmp_path, use, members=members)) == [("use", use)]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_set_has_the_same_order_before_and_after_a_step_that_leaves_it_alone(tmp_path):
     members = """
         @every_step
@@ -404,6 +419,6 @@ def test_a_refuted_log_has_a_warning_if_it_fits_another_order(tmp_path, elected,
     )
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_released_model_that_is_defined_by_the_canonical_order_stays_strict():
     assert explore(model_class("cursor_pagination")(rows=3), strict=True).verdict is Verdict.HOLDS

@@ -12,17 +12,18 @@ The search reuses each footprint in other states. `Auditor` repeats some method 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Report, Search
 from dscheck.checker.rules.audits.dict_order import Scope, StoredStates
 from dscheck.checker.rules.audits.identity_search import IDENTITY_ADVICE, IdentitySearch
-from dscheck.checker.rules.audits.set_order import Dependence, StoredSearch
+from dscheck.checker.rules.audits.set_order import Dependence, StoredSearch, warn_of_order
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.lint.mistakes import are_mistakes_skipped
 from dscheck.checker.search.request import Request
+from dscheck.common.errors import HiddenState, ModelError
 from dscheck.common.limits import Budget
 
 if TYPE_CHECKING:
@@ -84,6 +85,13 @@ class Auditor:
                 system.audit_set_order(report, stored, self._budget, audit)
         except KeyboardInterrupt:  # the result of the search remains valid
             return
+        except HiddenState as error:
+            # A built-in set of plain objects has the order of their addresses, which differ from run to run.
+            with suppress(ModelError, KeyboardInterrupt):
+                system.audit_set_order(report, stored, self._budget)
+            for warning in warn_of_order(system.set_order_dependences):
+                error.args = (f"{error}. The cause may be {warning}",)
+            raise
         self.footprints, self.is_complete = footprints, not self._budget.is_expired
 
     def _audit_identity(self, system: System, report: Report | SymbolicReport) -> None:
