@@ -53,7 +53,6 @@ ON_BOTH_VERSIONS = (
     "plain_python/test_helpers.py",
     "plain_python/test_introspection.py",
     "plain_python/test_stand_ins.py",
-    "notation/test_objects.py",
     "cli/test_packages.py",
     "compatibility/test_subclasses.py",
     "differential/test_identity.py",

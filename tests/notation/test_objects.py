@@ -429,6 +429,33 @@ def test_an_object_refers_to_its_node_and_reads_a_modelled_clock(direct):
     assert (result.verdict, result.states) == (Verdict.HOLDS, 2 * 2 + 3 * 3)
 
 
+def test_a_growing_attribute_is_named_at_a_limit():
+    class Growing(Model):
+        ring: Ring = var(Ring())
+
+        @action
+        def advance(self) -> None:
+            self.ring.current.number += 1
+
+    assert any("ring" in warning for warning in explore(Growing(), depth=60).warnings)
+
+
+def test_symmetry_applies_to_objects():
+    class Worker(Node):
+        job: Job | None = var(None)
+
+    class Working(Model):
+        def setup(self) -> None:
+            self.make(Worker, 3, "w")
+
+        @action
+        def start(self, w: Worker) -> None:
+            w.job = Job(w)
+
+    result = explore(Working(), symmetry="on")
+    assert (result.states, result.stored) == (8, 4)
+
+
 def test_a_clock_inside_an_object_is_refused():
     class Timer:
         def __init__(self, clock):

@@ -20,7 +20,7 @@ from dscheck._engine import InvalidValue, Packed, SortedSetBase, configure_codec
 from dscheck.checker.notation.classes import Description, describe_class, is_object
 from dscheck.checker.notation.introspection import NodeCopy
 from dscheck.checker.notation.object_graph import explain_invalid_attribute, sort_objects
-from dscheck.checker.notation.values import NotAValue, find_problem, format_value, in_order, key, order
+from dscheck.checker.notation.values import NotAValue, find_problem, format_value, in_order, key, order_graph
 from dscheck.common.errors import ModelError
 
 DICT_CLASSES: Final = (dict, defaultdict, Counter, OrderedDict)
@@ -148,7 +148,7 @@ def _sort_members(members: SortedSet) -> list[Any]:
     if not any(map(is_object, listed)):
         return in_order({*members})
     added = set.difference(members, listed)
-    return sorted([*listed, *added], key=order)  # objects may differ only in their identity
+    return sorted([*listed, *added], key=order_graph)  # objects may differ only in their identity
 
 
 configure_codec(

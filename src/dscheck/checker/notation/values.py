@@ -194,7 +194,10 @@ def in_order(elements: Iterable[Any]) -> list[Any]:
     if issubclass(type(elements), (set, frozenset)):
         if {*map(type, elements)} in _NATURALLY_ORDERED:
             return sorted(elements)
-        return sorted(elements, key=order)
+        try:
+            return sorted(elements, key=order)
+        except RecursionError:  # records that are compared by content, and refer to each other
+            return sorted(elements, key=order_graph)
     # Without `iter`, `list` would also observe the size of a set variable.
     return list(iter(elements))
 
@@ -289,6 +292,8 @@ class _Formatter:
         if (attributes := self._select_attributes(value)) is not None:
             return self._format_record(value, attributes, path)
         text = _safe_repr(value)
+        if hasattr(cls, "to_builtin") and _ADDRESS.search(text):  # a proxy with objects
+            return self.format(value.to_builtin(), path)
         return text if isinstance(value, str | bytes) else _ADDRESS.sub("", text)  # it differs between runs
 
     def _select_attributes(self, value: Any) -> list[tuple[str, Any]] | None:

@@ -16,8 +16,12 @@ from enum import Flag
 from itertools import accumulate
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
+from dscheck._engine import Packed, list_children
+from dscheck.checker.notation.classes import is_record
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.object_graph import walk_state
+from dscheck.checker.notation.singletons import find_singleton
 from dscheck.checker.rules.networks import Queue
 
 if TYPE_CHECKING:
@@ -136,6 +140,10 @@ def _measure_place(system: System, place: Place, early_maxima: Sequence[int]) ->
 
 
 def _measure(value: Any) -> int:
+    if type(value) is Packed and value.has_objects:
+        return _measure_objects(value.thaw())
+    if isinstance(value, Message) and value._packed is not None and value._packed.has_objects:
+        return _measure_objects(value)
     value = unpack(value)
     if isinstance(value, bool | Flag):  # iterating over a flag yields the flag itself
         return 0
@@ -150,6 +158,17 @@ def _measure(value: Any) -> int:
     if is_dataclass(value):
         return max((_measure(getattr(value, field.name)) for field in fields(value)), default=0)
     return 0
+
+
+def _measure_objects(root: object) -> int:
+    """Like `_measure`, for objects that may refer to each other. It runs no code of their classes."""
+    sizes = [0]
+    for _, part in walk_state(root):
+        if find_singleton(id(part)) is None:
+            children = list_children(part)
+            sizes += [abs(child) for child in children if type(child) is int]
+            sizes.append(0 if is_record(part) else len(children))
+    return max(sizes)
 
 
 def _sample(items: Sequence[T]) -> Sequence[T]:

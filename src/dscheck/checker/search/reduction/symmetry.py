@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 from dscheck._engine import Report
 from dscheck.checker.notation.copies import CopyMismatch
 from dscheck.checker.notation.marks import Declared, declared_in
+from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, MONITORED
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.reduction.transposition import Atom, NotPermutable
@@ -141,7 +142,7 @@ class SymmetryReduction:
         """Disable the reduction if the search fails with it. A real error recurs in the next attempt."""
         try:
             yield
-        except (NotSymmetric, HiddenState, CopyMismatch, CheckpointError, ClusterError):
+        except (NotSymmetric, HiddenState, NeedsPrecision, CopyMismatch, CheckpointError, ClusterError):
             raise
         except Exception as error:
             if not self.classes:
