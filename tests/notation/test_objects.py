@@ -437,7 +437,7 @@ def test_a_growing_attribute_is_named_at_a_limit():
         def advance(self) -> None:
             self.ring.current.number += 1
 
-    assert any("ring" in warning for warning in explore(Growing(), depth=60).warnings)
+    assert explore(Growing(), depth=60).growing == ("ring",)
 
 
 def test_symmetry_applies_to_objects():
@@ -453,7 +453,7 @@ def test_symmetry_applies_to_objects():
             w.job = Job(w)
 
     result = explore(Working(), symmetry="on")
-    assert (result.states, result.stored) == (8, 4)
+    assert (result.states, result.symmetry.visited) == (8, 4)
 
 
 def test_a_clock_inside_an_object_is_refused():

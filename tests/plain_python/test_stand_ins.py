@@ -11,7 +11,19 @@ from dataclasses import dataclass
 
 import pytest
 
-from dscheck import Model, ModelError, Verdict, action, always, every_step, explore, follow, prove, var
+from dscheck import (
+    Model,
+    ModelError,
+    Verdict,
+    action,
+    always,
+    every_step,
+    explore,
+    follow,
+    prove,
+    require,
+    var,
+)
 from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.precision import Precision
 from dscheck.checker.rules.system import System
@@ -313,3 +325,21 @@ def test_a_mistake_with_mutable_members_is_still_refused(mistake, message, direc
 
     with pytest.raises(ModelError, match=message):
         explore(Wrong(), direct=direct)
+
+
+@pytest.mark.parametrize("direct", ["off", "on"])
+def test_a_real_list_of_booleans_is_a_guard(direct):
+    class Flags(Model):
+        flags: list[bool] = var([])
+
+        @action
+        def push(self) -> None:
+            require(not self.flags)
+            heapq.heappush(self.flags, True)
+
+        @action
+        def pop(self) -> None:
+            require(self.flags)
+            self.flags.pop()
+
+    assert explore(Flags(), direct=direct).states == 2

@@ -14,7 +14,7 @@ True
 from __future__ import annotations
 
 import gc
-from _thread import LockType, RLock, allocate_lock  # type: ignore[attr-defined]
+from _thread import LockType, RLock, allocate_lock
 from abc import ABC, abstractmethod
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence
@@ -22,6 +22,7 @@ from contextlib import suppress
 from functools import cache, partial
 from io import BytesIO
 from itertools import chain
+from operator import methodcaller
 from types import (
     BuiltinFunctionType,
     CellType,
@@ -165,7 +166,7 @@ class Subclass(Adapter):
             self._content.write(value, children[len(self.fields) :])
 
 
-def is_compared_by_identity(cls: type) -> bool:
+def is_compared_by_identity(cls: Any) -> bool:
     return cls.__eq__ is object.__eq__ or cls.__hash__ is object.__hash__
 
 
@@ -379,7 +380,7 @@ _ADAPTERS: Final[dict[type, Adapter]] = {
     MappingProxyType: _Reference(("mapping",), gc.get_referents, MappingProxyType),
     ref: _Reference(("referent",), _read_weak_reference, _refer_weakly, is_weak=True),
     LockType: _Lock(allocate_lock, LockType.locked),
-    RLock: _Lock(RLock, RLock._is_owned),
+    RLock: _Lock(RLock, methodcaller("_is_owned")),
     BytesIO: _Buffer(),
 }
 

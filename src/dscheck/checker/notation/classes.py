@@ -16,7 +16,6 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable
 from dataclasses import fields, is_dataclass
 from enum import Enum, Flag
-from functools import cache
 from types import BuiltinFunctionType, FunctionType, SimpleNamespace
 from typing import Any, Final, NamedTuple
 
@@ -71,13 +70,21 @@ _FINDERS: Final[dict[type, Callable[[Any], type | None]]] = {
 }
 """The `find_leaf_class` of the classes whose valid values are identified by their address."""
 
-described: dict[int, type] = {}
-"""By id, the classes so far."""
+_descriptions: dict[int, Description] = {}
+"""By the id of the class."""
 
 
-@cache
-def describe_class(cls: Any) -> Description:
-    described[id(cls)] = cls
+def describe_class(cls: type) -> Description:
+    if (description := _descriptions.get(id(cls))) is None:
+        description = _descriptions[id(cls)] = _describe(cls)
+    return description
+
+
+def find_described(address: int) -> type | None:
+    return _descriptions[address].described if address in _descriptions else None
+
+
+def _describe(cls: Any) -> Description:
     if kind := _KINDS.get(builtin := getattr(cls, "_builtin_class", cls) if is_internal(cls) else cls):
         return Description(
             kind, cls, builtin, has_dict=cls is SimpleNamespace, has_identity=cls is WithIdentity

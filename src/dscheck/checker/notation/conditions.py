@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Iterator, Sized
 from typing import Any
 
+from dscheck.checker.notation.run import current_run
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import with_article
 
@@ -31,11 +32,18 @@ def to_bool(value: object, method: object) -> bool:
 def is_met(value: object) -> bool:
     if not value:
         return False
-    if value is not True and _is_never_false(value):
+    if value is not True and _is_never_false(value) and not _is_variable(value):
         raise ModelError(
             f"require(...) was given {describe_value(value)}, which is always true; {_suggest_fix(value)}"
         )
     return True
+
+
+def _is_variable(value: object) -> bool:
+    """Return whether it is the built-in container of a variable, or an entry of a table, and so is data."""
+    held = list(run.bindings.real.values()) if (run := current_run()) else []
+    entries = (entry for table in held if type(table) is dict for entry in table.values())
+    return any(one is value for one in (*held, *entries))
 
 
 def _is_never_false(value: object) -> bool:

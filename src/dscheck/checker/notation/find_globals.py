@@ -71,9 +71,9 @@ class NamedObjects:
         self._seen: set[object] = {model_class}
         self._pending: deque[Any] = deque(self._seen)
         for module in self._of_state:
-            for cls in _list_classes(vars(module)):
-                if not issubclass(cls, HasIdentity):  # another model, or its nodes
-                    self._add_code(cls)
+            for defined in _list_classes(vars(module)):
+                if not issubclass(defined, HasIdentity):  # another model, or its nodes
+                    self._add_code(defined)
         self._walk()
         # Of what only set-up names, the classes matter: steps get their instances from the state.
         for function in chain.from_iterable(self._setup_methods.values()):

@@ -113,7 +113,7 @@ class Variation:
 
     def __init__(self, picks: Mapping[Hashable, int], *, identities: Identities | None = None) -> None:
         self._picks, self.varies_identity = picks, identities is not None
-        self._keeps_sharing, self.candidates = identities or (False, {})
+        self._keeps_sharing, self.candidates = identities or Identities(False, {})
         self.needed = Precision(keeps_sharing=True)
         """What would record the last identity that it has selected."""
         self.has_changed_constant = False

@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from dscheck._engine import Heap, InvalidValue, Sharing, encode_key, list_containers, take_encountered
 from dscheck.checker.notation import singletons
 from dscheck.checker.notation.adapters import is_compared_by_identity
-from dscheck.checker.notation.classes import describe_class, described, is_record
+from dscheck.checker.notation.classes import describe_class, find_described, is_record
 from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.object_graph import walk, walk_state
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
@@ -113,7 +113,7 @@ class SingletonWatch:
 
     def _add(self, addresses: list[int]) -> None:
         stored = [singleton for address in addresses if (singleton := find_singleton(address))]
-        classes = [described[address] for address in addresses if address in described]
+        classes = list(filter(None, map(find_described, addresses)))
         self.classes |= dict.fromkeys([*classes, *(type(singleton.value) for singleton in stored)])
         for singleton in stored:
             parts = [part for _, part in walk([("", singleton.value)])]

@@ -45,7 +45,7 @@ changes: list[Singleton] = []
 def register(value: Any, name: str) -> None:
     if id(value) in _registered or id(value) in _removed:
         return
-    cls = type(value)
+    cls: Any = type(value)
     has_identity = cls.__eq__ is object.__eq__ and cls.__hash__ is object.__hash__
     _registered[id(value)] = singleton = Singleton(value, name, has_identity)
     set_singleton(value, WithIdentity if has_identity else WithoutIdentity)

@@ -101,6 +101,18 @@ def describe_outcome(perform: Callable[[], object]) -> tuple[object, object]:
         return None, _describe_error(raised)
 
 
+def compare_outcomes(perform: Callable[[], object]) -> None:
+    """Like `compare_with_real_objects`. A rule of the notation that only real objects break does not count."""
+    expected = describe_outcome(perform)
+
+    def evaluate() -> object:
+        _, error = outcome = describe_outcome(perform)
+        is_refused = isinstance(error, tuple) and issubclass(error[0], ModelError)
+        return expected if is_refused else outcome
+
+    compare_with_real_objects(evaluate, expected)
+
+
 def _describe_error(error: BaseException) -> object:
     return type(error), _ADDRESS.sub("", "".join(format_exception_only(error)))
 

@@ -298,7 +298,8 @@ class _Formatter:
 
     def _select_attributes(self, value: Any) -> list[tuple[str, Any]] | None:
         """Return the attributes to show; None to use the object's `repr`."""
-        info = inspect_type(cls := type(value))
+        cls: Any = type(value)
+        info = inspect_type(cls)
         if info.is_trusted or (is_internal(cls) and not is_dataclass(cls)):
             return None
         # A `__repr__` that `@dataclass` has generated has `__wrapped__`. One that the user wrote is kept.
@@ -358,7 +359,8 @@ class _Formatter:
 
 def _list_attributes(value: object) -> list[tuple[str, Any]]:
     """Return the attributes of an object in the order of their assignment."""
-    if (cls := type(value)) in _CONTAINERS:
+    cls: Any = type(value)
+    if cls in _CONTAINERS:
         return []
     info = _inspect_attributes(cls)
     slots = replace(info, dict_descriptor=None, caches=frozenset()).attributes(value)

@@ -42,7 +42,8 @@ def format_completely(value: object) -> str:
 
 
 def _read_attributes(record: object) -> dict[str, Any]:
-    info = inspect_type(type(record))
+    cls: Any = type(record)
+    info = inspect_type(cls)
     return {} if info.is_opaque or info.content else dict(info.attributes(record))
 
 

@@ -13,7 +13,7 @@ from typing import Any, Final, cast
 
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.run import Collection, running
-from dscheck.checker.notation.stand_ins import compare_with_real_objects, confirm_error, describe_outcome
+from dscheck.checker.notation.stand_ins import compare_outcomes, confirm_error
 from dscheck.checker.notation.values import key
 from dscheck.checker.rules.instances import Instance
 from dscheck.trace_validation.semantics.execution import Context, Execution
@@ -39,8 +39,7 @@ class StandInCheck:
         """Raise NeedsPrecision if a run is in the sample, and has another outcome on real objects."""
         self._counts[instance.name] += 1
         if self._counts[instance.name] in _SAMPLED_RUNS:
-            evaluate = partial(describe_outcome, partial(self._repeat, instance, create_run))
-            compare_with_real_objects(evaluate, evaluate())
+            compare_outcomes(partial(self._repeat, instance, create_run))
 
     def _repeat(self, instance: Instance, create_run: CreateRun) -> object:
         with running(create_run(self._context)) as run:

@@ -17,7 +17,7 @@ from random import Random
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck.checker.notation.properties import MONITORED
-from dscheck.checker.notation.stand_ins import compare_with_real_objects, describe_outcome
+from dscheck.checker.notation.stand_ins import compare_outcomes
 from dscheck.checker.rules.instances import CONTINUATION, PREDICATES, STEPS, SYMMETRY_CHECK
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.slot import State
@@ -82,9 +82,7 @@ class StandInAudit:
     def _compare(self, subject: _Subject) -> None:
         tree, before, state, picks = subject
         if self._calls_model(tree):
-            repeat = partial(self._system.run_decoded, tree, (before, state), picks)
-            evaluate = partial(describe_outcome, repeat)
-            compare_with_real_objects(evaluate, evaluate())
+            compare_outcomes(partial(self._system.run_decoded, tree, (before, state), picks))
 
     def _calls_model(self, tree: int) -> bool:
         instance = self._system.instances[tree]
