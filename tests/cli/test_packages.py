@@ -6,7 +6,6 @@ import json
 import re
 import sys
 from collections.abc import Callable, Iterator
-from importlib import import_module
 from pathlib import Path
 
 import pytest
@@ -18,7 +17,6 @@ from dscheck.common.jobs import Sources, temporary_imports
 from dscheck.common.mappings import load_mapping
 from dscheck.recording import load_workload_class, resolve_system
 from dscheck.simulation.workloads import find_workload
-from dscheck.specifications.catalogue import by_name
 
 MODEL = """
 from dscheck import Model, action, always, require, var
@@ -353,71 +351,3 @@ def test_a_recording_warns_of_the_fallback(write):
     dscheck("record", "./shop/till.py", "--for", 0.1, "--clients", 2, "--into", "run")
     (saved,) = Path("run").rglob("run.json")
     assert re.search(WARNING, " ".join(json.loads(saved.read_text("utf-8"))["account"]["warnings"]))
-
-
-IMPORTED_BY_PROGRAM = {
-    **PACKAGE,
-    "shop/model.py": WITH_ENUM,
-    "shop/checks.py": "import shop.model\ndef is_oversold(stock): return stock is shop.model.Stock.OVERSOLD",
-}
-
-
-def test_a_file_that_the_program_has_imported_is_not_copied(write, tmp_path, monkeypatch):
-    write(IMPORTED_BY_PROGRAM)
-    monkeypatch.syspath_prepend(tmp_path)
-    module = import_module("shop.model")
-    for _ in range(2):
-        assert_violated("explore", "./shop/model.py")
-        assert load("./shop/model.py") is module.Shop
-
-
-SETTINGS = """
-import os
-from dataclasses import dataclass
-from dscheck.specifications import Register
-
-@dataclass(frozen=True)
-class Limits:
-    most: str
-
-class Stock(Register):
-    limits = Limits(os.environ["MOST"])
-    least = 0
-
-    def count(self, n: range(2)):
-        return 1
-"""
-
-
-EDITS = {
-    "method": ("return 1", "return 22"),
-    "constant": ("= 0", "= 22"),
-    "deletion": ("least = 0", ""),
-    "annotation": ("range(2)", "range(33)"),
-    "field": ("most: str", "most: bytes"),
-}
-
-
-@pytest.mark.parametrize("change", ["none", *EDITS, "environment", "patch"])
-def test_the_module_of_the_program_is_used_only_if_it_is_up_to_date(write, tmp_path, monkeypatch, change):
-    write({**PACKAGE, "shop/parts.py": SETTINGS})
-    monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.setenv("MOST", "1")
-    module = import_module("shop.parts")
-    if change in EDITS:
-        write({"shop/parts.py": SETTINGS.replace(*EDITS[change])})
-    elif change == "environment":
-        monkeypatch.setenv("MOST", "2")
-    elif change == "patch":
-        module.Stock.least = 1
-    assert (type(by_name("./shop/parts.py")) is module.Stock) == (change == "none")
-    assert sys.modules["shop.parts"] is module
-
-
-def test_an_edit_of_a_cached_function_is_not_missed(write, tmp_path, monkeypatch):
-    text = "import functools\n@functools.cache\ndef _limit(): return 1\ndef read(record): return _limit()"
-    write({**PACKAGE, "shop/parts.py": text})
-    monkeypatch.syspath_prepend(tmp_path)
-    import_module("shop.parts")
-    write({"shop/parts.py": text.replace("1", "22")})
-    assert load_mapping("./shop/parts.py")({}) == 22

@@ -21,7 +21,6 @@
     importing.py         imports a user's file
     packages.py          finds its package, and the file of a dotted name
     fallbacks.py         the warning that it runs without that package
-    module_copies.py     whether the program's own import of that file is up to date
     files.py             atomic writes, backups and new folders
     stored.py            the versions of stored formats, and a checked reader
     limits.py            time and memory limits

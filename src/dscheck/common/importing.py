@@ -26,7 +26,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.fallbacks import add_import_warning
-from dscheck.common.module_copies import are_interchangeable
 from dscheck.common.packages import (
     add_to_path,
     find_top_after,
@@ -41,7 +40,7 @@ from dscheck.common.user_frames import frames_of, last_frame_in
 
 if TYPE_CHECKING:
     import ast
-    from collections.abc import Container, Iterable, Iterator, Sequence
+    from collections.abc import Container, Iterator, Sequence
     from types import ModuleType
 
 T = TypeVar("T")
@@ -226,24 +225,13 @@ def _import_alone(file: Path, name: str, tree: ast.Module) -> ModuleType:
     sys.path.insert(0, str(file.parent))
     loaded = set(sys.modules)
     spec.loader.exec_module(module)
-    if other := _find_module_of(file, sys.modules.keys() - loaded):
-        return other  # a module has imported the file back, and uses the classes of that copy
-    other = _find_module_of(file, (dotted for dotted in loaded - {name} if dotted.endswith(f".{file.stem}")))
-    if other and are_interchangeable(module, other):
-        sys.modules[name] = other
-        return other  # the program has imported the file from its package, and uses those classes
+    for other in (sys.modules[new] for new in sys.modules.keys() - loaded):
+        if _is_from_file(getattr(other, "__dict__", {}).get("__file__"), file):
+            return other  # a module has imported the file back, and uses the classes of that copy
     top = None if "." in name else find_top_for_late_imports(tree, file)
     has_joined = top is not None and _join_package(module, file, top)
     _ImportedFiles.register(file, module, top if has_joined else None)
     return module
-
-
-def _find_module_of(file: Path, names: Iterable[str]) -> ModuleType | None:
-    """Return a module that was made from a file, if there is one among these names."""
-    for module in map(sys.modules.get, names):
-        if _is_from_file(getattr(module, "__dict__", {}).get("__file__"), file):
-            return module
-    return None
 
 
 def _is_from_file(origin: object, file: Path) -> bool:
