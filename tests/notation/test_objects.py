@@ -429,6 +429,24 @@ def test_an_object_refers_to_its_node_and_reads_a_modelled_clock(direct):
     assert (result.verdict, result.states) == (Verdict.HOLDS, 2 * 2 + 3 * 3)
 
 
+def test_the_order_of_a_set_is_audited_inside_a_stored_closure():
+    def pick(members):
+        return next(iter(members))
+
+    class Picking(Model):
+        picker: Job = var(Job(pick))
+        picked: str = var("")
+
+        @action
+        def choose_first(self) -> None:
+            assert self.picker.owner is pick
+            self.picked = self.picker.owner({"a", "b"})
+
+    for _ in range(2):
+        (warning,) = [one for one in explore(Picking()).warnings if "order" in one]
+        assert "the outcome depends on the order of a set" in warning
+
+
 def test_a_growing_attribute_is_named_at_a_limit():
     class Growing(Model):
         ring: Ring = var(Ring())
@@ -437,7 +455,7 @@ def test_a_growing_attribute_is_named_at_a_limit():
         def advance(self) -> None:
             self.ring.current.number += 1
 
-    assert explore(Growing(), depth=60).growing == ("ring",)
+    assert explore(Growing(), states=60).growing == ("ring",)
 
 
 def test_symmetry_applies_to_objects():

@@ -197,11 +197,15 @@ def _adapt_subclass(cls: type) -> Subclass | None:
 # -- functions
 
 
+original_codes: Final[dict[int, tuple[CodeType, CodeType]]] = {}
+"""By id: each code that an audit gives a function for a while, with the code that it stands for."""
+
+
 class _Definition(ComparedByIdentity):
     """What all functions from one `def` or `lambda` have in common."""
 
-    def __init__(self, function: FunctionType) -> None:
-        self.code, self.globals = function.__code__, function.__globals__
+    def __init__(self, function: FunctionType, code: CodeType) -> None:
+        self.code, self.globals = code, function.__globals__
         self.name, self.qualified_name = function.__name__, function.__qualname__
 
     def __repr__(self) -> str:
@@ -220,9 +224,10 @@ class _Function(Adapter):
         """Code objects are compared by content, so recompiling a method does not change its functions."""
 
     def list_children(self, value: FunctionType) -> list[Any]:
-        identity = value.__code__, id(value.__globals__), value.__qualname__
+        _, code = original_codes.get(id(value.__code__), (None, value.__code__))
+        identity = code, id(value.__globals__), value.__qualname__
         if (definition := self._definitions.get(identity)) is None:
-            definition = self._definitions.setdefault(identity, _Definition(value))
+            definition = self._definitions.setdefault(identity, _Definition(value, code))
         return [definition, value.__defaults__, value.__kwdefaults__, vars(value), *(value.__closure__ or ())]
 
     def build(self, children: list[Any]) -> Any:

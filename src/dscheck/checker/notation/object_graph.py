@@ -106,9 +106,10 @@ def explain_invalid_attribute(value: object) -> str | None:
     """If a state cannot hold an object because of an attribute, name that, and the way around it."""
     holders: dict[str, object] = {}
     for path, part in walk_state(value):
+        cls: Any = type(part)
         if is_record(part):
             holders[path] = part
-        elif describe_class(cls := type(part)).kind == "leaf" and not _is_storable(part):
+        elif describe_class(cls).kind == "leaf" and not _is_storable(part):
             outer = [start for start in holders if path.startswith((f"{start}.", f"{start}[", f"{start}{{"))]
             if not outer:
                 return None

@@ -102,7 +102,7 @@ def describe_outcome(perform: Callable[[], object]) -> tuple[object, object]:
 
 
 def compare_outcomes(perform: Callable[[], object]) -> None:
-    """Like `compare_with_real_objects`. A rule of the notation that only real objects break does not count."""
+    """Like `compare_with_real_objects`. A rule of the notation that only they break does not count."""
     expected = describe_outcome(perform)
 
     def evaluate() -> object:

@@ -129,7 +129,8 @@ def order(value: object) -> tuple[Any, ...]:
 
 def _may_have_cycles(value: Any) -> bool:
     """Return whether something is a singleton or is compared by identity, or packs such a part."""
-    if (cls := type(value)) is Packed:
+    cls: Any = type(value)
+    if cls is Packed:
         return bool(value.has_objects)
     return _is_identified_by_address(cls) or find_singleton(id(value)) is not None
 
@@ -141,7 +142,8 @@ def _is_identified_by_address(cls: Any) -> bool:
 
 def order_graph(value: Any, numbers: dict[int, int] | None = None) -> tuple[Any, ...]:
     """Like `order`, for objects that may refer to each other. `numbers` has those that came before."""
-    numbers, cls = {} if numbers is None else numbers, type(value)
+    cls: Any = type(value)
+    numbers = {} if numbers is None else numbers
     if singleton := find_singleton(id(value)):
         return "singleton", singleton.name
     if is_immutable(value):
@@ -289,8 +291,8 @@ class _Formatter:
             return self._format_record(value, _list_attributes(value), path, *arguments)
         if cls in (FunctionType, MethodType, partial):
             return self._format_callable(value, path)
-        if (attributes := self._select_attributes(value)) is not None:
-            return self._format_record(value, attributes, path)
+        if (selected := self._select_attributes(value)) is not None:
+            return self._format_record(value, selected, path)
         text = _safe_repr(value)
         if hasattr(cls, "to_builtin") and _ADDRESS.search(text):  # a proxy with objects
             return self.format(value.to_builtin(), path)

@@ -27,6 +27,7 @@ from functools import cached_property, lru_cache, partial, partialmethod
 from types import CodeType, FunctionType, MethodType
 from typing import Any, Final, cast
 
+from dscheck.checker.notation.adapters import original_codes
 from dscheck.checker.rules.audits.set_iteration import Site, may_consume
 from dscheck.common.annotations import list_attributes
 from dscheck.common.syntax import Function, find_definition
@@ -94,6 +95,7 @@ class Instrumentation:
             return
         if (instrumented := _instrument(code, code.co_filename)) is not None:
             self.originals[function] = code
+            original_codes[id(instrumented)] = instrumented, code  # a state may hold the function
             function.__code__ = instrumented
 
 
