@@ -273,6 +273,24 @@ def test_an_object_keeps_its_state(cls, direct):
     assert (result.verdict, result.states) == (Verdict.HOLDS, 3)
 
 
+def test_a_stored_exception_has_no_context_from_the_caller():
+    class Storing(Model):
+        failing: Failing | None = var(None)
+
+        @action
+        def fail(self) -> None:
+            self.failing = Failing()
+
+        @always
+        def has_no_context(self) -> bool:
+            return self.failing is None or self.failing.error.__context__ is None
+
+    try:
+        raise KeyError
+    except KeyError:
+        assert explore(Storing()).verdict is Verdict.HOLDS
+
+
 def test_a_cached_property_is_state():
     class Stale(Cycle):
         @cached_property

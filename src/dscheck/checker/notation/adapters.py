@@ -19,6 +19,7 @@ from abc import ABC, abstractmethod
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
+from contextvars import ContextVar
 from functools import cache, partial
 from io import BytesIO
 from itertools import chain
@@ -129,6 +130,9 @@ _NO_CONTENT: Final = _Content("list", lambda _: (), lambda _, __: None)
 _OF_EXCEPTIONS: Final = ("args", "__cause__", "__context__", "__suppress_context__")
 """In this order, since assigning the cause changes the last. A stored exception loses its traceback."""
 
+outer_exception: ContextVar[BaseException | None] = ContextVar("the exception around a run", default=None)
+"""The one that the caller of the current run is handling. Python makes it the context of the model's own."""
+
 
 class Subclass(Adapter):
     """A subclass of a container, or an exception. Its `__dict__` is one child."""
@@ -140,7 +144,10 @@ class Subclass(Adapter):
         self.needs_children, self.has_identity = self._content.write is None, is_compared_by_identity(cls)
 
     def list_children(self, value: Any) -> list[Any]:
-        return [*(_read(descriptor, value) for descriptor in self._descriptors), *self._content.read(value)]
+        children = [_read(descriptor, value) for descriptor in self._descriptors]
+        if isinstance(value, BaseException) and value.__context__ is outer_exception.get():
+            children[self.fields.index("__context__")] = None
+        return [*children, *self._content.read(value)]
 
     def create(self) -> Any:
         return self.base.__new__(self._cls)

@@ -23,6 +23,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from dscheck._engine import Heap, Packed, Sharing, take_encountered
+from dscheck.checker.notation.adapters import outer_exception
 from dscheck.checker.notation.codec import copy_value, pack
 from dscheck.checker.notation.held_objects import Bindings, Target
 from dscheck.checker.notation.introspection import Ranked
@@ -454,6 +455,8 @@ class running(Generic[R]):  # noqa: N801 - it is used like a function
         self._run.bindings = Bindings()
         if _current.get() is None:
             take_encountered()  # what was encoded between runs is in no state
+            if (handled := sys.exception()) is not None:
+                outer_exception.set(handled)
         self._token = _current.set(self._run)
         if (layout := self._run.layout) is not None and layout.type_substitutes.found:
             self._run.bindings.at_end.append(layout.type_substitutes.bind())
@@ -483,6 +486,8 @@ class running(Generic[R]):  # noqa: N801 - it is used like a function
         finally:
             bindings.restore()  # undo changes to assigned containers, which may be globals
             _current.reset(self._token)
+            if outer_exception.get() is not None and _current.get() is None:
+                outer_exception.set(None)
 
 
 def reject_cached_caller(cached: Mapping[int, str], subject: object) -> None:
