@@ -332,6 +332,29 @@ def test_a_property_discards_what_reading_does_to_an_object(direct):
     assert (result.verdict, result.states) == (Verdict.HOLDS, 2)
 
 
+def test_a_method_with_a_cache_outside_the_object_is_refused():
+    class Stale(Cycle):
+        @cache  # noqa: B019
+        def double(self):
+            return 2 * self.count
+
+    class Advancing(Model):
+        cycle: Stale = var(Stale())
+
+        @action
+        def advance(self) -> None:
+            self.cycle.advance()
+
+    class Caching(Advancing):
+        @always
+        def is_right(self) -> bool:
+            return self.cycle.double() == 2 * self.cycle.count
+
+    assert explore(Advancing()).states == 3
+    with pytest.raises(HiddenState, match=r"Stale\.double is cached outside its object"):
+        explore(Caching())
+
+
 class Job:
     def __init__(self, owner=None):
         self.owner = owner

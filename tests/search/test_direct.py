@@ -490,7 +490,7 @@ def grow_while_iterating(model: Late) -> None:
 ERRORS: dict[str, Callable[[Any], object]] = {
     "is not hashable": lambda self: setattr(self, "value", (1, array("b"))),
     "is an array": lambda self: self.items.append(array("b")),
-    "compared by identity": lambda self: self.members.add(object()),
+    "can be iterated only once": lambda self: self.members.add(iter(())),
     "has another type": lambda self: setattr(self, "members", {True}),
     "is not a variable": lambda self: setattr(self, "stpes", 1),
     "has no entry for 'a'": lambda self: setattr(self, "table", {"b": 1}),

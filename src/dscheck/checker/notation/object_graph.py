@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from array import array
 from collections import defaultdict, deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import suppress
 from io import IOBase
 from itertools import count, islice
@@ -36,6 +36,7 @@ _ADVICE: Final[dict[type, str]] = {
     array: "store a list",
     count: "count in an int",
     IOBase: "pass an io.BytesIO, or a small class that imitates it",
+    Generator: "store the list of calls that the object has received, and build it again in each step",
     Iterator: "store a list, and a position in it",
 }
 

@@ -28,6 +28,7 @@ from time import sleep
 from types import CodeType
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from dscheck.checker.notation.classes import describe_class
 from dscheck.checker.rules.audits import randomness
 from dscheck.checker.rules.audits.reachable import Reachable
 from dscheck.checker.rules.audits.snapshots import Mutable, is_filled_in, is_same
@@ -121,6 +122,12 @@ class Surroundings:
             if reachable.may_read(function.__code__):
                 self.cached[id(function.__code__)] = f"{function.__qualname__} is cached"
                 _clear_cache(cache, model)
+        self._singletons = model.layout.singletons
+        self._cache_calls = {
+            cache: _count_calls(cache)
+            for cache, _ in reachable.caches
+            if not isinstance(cache, cached_property)
+        }
         self._mutables = reachable.mutables
         with self._lock:
             self._first = [mutable.read() for mutable in self._mutables]
@@ -177,6 +184,19 @@ class Surroundings:
         finally:
             _gate.inside.discard(thread)
         self.may_be_nondeterministic |= randomness.shared_state() != self._shared_random
+        self._check_cached_methods()
+
+    def _check_cached_methods(self) -> None:
+        """Reject a call of an object's method with `@cache`: in Python, its result outlasts the step."""
+        used = [cache for cache, calls in self._cache_calls.items() if _count_calls(cache) != calls]
+        for cls in self._singletons.classes if used else ():
+            is_mutable = describe_class(cls).keeps_sharing
+            for name, member in (item for base in cls.__mro__ for item in vars(base).items()):
+                if is_mutable and any(cache is getattr(member, "fget", member) for cache in used):
+                    raise HiddenState(
+                        f"{cls.__name__}.{name} is cached outside its object, so the state lacks the results "
+                        f"that may be outdated; write @cached_property, or keep the results in an attribute"
+                    )
 
     def list_assumptions(self) -> list[str]:
         return list(randomness.list_assumptions()) if self.may_be_nondeterministic else []
@@ -243,6 +263,11 @@ def _describe_instance(instance: Instance | None) -> str:
     if instance is None:
         return "a method of the model"
     return f"{instance.label()} ({instance.source.__qualname__})"
+
+
+def _count_calls(cache: Any) -> int:
+    hits, misses, *_ = cache.cache_info()
+    return int(hits + misses)
 
 
 def _cost(content: object) -> int:
