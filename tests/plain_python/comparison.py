@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import importlib
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from itertools import count
 from pathlib import Path
@@ -13,7 +13,7 @@ from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
 from dscheck import DscheckError, Model, Reading, Verdict, explore, follow, prove
-from plain_python.generator import generate
+from plain_python.generator import Program, generate
 from plain_python.logs import Event, draw_forbidden_log, draw_run
 from plain_python.notation import Node
 from plain_python.reference import Reference
@@ -67,13 +67,16 @@ class Comparison:
     def __init__(self, source: str, *, depends_only_on_contents: bool, seed: int = 0, **params: Any) -> None:
         self.source, self.params, self.seed = source, params, seed
         self.depends_only_on_contents = depends_only_on_contents
+        self.source_without_property = source
         self.reference = Reference(source, **params)
         self.expected = self.reference.search()
 
     @classmethod
-    def of_seed(cls, seed: int) -> Comparison:
+    def of_seed(cls, seed: int, generate: Callable[[int], Program] = generate) -> Comparison:
         program = generate(seed)
-        return cls(program.source, depends_only_on_contents=program.depends_only_on_contents, seed=seed)
+        comparison = cls(program.source, depends_only_on_contents=program.depends_only_on_contents, seed=seed)
+        comparison.source_without_property = program.source_without_property
+        return comparison
 
     def applies(self, mode: str) -> bool:
         if mode in ("symmetry", "no-symmetry"):
@@ -142,7 +145,7 @@ class Comparison:
                 yield Disagreement(kind, f"Python: {least} to {most}; dscheck: {result.states}")
 
     def _compare_logs(self) -> Iterator[Disagreement]:
-        source, rng = generate(self.seed).source_without_property, Random(self.seed)
+        source, rng = self.source_without_property, Random(self.seed)
         reference = Reference(source)
         run = draw_run(reference, rng)
         forbidden = run and draw_forbidden_log(reference, rng, run, reference.search().states)

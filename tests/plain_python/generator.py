@@ -9,6 +9,7 @@ value about which a search without sharing and order would be wrong.
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache
 from random import Random
@@ -127,7 +128,7 @@ def generate(seed: int) -> Program:
                 imitated = search_if_small(Imitation(reference, lambda value: sort_keys(unshare(value))))
             if insists and imitated and imitated.collect_contents() == outcome.collect_contents():
                 continue
-            check = draft.write_property(reference, outcome, imitated)
+            check = write_property(rng, draft.draw_observations, reference, outcome, imitated)
         with_property = f"{source}\n{indent(check, '    ')}\n"
         # The two fields of a message are one object, and only a simple handler copies them.
         is_plain = draft.usage.depends_only_on_contents and ("simple" in features or not draft.handler)
@@ -385,8 +386,8 @@ class Draft:
         parts.append("class Generated(Model):\n" + indent("\n\n".join(["\n".join(lines), *methods]), "    "))
         return "\n\n\n".join(parts) + "\n"
 
-    def draw_observations(self) -> list[str]:
-        """Return expressions that a property can evaluate in every state."""
+    def draw_observations(self, role: str) -> list[str]:
+        """Return expressions that a property of this role can evaluate in every state."""
         rng, body = self.rng, self.start_body(has_parameters=False)
         variables = rng.sample(self.variables, 2)
         texts = [body.read(variable) if rng.random() < 0.25 else variable.text for variable in variables]
@@ -397,37 +398,43 @@ class Draft:
             texts[0] = f"{first.text} is {second.text}"
         if any("self.seen =" in line for lines in self.actions for line in lines) and rng.random() < 0.75:
             texts[1] = "self.seen"
+        if role == "every_step":
+            texts[0] = f"before(lambda: {rng.choice(texts)})"
         return texts
 
-    def write_property(self, reference: Reference, outcome: Outcome, imitated: Outcome | None) -> str:
-        rng = self.rng
-        role = rng.choices(["always", "every_step", "sometimes"], [8, 2, 1])[0]
-        for _ in range(5):
-            first, second = self.draw_observations()
-            if role == "every_step":
-                first = f"before(lambda: {rng.choice([first, second])})"
-            observed = f"({first}, {second})"
-            reached = list_values(observed, role, reference, outcome)
-            wrongly_reached = list_values(observed, role, reference, imitated) if imitated else reached
-            missed = [pair for pair in reached if pair not in wrongly_reached]
-            invented = [pair for pair in wrongly_reached if pair not in reached]
-            if missed or invented or (len(reached) > 3 and not imitated):
-                break
-        mixed = [(rng.choice(reached)[0], rng.choice(reached)[1]) for _ in range(20)]
-        unreached = invented or [pair for pair in mixed if pair not in reached]
-        late = rng.choice(missed or reached[len(reached) * 2 // 3 :])
-        should_hold = rng.random() < 0.5
-        if role == "sometimes":
-            goal = write_value(unreached[0] if unreached and not should_hold else late)
-            lines = ["p = self.all(Peer)[0]"] if "nodes" in self.features else []
-            return "@sometimes\ndef check(self):\n" + indent(
-                "\n".join([*lines, f"return {observed} == {goal}"]), "    "
-            )
-        if should_hold and len(reached) <= MAX_LISTED_VALUES:
-            allowed = [f"    {write_value(pair)}," for pair in reached]
-            return write_method(role, "check", [f"return {observed} in [", *allowed, "]"])
-        forbidden = unreached[0] if should_hold and unreached else late
-        return write_method(role, "check", [f"return {observed} != {write_value(forbidden)}"])
+
+def write_property(
+    rng: Random,
+    draw_observations: Callable[[str], list[str]],
+    reference: Reference,
+    outcome: Outcome,
+    imitated: Outcome | None,
+) -> str:
+    role = rng.choices(["always", "every_step", "sometimes"], [8, 2, 1])[0]
+    for _ in range(5):
+        first, second = draw_observations(role)
+        observed = f"({first}, {second})"
+        reached = list_values(observed, role, reference, outcome)
+        wrongly_reached = list_values(observed, role, reference, imitated) if imitated else reached
+        missed = [pair for pair in reached if pair not in wrongly_reached]
+        invented = [pair for pair in wrongly_reached if pair not in reached]
+        if missed or invented or (len(reached) > 3 and not imitated):
+            break
+    mixed = [(rng.choice(reached)[0], rng.choice(reached)[1]) for _ in range(20)]
+    unreached = invented or [pair for pair in mixed if pair not in reached]
+    late = rng.choice(missed or reached[len(reached) * 2 // 3 :])
+    should_hold = rng.random() < 0.5
+    if role == "sometimes":
+        goal = write_value(unreached[0] if unreached and not should_hold else late)
+        lines = ["p = self.all(Peer)[0]"] if reference.model.all(Node) else []
+        return "@sometimes\ndef check(self):\n" + indent(
+            "\n".join([*lines, f"return {observed} == {goal}"]), "    "
+        )
+    if should_hold and len(reached) <= MAX_LISTED_VALUES:
+        allowed = [f"    {write_value(pair)}," for pair in reached]
+        return write_method(role, "check", [f"return {observed} in [", *allowed, "]"])
+    forbidden = unreached[0] if should_hold and unreached else late
+    return write_method(role, "check", [f"return {observed} != {write_value(forbidden)}"])
 
 
 def list_values(expression: str, role: str, reference: Reference, outcome: Outcome) -> list[Any]:

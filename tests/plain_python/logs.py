@@ -6,8 +6,9 @@ from dataclasses import dataclass, replace
 from random import Random
 from typing import Any
 
+from plain_python.graphs import SCALARS
 from plain_python.notation import NETWORK, Node, State
-from plain_python.reference import SCALARS, TEMPLATE, Reference, Step, identify_state
+from plain_python.reference import TEMPLATE, Reference, Step, identify_state
 
 MAX_EVENTS = 6
 
@@ -23,7 +24,7 @@ class Event:
 def is_loggable(value: Any) -> bool:
     if type(value) in (list, tuple, set):
         return all(map(is_loggable, value))
-    return all(map(is_loggable, value.values())) if type(value) is dict else type(value) in SCALARS
+    return all(map(is_loggable, value.items())) if type(value) is dict else type(value) in SCALARS
 
 
 def record(step: Step) -> Event:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from copy import deepcopy
 from dataclasses import dataclass, field
 from typing import Any
+
+from plain_python.graphs import Owner, copy_graph
 
 State = dict[str, Any]
 """The variables by their names in traces, such as `log` and `p1.log`, and the messages under `NETWORK`."""
@@ -68,9 +69,9 @@ class Variable:
     def reset(self, owner: Model | Node) -> None:
         if isinstance(self.initial, Each):
             keys = self.annotation.__args__[0].__args__  # of dict[Literal[...], T]
-            self.__set__(owner, {key: deepcopy(self.initial.value) for key in keys})
+            self.__set__(owner, {key: copy_graph(self.initial.value) for key in keys})
         else:
-            self.__set__(owner, deepcopy(self.initial))
+            self.__set__(owner, copy_graph(self.initial))
 
 
 def list_variables(owner: Model | Node) -> list[Variable]:
@@ -82,7 +83,7 @@ class Message:
         vars(self).update(fields)
 
 
-class Node:
+class Node(Owner):
     def __init__(self, model: Model, name: str) -> None:
         self.model = model
         self.name = name
@@ -90,16 +91,13 @@ class Node:
     def __repr__(self) -> str:
         return self.name
 
-    def __deepcopy__(self, memo: dict) -> Node:
-        return self
-
     @property
     def peers(self) -> list[Node]:
         return [node for node in self.model.all(type(self)) if node is not self]
 
     def send(self, to: Node, message: Message) -> None:
         """Copy the message. Equal messages are not merged, so a model must not send any."""
-        fields = deepcopy(vars(message))
+        fields = copy_graph(vars(message))
         running[-1].state[NETWORK].append(type(message)(**fields | {"src": self, "dst": to}))
 
     def broadcast(self, message: Message) -> None:
@@ -107,7 +105,7 @@ class Node:
             self.send(peer, message)
 
 
-class Model:
+class Model(Owner):
     def __init__(self, **params: Any) -> None:
         vars(self).update(params)
         self._nodes: dict[str, Node] = {}
@@ -153,7 +151,7 @@ def choose(options: Iterable[Any]) -> Any:
     require(items)
     run = running[-1]
     position = run.script[len(run.choices)] if len(run.choices) < len(run.script) else 0
-    run.choices.append(Choice(position, len(items), deepcopy(items[position])))
+    run.choices.append(Choice(position, len(items), copy_graph(items[position])))
     return items[position]
 
 

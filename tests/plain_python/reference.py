@@ -15,47 +15,92 @@ from __future__ import annotations
 import re
 from collections import OrderedDict, deque
 from collections.abc import Callable, Hashable, Iterator, Sequence
-from copy import deepcopy
-from dataclasses import dataclass, field, is_dataclass
+from dataclasses import dataclass, field
 from functools import partial
-from itertools import product
+from itertools import permutations, product
 from typing import Any, Literal, get_args, get_origin
 
 from plain_python import notation
+from plain_python.graphs import (
+    CONTAINERS,
+    SCALARS,
+    STATELESS,
+    Owner,
+    constants,
+    copy_graph,
+    is_frozen,
+    list_reachable,
+    read_attributes,
+)
 from plain_python.notation import NETWORK, Choice, Disabled, Message, Model, Node, Run, State, list_variables
 
-SCALARS = (int, str, bool, type(None))
+SETS = (set, frozenset)
 TEMPLATE = "TEMPLATE"
 """The name of a global, class attribute or ordinary attribute that is copied with the state."""
+CONSTANT_PREFIX = "ROLE"
+"""What a global or class attribute with such a name refers to is a constant, and is never copied."""
 
 
-def identify(value: Any, numbers: dict[int, int] | None = None) -> Hashable:
-    """Return the contents of a value, or its exact identity if given a dict to number its objects in."""
+def identify(value: Any, numbers: dict[int, int] | None = None, path: tuple[int, ...] = ()) -> Hashable:
+    """Return the contents of a value, or its exact identity if given a dict to number its objects in.
+
+    `path` has the ids of the objects that the value is in. Contents refer to these by their positions.
+    """
     cls = type(value)
-    if cls in SCALARS or isinstance(value, Node):
+    if cls in SCALARS or isinstance(value, Owner):
         return cls, value
-    is_frozen = isinstance(value, tuple | frozenset) or (
-        is_dataclass(cls) and cls.__dataclass_params__.frozen
-    )
-    if numbers is not None and not is_frozen:
+    if cls in STATELESS:
+        return cls
+    if id(value) in constants and (numbers is not None or cls.__eq__ is object.__eq__):
+        return cls, id(value)
+    if numbers is None and id(value) in path:
+        return path.index(id(value))
+    if numbers is not None and not is_frozen(value):
         if id(value) in numbers:
             return numbers[id(value)]
         numbers[id(value)] = len(numbers)
-    if isinstance(value, set | frozenset):
-        return cls, frozenset(identify(item) for item in value)
+    return identify_parts(value, numbers, (*path, id(value)))
+
+
+def identify_parts(value: Any, numbers: dict[int, int] | None, path: tuple[int, ...] = ()) -> Hashable:
+    cls, items = type(value), ()
     if isinstance(value, dict):
-        entries = [(identify(key), identify(item, numbers)) for key, item in value.items()]
-        is_ordered = numbers is not None or cls is OrderedDict
-        return cls, getattr(value, "default_factory", None), (tuple if is_ordered else frozenset)(entries)
-    if isinstance(value, list | tuple | deque):
-        return cls, getattr(value, "maxlen", None), tuple(identify(item, numbers) for item in value)
-    return cls, tuple((name, identify(item, numbers)) for name, item in sorted(vars(value).items()))
+        entries = [
+            (identify(key, numbers, path), identify(item, numbers, path)) for key, item in value.items()
+        ]
+        items = (
+            tuple(entries) if numbers is not None or isinstance(value, OrderedDict) else frozenset(entries)
+        )
+    elif isinstance(value, SETS):
+        items = frozenset([identify(item, numbers, path) for item in value])
+    elif isinstance(value, CONTAINERS):
+        items = tuple([identify(item, numbers, path) for item in value])
+    if cls in CONTAINERS and cls is not deque:
+        return cls, len(value), items
+    attributes = [
+        (name, identify(item, numbers, path)) for name, item in sorted(read_attributes(value).items())
+    ]
+    return cls, getattr(value, "default_factory", None), getattr(value, "maxlen", None), items, *attributes
+
+
+def identify_exactly(values: list[Any]) -> Hashable:
+    """The objects in sets have no order in which to number them, so the result has that of every order."""
+    reachable = list_reachable(values)
+    members = {id(member) for part in reachable if isinstance(part, SETS) for member in part}
+    objects = [part for part in reachable if id(part) in members and not is_frozen(part)]
+    results = set()
+    for order in permutations(objects):
+        numbers = {id(member): number for number, member in enumerate(order)}
+        described = [identify_parts(member, numbers) for member in order]
+        results.add((*described, *(identify(value, numbers) for value in values)))
+    return frozenset(results)
 
 
 def identify_state(state: State, *, is_exact: bool) -> Hashable:
-    numbers = {} if is_exact else None
-    variables = tuple(identify(value, numbers) for name, value in state.items() if name != NETWORK)
-    return variables, frozenset(identify(message, {} if is_exact else None) for message in state[NETWORK])
+    variables = [value for name, value in state.items() if name != NETWORK]
+    if is_exact:
+        return identify_exactly(variables), frozenset(identify_exactly([sent]) for sent in state[NETWORK])
+    return tuple(map(identify, variables)), frozenset(map(identify, state[NETWORK]))
 
 
 @dataclass
@@ -98,6 +143,9 @@ class Reference:
         source = re.sub(rf"(?<![.\w]){TEMPLATE}(?! =)", f"self.{TEMPLATE}", source)
         exec(compile(source, "<model>", "exec", dont_inherit=True), self.names)
         (cls,) = (cls for cls in self.names.values() if Model in getattr(cls, "__bases__", ()))
+        for scope in (self.names, *(vars(one) for one in self.names.values() if isinstance(one, type))):
+            roots = [value for name, value in scope.items() if name.startswith(CONSTANT_PREFIX)]
+            constants.update((id(part), part) for part in list_reachable(roots))
         if TEMPLATE in source:
             setattr(
                 cls, TEMPLATE, variable := notation.var(vars(cls).get(TEMPLATE, self.names.get(TEMPLATE)))
@@ -235,6 +283,8 @@ class Reference:
         """Compare the value, or the position if the text is abbreviated, ambiguous or no expression."""
         if "..." in text or "{}" in text or "deque(" in repr(choice.value):
             return choice.position == position
+        if choice.position == position and type(choice.value).__name__ in ("Item", "object"):
+            return True  # an object need not equal what its text evaluates to
         try:
             return bool(eval(text, self.names) == choice.value)
         except (SyntaxError, NameError, TypeError):
@@ -254,7 +304,7 @@ def run_all_choices(call: Callable[[], Any], state: State) -> Iterator[tuple[Run
     """Run a method on a copy of the state for each combination of choices, and yield the enabled runs."""
     scripts: list[tuple[int, ...]] = [()]
     while scripts:
-        run = Run(deepcopy(state), scripts.pop())
+        run = Run(copy_graph(state), scripts.pop())
         is_enabled, error = True, None
         notation.running.append(run)
         try:

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 import pytest
 
 from plain_python.comparison import MODES, Comparison
+from plain_python.generator import Program, generate
+from plain_python.object_generator import generate_with_objects
 
 BATCH = 20
 """The seeds of one test in the full tier. Every test run collects these tests, so they should be few."""
 
 
-def assert_agreement(seed: int, modes: tuple[str, ...]) -> None:
-    comparison = Comparison.of_seed(seed)
+def assert_agreement(seed: int, modes: tuple[str, ...], family: Callable[[int], Program] = generate) -> None:
+    comparison = Comparison.of_seed(seed, family)
     lines = []
     for mode in modes:
         try:
@@ -20,7 +24,8 @@ def assert_agreement(seed: int, modes: tuple[str, ...]) -> None:
             error.add_note(f"seed {seed}, mode {mode}\n\n{comparison.source}")
             raise
     if lines:
-        repeat = f"in tests/, `python -m plain_python {seed} 1` repeats this"
+        option = "" if family is generate else " --objects"
+        repeat = f"in tests/, `python -m plain_python {seed} 1{option}` repeats this"
         pytest.fail("\n".join([f"seed {seed}; {repeat}", *lines, "", comparison.source]), pytrace=False)
 
 
@@ -54,3 +59,22 @@ def test_every_mode_agrees_with_python(first):
 def test_many_models_agree_with_python(first):
     for seed in range(first, first + BATCH):
         assert_agreement(seed, pick_modes(seed, 1))
+
+
+@pytest.mark.parametrize("seed", [1, 4])
+def test_explore_agrees_with_python_on_objects(seed):
+    assert_agreement(seed, ("default",), generate_with_objects)
+
+
+@pytest.mark.slow
+@pytest.mark.sampled(ci=24)
+@pytest.mark.parametrize("seed", range(5, 29))
+def test_modes_agree_with_python_on_objects(seed):
+    assert_agreement(seed, pick_modes(seed, 2), generate_with_objects)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("first", range(0, 140, BATCH))
+def test_many_models_with_objects_agree_with_python(first):
+    for seed in range(first, first + BATCH):
+        assert_agreement(seed, MODES if first < 40 else ("default", "direct"), generate_with_objects)

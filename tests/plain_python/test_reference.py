@@ -5,12 +5,16 @@ from __future__ import annotations
 from collections import OrderedDict, deque
 from copy import deepcopy
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from plain_python.generator import generate
+from plain_python.graphs import copy_graph
 from plain_python.imitation import Imitation, sort_keys, unshare
 from plain_python.notation import NETWORK
+from plain_python.object_generator import IMPORTS
+from plain_python.object_shapes import ITEMS
 from plain_python.reference import Reference, TooManyStatesError, identify_state
 
 ARRIVAL_ORDER = Path(__file__).with_name("cases").joinpath("arrival_order.py").read_text("utf-8")
@@ -35,6 +39,33 @@ def test_types_distinguish_contents():
         OrderedDict(b=1, a=1),
     ]
     assert len({identify_state({"a": value, NETWORK: []}, is_exact=False) for value in values}) == len(values)
+
+
+def make_item(kind: str) -> Any:
+    names = {"__name__": __name__}
+    exec(f"{IMPORTS}\n{ITEMS[kind]}", names)
+    return names["Item"](n=0)
+
+
+@pytest.mark.parametrize("kind", ITEMS)
+def test_a_copy_of_an_object_is_the_same_state_until_it_changes(kind):
+    item = make_item(kind)
+    item.link = {item} if item.__hash__ else [item]
+    state = {"a": item, NETWORK: []}
+    copied = copy_graph(state)
+    assert next(iter(copied["a"].link)) is copied["a"]
+    assert copied["a"] in copied["a"].link
+    assert identify_state(copied, is_exact=True) == identify_state(state, is_exact=True)
+    copied["a"].bump()
+    assert (item.read(), copied["a"].read()) == (0, 1)
+    assert identify_state(copied, is_exact=False) != identify_state(state, is_exact=False)
+
+
+def test_equal_members_of_a_set_have_no_order():
+    first, second, third = map(copy_graph, [make_item("plain")] * 3)
+    states = [{"a": {first, second}, "b": one, NETWORK: []} for one in (first, second, third)]
+    of_first, of_second, of_third = (identify_state(state, is_exact=True) for state in states)
+    assert of_first == of_second != of_third
 
 
 @pytest.mark.parametrize(
