@@ -5,12 +5,14 @@ from __future__ import annotations
 import io
 import itertools
 import logging
+import pickle
 import queue
 import random
 import threading
 import time
 import weakref
 from collections import OrderedDict, defaultdict, deque
+from copy import deepcopy
 from dataclasses import dataclass, field
 from functools import cache, cached_property, partial
 from types import MappingProxyType
@@ -353,6 +355,92 @@ def test_a_method_with_a_cache_outside_the_object_is_refused():
     assert explore(Advancing()).states == 3
     with pytest.raises(HiddenState, match=r"Stale\.double is cached outside its object"):
         explore(Caching())
+
+
+@both_ways
+def test_a_change_of_class_is_a_change(direct):
+    class Closed:
+        def trip(self):
+            self.__class__ = Open
+
+    class Open(Closed):
+        def trip(self):
+            self.__class__ = Closed
+
+    class Breaker(Model):
+        state: Closed = var(Closed())
+        is_open: bool = var(False)
+
+        @action
+        def trip(self) -> None:
+            self.state.trip()
+            self.is_open = not self.is_open
+
+        @always
+        def agrees(self) -> bool:
+            return isinstance(self.state, Open) == self.is_open
+
+    result = explore(Breaker(), direct=direct)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, 2)
+
+
+@pytest.mark.parametrize("hold", [lambda peer: {peer}, lambda peer: {(peer, 1): 0}])
+def test_a_member_whose_hash_changes_is_refused(hold):
+    def register(peer):
+        return Job([peer, hold(peer)])
+
+    class Renaming(Model):
+        registry: Job = var(register(Peer("a")))
+
+        @action
+        def rename(self) -> None:
+            self.registry.owner[0].name = "b"
+
+    with pytest.raises(ModelError, match="has changed while it is in a set or a key of a dict"):
+        explore(Renaming())
+
+
+@pytest.mark.parametrize("copy", [deepcopy, lambda rows: pickle.loads(pickle.dumps(rows))])
+def test_a_copy_shows_the_sharing_in_its_original(copy):
+    class Grid(Model):
+        rows: list = var([])
+        second: int = var(0)
+
+        @action
+        def make_rows(self) -> None:
+            self.rows = [[0]] * 2
+
+        @action
+        def edit_a_copy(self) -> None:
+            require(self.rows)
+            draft = copy(self.rows)
+            draft[0][0] = 1
+            self.second = draft[1][0]
+
+        @always
+        def is_untouched(self) -> bool:
+            return self.second == 0
+
+    assert len(explore(Grid()).trace.steps) == 2
+
+
+def test_is_on_a_tuple_inside_an_object_is_refused():
+    everything = ("read", "write")
+
+    class Granting(Model):
+        rights: Job = var(Job())
+        is_root: bool = var(False)
+
+        @action
+        def grant(self, is_root: bool) -> None:
+            self.rights.owner, self.is_root = everything if is_root else (*everything[:1], "write"), is_root
+
+        @always
+        def agrees(self) -> bool:
+            return (self.rights.owner is everything) == self.is_root
+
+    with pytest.raises(HiddenState, match="whether two equal values are one object"):
+        explore(Granting())
 
 
 class Job:

@@ -236,6 +236,12 @@ impl Class {
         self.kind == kind && self.adapter.is_none()
     }
 
+    /// Returns whether an object that was of this class has been assigned another `__class__`.
+    pub fn was_left_by(&self, object: &Bound<PyAny>) -> bool {
+        (self.kind == Kind::Record || self.adapter.is_some())
+            && object.get_type_ptr().cast() != self.built.as_ptr()
+    }
+
     /// Returns the position of the first child that is a key or a name, if the class has such children.
     pub fn first_key(&self) -> Option<usize> {
         match self.kind {
@@ -250,7 +256,8 @@ impl Class {
     /// Returns the children that an object hashes: the members of a set, or the keys of a dict.
     pub fn select_hashed<'a, T>(&self, children: &'a [T]) -> impl Iterator<Item = &'a T> {
         let (first, stride) = match self.kind {
-            Kind::Set => (self.fields.len(), 1),
+            Kind::Set | Kind::FrozenSet => (self.fields.len(), 1),
+            Kind::Record | Kind::FrozenRecord | Kind::Namespace => (children.len(), 1),
             _ => (self.first_key().unwrap_or(children.len()), 2),
         };
         children[first..].iter().step_by(stride)
@@ -443,6 +450,9 @@ impl Class {
     /// Replaces the children of a container.
     pub fn refill<'py>(&self, object: &Bound<'py, PyAny>, children: &[Bound<'py, PyAny>]) -> PyResult<()> {
         let py = object.py();
+        if self.was_left_by(object) {
+            set_slot(object, intern!(py, "__class__").as_unbound(), Some(self.built.bind(py)))?;
+        }
         if let Some(adapter) = &self.adapter {
             return adapter.bind(py).call_method1(intern!(py, "refill"), (object, children)).map(drop);
         }

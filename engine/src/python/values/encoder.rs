@@ -19,7 +19,7 @@ use std::mem::take;
 use std::ops::Range;
 
 use pyo3::prelude::*;
-use pyo3::types::{PyBool, PyBytes, PyFloat, PyInt, PyString, PyTuple};
+use pyo3::types::{PyBool, PyBytes, PyDict, PyFloat, PyFrozenSet, PyInt, PySet, PyString, PyTuple};
 use pyo3::{PyTraverseError, PyVisit, intern};
 use smallvec::SmallVec;
 
@@ -324,6 +324,9 @@ impl Encoder {
         if from < count {
             is_mutable |= self.append_unordered(children(from..count), stride, &mut observed, stack)?;
         }
+        if is_mutable && !self.is_probing {
+            self.check_hashes(object, class, &stack.children[first..])?;
+        }
         stack.children.truncate(first);
 
         if class.is_mutable() {
@@ -485,6 +488,28 @@ impl Encoder {
         let sorted = order.into_iter().flat_map(|index| &listed[index * stride..(index + 1) * stride]);
         stack.children.splice(range, sorted.cloned());
         self.append_children(children, stride, observed, stack)
+    }
+
+    /// Rejects a set or dict in which Python no longer finds a member or key. A thawed copy would find it.
+    fn check_hashes(&self, object: &Bound<PyAny>, class: &Class, children: &[Bound<PyAny>]) -> PyResult<()> {
+        for key in class.select_hashed(children).filter(|key| !key.is_exact_instance_of::<PyString>()) {
+            if !(self.has_objects || Class::of(key)?.is_mutable()) {
+                continue;
+            }
+            let is_found = match class.kind {
+                Kind::Set => object.cast::<PySet>()?.contains(key)?,
+                Kind::FrozenSet => object.cast::<PyFrozenSet>()?.contains(key)?,
+                _ => object.cast::<PyDict>()?.contains(key)?,
+            };
+            if !is_found {
+                return Err(InvalidValue::new_err(format!(
+                    "the hash of a {} has changed while it is in a set or a key of a dict, so Python no longer \
+                     finds it there; remove it before the change, and add it again afterwards",
+                    key.get_type().name()?
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Rejects a weak reference unless the value is known to keep its referent alive.

@@ -44,6 +44,9 @@ impl Snapshot {
         stack: &mut Vec<Bound<'py, PyAny>>,
     ) -> PyResult<Change> {
         let (object, before, first) = (self.object.bind(py), &children[self.children.clone()], stack.len());
+        if self.class.was_left_by(object) {
+            return Ok(Change::Any);
+        }
         if self.class.surely_has(object, before)? {
             return Ok(Change::None);
         }

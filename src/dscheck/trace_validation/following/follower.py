@@ -161,7 +161,8 @@ def _account_for_identity(attempt: Attempt) -> Account:
         return Account()
     from dscheck.checker.rules.audits.reachable import Reachable  # imported lazily: few models get here
 
-    if not Reachable(attempt.model).may_compare_identity:
+    reachable = Reachable(attempt.model)
+    if not (reachable.may_compare_identity or (reachable.may_notice_sharing and layout.sharing.is_used)):
         return Account()
     is_slower = needed.keeps_sharing and not layout.precision.keeps_sharing
     if is_slower and attempt.search and attempt.search.goals and attempt.furthest > _MAX_EVENTS_WITH_SHARING:

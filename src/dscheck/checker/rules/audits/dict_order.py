@@ -203,9 +203,11 @@ class DictOrderAudit:
     def _find_identities(self) -> Identities | None:
         """Return what else a thawed container may be in Python; None if nothing, or no method can notice."""
         surroundings, layout = self._system.surroundings, self._system.model.layout
-        if surroundings is not None and not surroundings.may_compare_identity:
+        if surroundings is not None and not surroundings.may_notice_sharing:
             return None
-        candidates, keeps_sharing = layout.singletons.find_candidates(), layout.precision.keeps_sharing
+        may_compare = surroundings is None or surroundings.may_compare_identity
+        candidates = layout.singletons.find_candidates() if may_compare else {}
+        keeps_sharing = layout.precision.keeps_sharing
         is_shared = layout.sharing.is_used and not keeps_sharing
         return Identities(keeps_sharing, candidates) if candidates or is_shared else None
 

@@ -16,10 +16,13 @@ from collections.abc import Hashable, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck._engine import Packed
+from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.introspection import is_rebuilt, rebuild
 from dscheck.checker.notation.items import Items
+from dscheck.checker.notation.object_graph import walk, walk_state
 from dscheck.checker.notation.run import Place
-from dscheck.checker.notation.values import key
+from dscheck.checker.notation.values import is_value, key
 from dscheck.checker.rules.audits.object_run import ObjectRun, is_same_outcome, perform
 from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.slot import State
@@ -31,6 +34,9 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.direct.runner import DirectRunner
 
 _MAX_SAMPLED_CHOICES: Final = 8
+_MAX_CONSTANTS: Final = 1_000
+_MAX_THAWED: Final = 100
+"""The most packed values of one slot that are searched for records."""
 
 
 class IdentityAudit:
@@ -55,10 +61,10 @@ class IdentityAudit:
             or not self._has_records()
         ):
             return ""
-        shared: dict[Hashable, Any] = {}
+        shared = self._index_constants()
 
         def read_shared(_: Place, value: Any) -> Any:
-            # All equal values, and all equal parts of values, become the first such object that was read.
+            # All equal values, and all equal parts of values, become a constant, or else the first one read.
             if (known := shared.get(key(value))) is not None:
                 return known
             return rebuild(
@@ -77,12 +83,26 @@ class IdentityAudit:
                     return system.instances[tree].name
         return ""
 
+    def _index_constants(self) -> dict[Hashable, Any]:
+        """Return the immutable records among the globals that the model's code names, by their keys."""
+        model = self._system.model
+        named = find_named_objects(type(model), model.layout.precision.modules)
+        roots = [("", value) for _, value in named.list_bindings()]
+        parts = (part for _, part in islice(walk(roots), _MAX_CONSTANTS))
+        return {key(part): part for part in parts if is_rebuilt(part) and is_value(part)}
+
     def _has_records(self) -> bool:
         """Return whether any state has had a record, tuple or frozenset; only their identity is audited."""
         for slot in self._system.encoding.slots.all():
-            for value in slot.values:
-                if any(map(is_rebuilt, value if type(value) is Items else [value])):
+            items = (item for value in slot.values for item in (value if type(value) is Items else [value]))
+            packed = []
+            for item in items:
+                if is_rebuilt(item):
                     return True
+                if type(item) is Packed:
+                    packed.append(item)
+            if any(map(_has_immutable_record, packed[:: len(packed) // _MAX_THAWED + 1])):
+                return True
         return False
 
     def _list_picks(self, tree: int, state: State) -> list[Sequence[int]]:
@@ -91,6 +111,10 @@ class IdentityAudit:
             footprints = islice(self._system.runs(tree, state), _MAX_SAMPLED_CHOICES)
             return [footprint.run.picks for footprint in footprints]
         return [()] if kind in PREDICATES else []
+
+
+def _has_immutable_record(value: Packed) -> bool:
+    return any(is_rebuilt(part) and is_value(part) for _, part in walk_state(value.thaw()))
 
 
 def _is_in_sparse_sample(count: int) -> bool:

@@ -76,6 +76,8 @@ _DATA_MODULES = ("collections", "queue")
 """The modules of the standard library whose objects are data, unlike loggers, files and threads."""
 _FRAME_ACCESSORS = ("locals", "vars", "eval", "exec", "f_locals", "_getframe", "currentframe", "inspect")
 """Names through which a function may read local variables without naming them."""
+_COPYING_MODULES = ("copy", "pickle", "_pickle", "marshal", "shelve")
+"""The standard modules whose results show which containers are one object."""
 _STATE_ACCESSORS = ("up", "in_flight", "getattr", "attrgetter", "choose", "send", "reply", "broadcast")
 """Names that access the state, besides those of variables."""
 
@@ -89,6 +91,8 @@ class Reachable:
         self.may_compare_identity = False
         """Whether a function uses `id` or `is`, and so can distinguish equal objects. A test for None in a
         condition does not count."""
+        self.uses_identity_in_library = False
+        """Whether it reaches a library that may treat a container differently if it occurs twice."""
         self.may_inspect_frames = False
         """Whether a function may read local variables without naming them, as `locals` does. If so, the
         checker must not recompile actions for speed, or conclude from their bytecode which arguments they
@@ -119,6 +123,10 @@ class Reachable:
         self._walk_owned(owned, model.params.values())
         self._walk(self._shared, is_owned=False)
         self.may_inspect_frames |= len(self._seen) >= _MAX_OBJECTS  # the walk is incomplete
+
+    @property
+    def may_notice_sharing(self) -> bool:
+        return self.may_compare_identity or self.uses_identity_in_library
 
     def may_read(self, code: CodeType) -> bool:
         """Return whether a function names a part of the state, itself or through other functions."""
@@ -160,7 +168,7 @@ class Reachable:
             if type(value) in _IMMUTABLE_LEAVES or id(value) in self._seen:
                 continue
             self._seen[id(value)] = value
-            self.may_inspect_frames |= _may_inspect_caller(value)
+            self._note_library(value)
             if randomness.is_source(value):
                 self.may_be_nondeterministic = True
                 # If the source is a bound method, its object is visited too.
@@ -169,6 +177,13 @@ class Reachable:
                 self._shared += referents
             else:
                 queue += self._visit_data(name, value, is_owned)
+
+    def _note_library(self, value: Any) -> None:
+        module = _find_module(value)
+        is_installed = "-packages" in (getattr(sys.modules.get(module), "__file__", None) or "")
+        is_accessor = type(value) is BuiltinFunctionType and value.__name__ in _FRAME_ACCESSORS
+        self.may_inspect_frames |= is_installed or is_accessor or module == "inspect"
+        self.uses_identity_in_library |= is_installed or module in _COPYING_MODULES
 
     def _visit_callable(self, name: str, value: Any) -> list[_Named] | None:
         cls = type(value)
@@ -216,7 +231,7 @@ class Reachable:
         for used, value in sorted([*referents.items(), *modules], key=lambda named: named[0]):
             self.may_be_nondeterministic |= randomness.may_use_source(value, names)
             if isinstance(value, ModuleType):
-                self.may_inspect_frames |= _may_inspect_caller(value)
+                self._note_library(value)
                 yield from self._visit_module(value, names)
             else:
                 yield used, value
@@ -235,6 +250,7 @@ class Reachable:
 
     def _note_abilities(self, code: CodeType, names: set[str], imported: set[str]) -> None:
         self.may_compare_identity |= may_use_is(code) or not names.isdisjoint(("id", "is_", "is_not"))
+        self.uses_identity_in_library |= not imported.isdisjoint(_COPYING_MODULES)
         self.may_inspect_frames |= not names.isdisjoint(_FRAME_ACCESSORS)
         # A module that is not loaded yet cannot be examined.
         self.may_inspect_frames |= any(module not in sys.modules for module in imported)
@@ -354,15 +370,12 @@ def _thaw(value: Any) -> Any:
     return [*map(_thaw, value)] if type(value) in (Items, tuple) else unpack(value)
 
 
-def _may_inspect_caller(value: Any) -> bool:
-    """Return whether a value is `locals` or the like, or is from an installed package, which may use them."""
+def _find_module(value: Any) -> str:
+    """Return the name of the module that defines something, or its class; empty for dscheck's own."""
     cls = type(value)
-    if cls is BuiltinFunctionType and value.__name__ in _FRAME_ACCESSORS:
-        return True
     if issubclass(cls, ModuleType):
         module = value.__name__
     else:
-        module = getattr(value if issubclass(cls, FunctionType | type) else cls, "__module__", None)
-    if not isinstance(module, str) or module.partition(".")[0] == "dscheck":
-        return False
-    return module == "inspect" or "-packages" in (getattr(sys.modules.get(module), "__file__", None) or "")
+        is_named = issubclass(cls, FunctionType | BuiltinFunctionType | type)
+        module = getattr(value if is_named else cls, "__module__", None)
+    return module if isinstance(module, str) and find_package(module) != "dscheck" else ""

@@ -109,6 +109,7 @@ class Surroundings:
             self._reachable = reachable = Reachable(model)
         self.may_be_nondeterministic = reachable.may_be_nondeterministic
         self.may_compare_identity = reachable.may_compare_identity
+        self.may_notice_sharing = reachable.may_notice_sharing
         self.may_inspect_frames = reachable.may_inspect_frames
         self.may_use_mutable = reachable.may_use_mutable
         self.cached: dict[int, str] = {}
