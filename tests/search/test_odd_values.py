@@ -155,7 +155,7 @@ class Many(Once):
     ("model", "shown"),
     [
         (Chosen, "chose "),  # the rest depends on the recursion limit
-        (ChosenCycle, "nested too deeply"),
+        (ChosenCycle, "chose [this, this]"),
         (StoresHostile, "<Hostile, whose repr raises ValueError>"),
         (Large, hex(10**5_000)),
         (Many, "99998, 99999)"),

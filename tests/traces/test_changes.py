@@ -25,3 +25,8 @@ from dscheck.checker.traces.changes import format_change
 )
 def test_shows_the_changed_part(before: str, after: str, shown: str) -> None:
     assert format_change("v", before, after) == shown
+
+
+def test_a_large_object_shows_its_changed_parts_however_many() -> None:
+    before, after = (f"End(state={n}, rows={dict.fromkeys(range(40), 0) | {1: n, 2: n}})" for n in (0, 1))
+    assert format_change("e", before, after) == "e.state: 0 => 1; e.rows[1]: 0 => 1; e.rows[2]: 0 => 1"

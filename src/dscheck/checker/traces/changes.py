@@ -54,15 +54,21 @@ def _format_replaced(names: list[str], old: list[str], new: list[str]) -> str | 
     changed = [(name, a, b) for name, a, b in zip(names, old, new, strict=True) if a != b]
     if len(changed) < len(names):
         return "; ".join(format_change(*change) for change in changed)
-    return _format_changed_parts(*changed[0]) if len(changed) == 1 else None
+    if len(changed) == 1:
+        return _format_changed_parts(*changed[0])
+    text = "; ".join(format_change(*change) for change in changed)
+    return text if _is_shorter(text, old, new) else None
+
+
+def _is_shorter(text: str, old: list[str], new: list[str]) -> bool:
+    return len(text) < sum(map(len, (*old, *new)))
 
 
 def _format_items(variable: str, old: list[str], new: list[str]) -> str | None:
     if len(old) == len(new):
-        is_shifted = sum(a != b for a, b in zip(old, new, strict=True)) > max(1, len(old) // 2)
-        return (
-            None if is_shifted else _format_replaced([f"{variable}[{i}]" for i in range(len(old))], old, new)
-        )
+        text = _format_replaced([f"{variable}[{i}]" for i in range(len(old))], old, new)
+        may_be_shifted = sum(a != b for a, b in zip(old, new, strict=True)) > max(1, len(old) // 2)
+        return None if may_be_shifted and not _is_shorter(text or "", old, new) else text
     shorter, longer = sorted((old, new), key=len)
     index = next((i for i, item in enumerate(shorter) if item != longer[i]), len(shorter))
     if len(shorter) < 2 or longer[:index] + longer[index + 1 :] != shorter:
