@@ -52,6 +52,7 @@ ON_BOTH_VERSIONS = (
     "plain_python/test_globals.py",
     "plain_python/test_helpers.py",
     "plain_python/test_introspection.py",
+    "plain_python/test_reference.py",
     "plain_python/test_stand_ins.py",
     "cli/test_packages.py",
     "compatibility/test_subclasses.py",
