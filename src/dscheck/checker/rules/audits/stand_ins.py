@@ -33,6 +33,8 @@ _RUNS_PER_METHOD: Final = 2
 _CALLS_PER_RUN: Final = 200
 """Of each of the two kinds of runs, a method gets `_RUNS_PER_METHOD`. They share one more for this many runs
 of the search."""
+_MAX_SHARED_RUNS: Final = 100
+"""A large search makes mostly direct runs, which cost a small part of what a comparison does."""
 _FACTOR_IF_ALL: Final = 20
 _EARLIER_RUNS: Final = 20
 """The most runs of properties in the states of a counterexample before its last."""
@@ -69,7 +71,8 @@ class StandInAudit:
         if mode == "none":
             return
         methods = self._group_trees()
-        count = _RUNS_PER_METHOD * len(methods) + self._system.python_calls // _CALLS_PER_RUN
+        shared = min(self._system.python_calls // _CALLS_PER_RUN, _MAX_SHARED_RUNS)
+        count = _RUNS_PER_METHOD * len(methods) + shared
         count *= _FACTOR_IF_ALL if mode == "all" else 1
         repeated = _interleave(reversed(samples) for samples in self._samples.values())
         states = self._list_expanded_states()
