@@ -384,17 +384,23 @@ def test_a_change_of_class_is_a_change(direct):
     assert (result.verdict, result.states) == (Verdict.HOLDS, 2)
 
 
-@pytest.mark.parametrize("hold", [lambda peer: {peer}, lambda peer: {(peer, 1): 0}])
+class Numbered:
+    number = 0
+
+    def __hash__(self):
+        return self.number
+
+
+@pytest.mark.parametrize("hold", [lambda one: {one}, lambda one: {one: 0}, lambda one: {(one, 1): 0}])
 def test_a_member_whose_hash_changes_is_refused(hold):
-    def register(peer):
-        return Job([peer, hold(peer)])
+    member = Numbered()
 
     class Renaming(Model):
-        registry: Job = var(register(Peer("a")))
+        registry: Job = var(Job([member, hold(member)]))
 
         @action
         def rename(self) -> None:
-            self.registry.owner[0].name = "b"
+            self.registry.owner[0].number = 1024  # a hash for the same slot of the table
 
     with pytest.raises(ModelError, match="has changed while it is in a set or a key of a dict"):
         explore(Renaming())

@@ -492,14 +492,25 @@ impl Encoder {
 
     /// Rejects a set or dict in which Python no longer finds a member or key. A thawed copy would find it.
     fn check_hashes(&self, object: &Bound<PyAny>, class: &Class, children: &[Bound<PyAny>]) -> PyResult<()> {
-        for key in class.select_hashed(children).filter(|key| !key.is_exact_instance_of::<PyString>()) {
-            if !(self.has_objects || Class::of(key)?.is_mutable()) {
+        let mut keys = None;
+        for key in class.select_hashed(children) {
+            let is_scalar = key.is_exact_instance_of::<PyString>() || key.is_exact_instance_of::<PyInt>();
+            if is_scalar || !(self.has_objects || Class::of(key)?.is_mutable()) {
                 continue;
             }
             let is_found = match class.kind {
                 Kind::Set => object.cast::<PySet>()?.contains(key)?,
                 Kind::FrozenSet => object.cast::<PyFrozenSet>()?.contains(key)?,
-                _ => object.cast::<PyDict>()?.contains(key)?,
+                _ => {
+                    let dict = object.cast::<PyDict>()?;
+                    if keys.is_none() {
+                        keys = Some(copy_keys(dict)?);
+                    }
+                    match keys.as_ref().and_then(Option::as_ref) {
+                        Some(keys) => keys.contains(key)?,
+                        None => dict.contains(key)?,
+                    }
+                }
             };
             if !is_found {
                 return Err(InvalidValue::new_err(format!(
@@ -609,4 +620,15 @@ pub fn list_repeated(object: &Bound<PyAny>) -> PyResult<Vec<Py<PyAny>>> {
 #[pyfunction]
 pub fn take_encountered() -> Vec<usize> {
     ENCOUNTERED.with_borrow_mut(take).into_iter().collect()
+}
+
+/// Returns the keys of a dict as a set, with the hashes that they had on insertion. A lookup in the dict itself
+/// tests identity before the hash, so it finds a changed key by chance. Returns None for a class with its own
+/// `__iter__`, whose copy would call its methods and hash the keys again.
+fn copy_keys<'py>(dict: &Bound<'py, PyDict>) -> PyResult<Option<Bound<'py, PyAny>>> {
+    let (py, iter) = (dict.py(), intern!(dict.py(), "__iter__"));
+    if !dict.get_type().getattr(iter)?.is(py.get_type::<PyDict>().getattr(iter)?) {
+        return Ok(None);
+    }
+    py.get_type::<PySet>().call1((dict.copy()?,)).map(Some)
 }
