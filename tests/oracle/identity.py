@@ -7,7 +7,8 @@ from collections import OrderedDict, deque
 from collections.abc import Hashable
 from dataclasses import fields
 from enum import Enum
-from types import BuiltinFunctionType, EllipsisType, FunctionType, NotImplementedType
+from struct import Struct
+from types import BuiltinFunctionType, EllipsisType, FunctionType, ModuleType, NotImplementedType
 from typing import Any
 
 from dscheck._engine import Packed
@@ -16,7 +17,7 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 
 PLAIN = (type(None), bool, int, str, bytes)
-NAMES = (Node, Enum, type, FunctionType, EllipsisType, NotImplementedType)
+NAMES = (Node, Enum, type, FunctionType, ModuleType, EllipsisType, NotImplementedType)
 
 
 def identity(value: Any) -> Hashable:
@@ -42,6 +43,8 @@ def identity(value: Any) -> Hashable:
         return cls, identity(getattr(value, "default_factory", None)), frozenset(map(identity, value.items()))
     if cls is BuiltinFunctionType:
         return cls, value.__qualname__
+    if cls is Struct:
+        return cls, value.format
     if isinstance(value, NAMES):
         return cls, id(value)
     if isinstance(value, Message):
