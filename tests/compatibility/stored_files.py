@@ -134,7 +134,9 @@ def answer(path: Path) -> Any:
                 stored = [json.loads(file.read_bytes()) for file in path.iterdir()]
                 return [[one["result"]["verdict"], one["result"] in stored] for one in table["searches"]]
             case "simulated" if "servers" in path.name:
-                return {"exit_code": run("replay", path.name).exit_code}
+                done = run("replay", path.name)
+                print(done.output, file=sys.stderr)  # pytest shows it if the answer differs
+                return {"exit_code": done.exit_code}
             case "simulated":
                 node = "counter_node.sh" if "power" in path.name else "echo_node.sh"
                 done = run("replay", path.name, "--", "sh", INPUTS / node)
