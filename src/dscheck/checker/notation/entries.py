@@ -168,6 +168,7 @@ class EntryBuffer:
         changes: list[tuple[Place, Entry]] = [
             (self.find_place(name), ABSENT) for name in self._list_removed(assigned)
         ]
+        stored_keys = set(map(id, self._keys or ()))
         for position, (name, value) in enumerate(list((self._used if whole is None else whole).items())):
             stored = self._stored.get(name) if assigned is None and name not in self._removed else None
             suffix: tuple[int, ...] = ()
@@ -176,6 +177,8 @@ class EntryBuffer:
                 suffix = self._stored[name][1:] if whole is None else (position,)
             # The very same object is an immutable value that has not changed.
             if stored and stored[0] is value and stored[1:] == suffix:
+                if whole is not None and id(name) not in stored_keys:
+                    self.find_place(name)  # refuses a key that has replaced an equal one, as True may 1
                 continue
             place = self._check_key(name)
             entry = (self._run.freeze(value, self._collection, name, place), *suffix)
