@@ -28,14 +28,7 @@ from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.dict_order import DictOrderAudit, Scope
 from dscheck.checker.rules.audits.hidden_state import audit
 from dscheck.checker.rules.audits.identity import IdentityAudit
-from dscheck.checker.rules.audits.set_order import (
-    Dependence,
-    SearchReport,
-    SetOrderAudit,
-    StoredSearch,
-    assume_order,
-    find_dependences,
-)
+from dscheck.checker.rules.audits.set_dependences import Dependence, assume_order
 from dscheck.checker.rules.audits.stand_ins import StandInAudit
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.compiled_model import CompiledModel
@@ -162,24 +155,6 @@ class System(CompiledModel):
         if self.spec is not None:
             self.spec.stand_in_audit.run((), budget, mode)
             self.spec.dict_order_audit.run((), states, budget, mode=mode)
-
-    def audit_set_order(
-        self, report: SearchReport, stored: StoredSearch | None, budget: Budget, mode: str = "sample"
-    ) -> None:
-        """Find the methods that depend on the order of a set: in the counterexample, or else in the search.
-
-        Call it after the other audits, since its runs may meet values that no state has. `stored` is None
-        if the search has not kept its states.
-        """
-        found = self.set_order_dependences
-        if report.finding is not None:
-            audit = SetOrderAudit(self, budget, is_exhaustive=False)
-            audit.check_counterexample(report.trace, report.finding)
-            found += audit.dependences
-            return
-        found += find_dependences(self, report.states, stored, budget, is_exhaustive=mode == "all")
-        if self.spec is not None:
-            found += find_dependences(self.spec, report.states, None, budget, is_exhaustive=mode == "all")
 
     def create_copy(self) -> System:
         """Return a system for the same model and properties, without footprints."""

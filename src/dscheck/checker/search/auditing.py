@@ -19,7 +19,8 @@ from typing import TYPE_CHECKING, Final
 from dscheck._engine import Report, Search
 from dscheck.checker.rules.audits.dict_order import Scope, StoredStates
 from dscheck.checker.rules.audits.identity_search import IDENTITY_ADVICE, IdentitySearch
-from dscheck.checker.rules.audits.set_order import Dependence, StoredSearch, warn_of_order
+from dscheck.checker.rules.audits.set_dependences import Dependence, warn_of_order
+from dscheck.checker.rules.audits.set_order import StoredSearch, audit_set_order
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.lint.mistakes import are_mistakes_skipped
 from dscheck.checker.search.request import Request
@@ -82,13 +83,13 @@ class Auditor:
             self._audit_identity(system, report)
             if not (self.needs_tracked_runs or are_mistakes_skipped()):
                 self.set_order_dependences = system.set_order_dependences  # the audit fills it
-                system.audit_set_order(report, stored, self._budget, audit)
+                audit_set_order(system, report, stored, self._budget, audit)
         except KeyboardInterrupt:  # the result of the search remains valid
             return
         except HiddenState as error:
             # A built-in set of plain objects has the order of their addresses, which differ from run to run.
             with suppress(ModelError, KeyboardInterrupt):
-                system.audit_set_order(report, stored, self._budget)
+                audit_set_order(system, report, stored, self._budget)
             for warning in warn_of_order(system.set_order_dependences):
                 error.args = (f"{error}. The cause may be {warning}",)
             raise

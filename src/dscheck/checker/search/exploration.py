@@ -33,7 +33,7 @@ from dscheck.common.account import Doubt
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 
 if TYPE_CHECKING:
-    from dscheck.checker.rules.audits.set_order import Dependence
+    from dscheck.checker.rules.audits.set_dependences import Dependence
     from dscheck.checker.rules.reduction.quotient import Quotient
     from dscheck.checker.search.symbolic.report import SymbolicReport
     from dscheck.checker.search.temporal.liveness import LivenessResult

@@ -12,7 +12,7 @@ from dscheck.checker.notation.inheritance import explain_violation
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
-from dscheck.checker.rules.audits.set_order import warn_of_order
+from dscheck.checker.rules.audits.set_dependences import warn_of_order
 from dscheck.checker.rules.profiler import MethodCost, list_costs
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.auditing import Auditor

@@ -36,7 +36,7 @@ from dscheck.common.limits import Budget, Progress
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
-    from dscheck.checker.rules.audits.set_order import Dependence
+    from dscheck.checker.rules.audits.set_dependences import Dependence
     from dscheck.checker.search.request import Request
     from dscheck.checker.search.result import Result
     from dscheck.checker.search.worker_pool import WorkerPool

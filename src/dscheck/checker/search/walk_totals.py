@@ -16,7 +16,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import LimitReached
 
 if TYPE_CHECKING:
-    from dscheck.checker.rules.audits.set_order import Dependence
+    from dscheck.checker.rules.audits.set_dependences import Dependence
     from dscheck.checker.search.result import Result
 
 _SUMMED: Final = ("walks", "transitions", "python_calls")

@@ -11,7 +11,8 @@ random number. That is *hidden state*.
     hidden_state.py      afterwards, repeats a sample of the footprints
     dict_order.py        repeats some runs with the keys of dicts in other orders, and with shared containers
     variations.py        compares the outcomes of one such run
-    set_order.py         repeats some runs with sets in other orders, and warns of a dependence
+    set_order.py         repeats some runs with sets in other orders
+    set_dependences.py   reports the dependences that it finds
     set_uses.py          leaves out the methods that cannot depend on it
     set_iteration.py     selects the orders
     instrumenting.py     recompiles the model's functions, so that they iterate over any set through it

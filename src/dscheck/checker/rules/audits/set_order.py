@@ -26,17 +26,16 @@ from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 from dscheck._engine import Search
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.precision import NeedsPrecision
-from dscheck.checker.notation.source import format_line
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.dict_order import SMALL_SEARCH
 from dscheck.checker.rules.audits.instrumenting import instrumenting
+from dscheck.checker.rules.audits.set_dependences import Dependence
 from dscheck.checker.rules.audits.set_iteration import SetOrders, Site, ordering_sets
 from dscheck.checker.rules.audits.set_uses import MESSAGES, SetUses, list_entry_points
 from dscheck.checker.rules.audits.variations import Branch, Evaluation, summarize_runs
 from dscheck.checker.rules.instances import CONTINUATION, STEPS, SYMMETRY_CHECK, Instance
 from dscheck.checker.rules.slot import State, pad_state
 from dscheck.common.errors import ModelError
-from dscheck.common.formatting import join_with_and
 from dscheck.common.limits import Budget, raise_if_out_of_memory
 
 if TYPE_CHECKING:
@@ -58,11 +57,6 @@ class _Effort(NamedTuple):
 _FOR_SMALL_SEARCH: Final = _Effort(300, 1_000, SMALL_SEARCH)
 _FOR_LARGE_SEARCH: Final = _Effort(30, 150, 500)
 _FOR_ALL: Final = _Effort(inf, inf, 100_000)
-
-
-class Dependence(NamedTuple):
-    site: Site
-    method: str
 
 
 class SearchReport(Protocol):
@@ -89,6 +83,25 @@ class _Subject(NamedTuple):
     after: State | None = None
 
 
+def audit_set_order(
+    system: System, report: SearchReport, stored: StoredSearch | None, budget: Budget, mode: str = "sample"
+) -> None:
+    """Add to `system.set_order_dependences` those of the counterexample, or else those of the search.
+
+    Call it after the other audits, since its runs may meet values that no state has. `stored` is None if the
+    search has not kept its states.
+    """
+    found = system.set_order_dependences
+    if report.finding is not None:
+        audit = SetOrderAudit(system, budget, is_exhaustive=False)
+        audit.check_counterexample(report.trace, report.finding)
+        found += audit.dependences
+        return
+    found += find_dependences(system, report.states, stored, budget, is_exhaustive=mode == "all")
+    if system.spec is not None:
+        found += find_dependences(system.spec, report.states, None, budget, is_exhaustive=mode == "all")
+
+
 def find_dependences(
     system: System, state_count: int, stored: StoredSearch | None, budget: Budget, *, is_exhaustive: bool
 ) -> Iterator[Dependence]:
@@ -106,23 +119,6 @@ def find_dependences(
         report = search.breadth_first(states=SMALL_SEARCH, seconds=budget.seconds_left)
         stored = StoredSearch(search, sum(report.stored))
         yield from find_dependences(fresh, report.states, stored, budget, is_exhaustive=is_exhaustive)
-
-
-def warn_of_order(dependences: Iterable[Dependence]) -> tuple[str, ...]:
-    methods: defaultdict[Site, list[str]] = defaultdict(list)
-    for site, method in sorted(set(dependences)):
-        methods[site].append(method)
-    return tuple(
-        f"{join_with_and(names)} ({format_line(*site)}): the outcome depends on the order of a set, which "
-        "Python leaves open, and only one order was tried; write choose(...) for any member, or sorted(...) "
-        "or min(...) for a fixed order"
-        for site, names in methods.items()
-    )
-
-
-def assume_order(dependences: Iterable[Dependence]) -> Iterator[str]:
-    for site in sorted({site for site, _ in dependences}):
-        yield f"one order of the set in {format_line(*site)}"
 
 
 class SetOrderAudit:

@@ -18,7 +18,8 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import call_precisely
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
-from dscheck.checker.rules.audits.set_order import warn_of_order
+from dscheck.checker.rules.audits.set_dependences import warn_of_order
+from dscheck.checker.rules.audits.set_order import audit_set_order
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.counterexample import build_counterexample
@@ -190,19 +191,19 @@ class _Prover:
         # This tests the runs of the base case, and further down those of the inductive step too.
         self._system.audit_precision(report.trace, report.states, self._budget)
         if report.finding is not None:
-            self._system.audit_set_order(report, None, self._budget)
+            audit_set_order(self._system, report, None, self._budget)
             return partial(self._report_violation, report)
         self._has_searched_all = self._audit_complete_search()
         try:
             cti = self._check_inductive_step()
         except ProofAborted:  # the search may still serve as the proof
             if self._has_searched_all:
-                self._system.audit_set_order(report, None, self._budget)
+                audit_set_order(self._system, report, None, self._budget)
             raise
         self._system.audit_precision((), report.states, self._budget, scope="any")
         if cti is None:
             self._audited = self._system.audit(_AUDIT_SAMPLE_SIZE, self._budget.seconds_left)
-        self._system.audit_set_order(report, None, self._budget)
+        audit_set_order(self._system, report, None, self._budget)
         if cti is not None:
             return partial(self._report_cti, cti)
         return partial(self._build_proof, "proved" if self._is_closed else "domains")
