@@ -119,11 +119,11 @@ def test_a_fact_about_one_entry_does_not_list_the_dict(monkeypatch):
     listed, items = [], Entries.items
     monkeypatch.setattr(Entries, "items", lambda self: listed.append(self) or items(self))
     counts = []
-    for length in (12, 24):
+    for length in (20, 40):
         listed.clear()
         assert follow(Sessions, range(length), mapping=read)
         counts.append(len(listed))
-    assert counts[0] == counts[1]  # only the last steps are decoded, for the trace
+    assert counts[0] == counts[1]  # only a few early steps are repeated, and the last ones decoded
 
 
 @pytest.mark.parametrize(

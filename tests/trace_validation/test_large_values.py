@@ -11,7 +11,7 @@ import pytest
 from dscheck import Model, Node, Verdict, action, always, choose, follow, var
 from dscheck.checker.notation.items import Items, MethodCall
 from dscheck.checker.notation.values import key
-from dscheck.trace_validation.semantics import large_values
+from dscheck.trace_validation.semantics import large_values, stand_ins
 from dscheck.trace_validation.semantics.large_values import CHUNK_SIZE, LongItems
 
 
@@ -143,7 +143,8 @@ class Replicas(Model):
 
 
 @pytest.mark.slow
-def test_a_derived_set_is_computed_once_for_each_change():
+def test_a_derived_set_is_computed_once_for_each_change(monkeypatch):
+    monkeypatch.setattr(stand_ins, "_SAMPLED_RUNS", ())  # these runs are repeated
     original = vars(Replica)["values"]
     log = [{"action": "write", "args": [f"r{value % 2 + 1}", value]} for value in range(20)]
     CALLS.clear()
