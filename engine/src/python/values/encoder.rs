@@ -498,6 +498,7 @@ impl Encoder {
             if is_scalar || !(self.has_objects || Class::of(key)?.is_mutable()) {
                 continue;
             }
+            let key = &copy_tuples(key)?;
             let is_found = match class.kind {
                 Kind::Set => object.cast::<PySet>()?.contains(key)?,
                 Kind::FrozenSet => object.cast::<PyFrozenSet>()?.contains(key)?,
@@ -631,4 +632,17 @@ fn copy_keys<'py>(dict: &Bound<'py, PyDict>) -> PyResult<Option<Bound<'py, PyAny
         return Ok(None);
     }
     py.get_type::<PySet>().call1((dict.copy()?,)).map(Some)
+}
+
+/// Returns an equal key with new tuples, since from Python 3.14 a tuple caches its hash.
+fn copy_tuples<'py>(key: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>> {
+    let py = key.py();
+    let Ok(tuple) = key.cast::<PyTuple>() else { return Ok(key.clone()) };
+    for name in [intern!(py, "__hash__"), intern!(py, "__eq__")] {
+        if !key.get_type().getattr(name)?.is(py.get_type::<PyTuple>().getattr(name)?) {
+            return Ok(key.clone());
+        }
+    }
+    let items = tuple.iter().map(|item| copy_tuples(&item)).collect::<PyResult<Vec<_>>>()?;
+    Ok(PyTuple::new(py, items)?.into_any())
 }
