@@ -190,8 +190,6 @@ class DirectRunner(Protocol):
         Return whether to learn each footprint, and all trees whose gaps get direct runs from now on; these
         must include the other missed ones. None learns all footprints and keeps the direct trees.
         """
-    def announce(self, batches: list[DirectBatch], cores: int, /) -> None:
-        """Note the batches of the next calls of `run`, which may use these cores. An empty list ends that."""
     def run(self, batch: DirectBatch, /) -> None:
         """Set the results of a batch. After a run without a result, `plan` must track its tree."""
 
@@ -224,8 +222,8 @@ class DirectExecutor(Protocol):
         """Return the leaf of a predicate or mapping, unless it has only returned a bool."""
     def decline(self, tree: int, error: BaseException, /) -> None:
         """Undo a run that has raised."""
-    def count_facts(self) -> int:
-        """Return a number that grows whenever a run shows more than its results."""
+    def report_difference(self, tree: int, is_declined: bool, /) -> None:
+        """Handle a compiled run that had another result in CPython, or that CPython has declined."""
 
 class NodeBase:
     """An object that equals only itself, and is hashed and ordered by its attribute `_rank`.
@@ -267,11 +265,34 @@ class Dispatcher:
         the guard's bytecode offset as a `failed_guard_class`.
         """
     def answer(
-        self, executor: DirectExecutor, batch: DirectBatch, uses_memo: bool, exported: bytes | None = None, /
+        self, executor: DirectExecutor, batch: DirectBatch, uses_memo: bool, compiler: Compiler | None, /
     ) -> dict[int, float]:
         """Set the results of a batch, and return the seconds of each tree in a sample."""
-    def export(self, executor: DirectExecutor, batch: DirectBatch, /) -> bytes:
-        """In a forked process: run the trees of a batch, and return the replies for the parent's `answer`."""
+
+class NeedsTracking(Exception):  # noqa: N818 - it is control flow
+    """Only a tracked run can do or report this."""
+
+class NotCompiled(Exception):  # noqa: N818 - it is control flow
+    """Only CPython can do this. The argument says why."""
+
+@final
+class Compiler:
+    """Makes direct runs without CPython."""
+
+    def __new__(cls, linker: object, state: DirectState, compares_all: bool) -> Self:
+        """`linker` is a `Linker`. With `compares_all`, CPython repeats every run, and not only a sample."""
+    def export_value(self, slot: int, number: int, /) -> Any:
+        """Return a value of a slot, in the form that `Linker.unpack` gives."""
+    def find_value(self, slot: int, stored: Any, /) -> int | None:
+        """Return the number of a slot's value, if it has one here."""
+    def cover_values(self, slot: int, /) -> list[int]:
+        """Return the numbers of some values of a slot, which together have every part that any has."""
+    def count_calls(self) -> list[tuple[int, int]]:
+        """Return for each method its compiled runs, and how many of them CPython has repeated."""
+    def count_fallbacks(self) -> dict[tuple[int, int, str], int]:
+        """Return the number of runs that were left to CPython, by method, location and reason."""
+    def estimate_bytes(self) -> int:
+        """Return the memory that its values take."""
 
 @final
 class DirectState:

@@ -1,6 +1,6 @@
 //! Model checking, on integers only.
 //!
-//! The engine never interprets a model's code. Python runs a method once and records its footprint, such as
+//! The search never interprets a model's code. Python runs a method once and records its footprint, such as
 //! "slot 0 held 1, so it wrote 2 to slot 3". The engine then applies that footprint to every state in which
 //! slot 0 holds 1. If no footprint covers a state, the engine sends Python a query to run the method there.
 //!
@@ -16,7 +16,8 @@
 //! 7. `liveness` looks for fair cycles and unreachable goals, once the state graph is known.
 //!
 //! `symbolic` is the alternative to 2 to 7: it applies the same rules to sets of states, which are decision
-//! diagrams. `monitor` checks the linearizability of the client operations that a model records.
+//! diagrams. `monitor` checks the linearizability of the client operations that a model records. `compiled`
+//! answers queries for direct runs faster than Python.
 //!
 //! Terms of all these modules:
 //!
@@ -33,6 +34,7 @@
 //!   own root.
 //! * A *goal* must hold in some reachable state. A state in which a *bound* is false is not expanded.
 
+pub mod compiled;
 pub mod expand;
 pub mod layout;
 pub mod liveness;

@@ -72,20 +72,16 @@ impl Host for PythonHost<'_> {
         })
     }
 
-    fn announce_batches(&self, batches: &[&[DirectQuery]], cores: usize) -> Result<(), SearchError> {
-        let Some(runner) = self.direct_runner else { return Ok(()) };
-        let batches: Vec<_> = batches.iter().copied().map(DirectBatch::new).collect();
-        Python::attach(|py| {
-            let called = runner.call_method1(py, "announce", (batches, cores));
-            called.map(drop).map_err(|error| to_search_error(py, error))
-        })
-    }
-
-    fn run_directly(&self, queries: &[DirectQuery]) -> Result<Vec<Vec<DirectResult>>, SearchError> {
+    fn run_directly(
+        &self,
+        queries: &[DirectQuery],
+        threads: usize,
+    ) -> Result<Vec<Vec<DirectResult>>, SearchError> {
         let missing = || SearchError::Failure("the rules need direct runs, but there is no runner".into());
         let runner = self.direct_runner.ok_or_else(missing)?;
         Python::attach(|py| {
-            run_directly(runner.bind(py), queries).map_err(|error| to_search_error(py, error))
+            run_directly(runner.bind(py), DirectBatch::new(queries, threads))
+                .map_err(|error| to_search_error(py, error))
         })
     }
 
@@ -192,8 +188,8 @@ fn plan_direct_runs(runner: &Bound<PyAny>, states: u64, missed: Vec<u32>) -> PyR
     Ok(plan.map(|(is_tracked, direct_trees)| Plan { is_tracked, direct_trees }))
 }
 
-fn run_directly(runner: &Bound<PyAny>, queries: &[DirectQuery]) -> PyResult<Vec<Vec<DirectResult>>> {
-    let batch = Bound::new(runner.py(), DirectBatch::new(queries))?;
+fn run_directly(runner: &Bound<PyAny>, batch: DirectBatch) -> PyResult<Vec<Vec<DirectResult>>> {
+    let batch = Bound::new(runner.py(), batch)?;
     runner.call_method1("run", (&batch,))?;
     Ok(std::mem::take(&mut batch.try_borrow_mut()?.results))
 }

@@ -6,13 +6,14 @@
 //!
 //! * Model checking: Python describes a model in `rules`, and starts a `search`, which calls back through
 //!   `host`. `liveness`, `monitors`, `cluster` and `symbolic` bind the further checks and kinds of search.
-//! * A model's data and methods: `values`, `direct` and `node_base`. Unlike the other modules, these hold
-//!   logic of their own, because it works on Python objects.
+//! * A model's data and methods: `values`, `direct`, `compiler` and `node_base`. Unlike the other modules,
+//!   these hold logic of their own, because it works on Python objects.
 //! * Histories: `histories` reads them; `linearizability`, `isolation` and `sessions` check them.
 //! * Simulation: `supervisor`.
 //! * For all: `interrupts` handles Ctrl-C and memory limits.
 
 mod cluster;
+mod compiler;
 mod direct;
 mod histories;
 mod host;
@@ -54,6 +55,7 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add("WorkerLost", module.py().get_type::<cluster::WorkerLost>())?;
     values::register(module)?;
     direct::register(module)?;
+    compiler::register(module)?;
     histories::register(module)?;
     linearizability::register(module)?;
     isolation::register(module)?;

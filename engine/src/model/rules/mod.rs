@@ -18,6 +18,7 @@
 //!   reading it;
 //! * `forest`: the decision trees;
 //! * `direct`: the results of direct runs;
+//! * `memo`: a cache of direct runs, by the variables that they read;
 //! * `independence`: which footprints commute;
 //! * `descriptions`: the method, the nodes and the fairness of each tree, for random walks.
 
@@ -25,6 +26,7 @@ mod descriptions;
 mod direct;
 mod forest;
 mod independence;
+mod memo;
 mod observation;
 
 pub use descriptions::{Signature, TreeDescriptions};
@@ -34,6 +36,7 @@ pub use forest::{
     WalkEnd,
 };
 pub use independence::{Independence, SleepSet, StepId, UNKNOWN_STEP};
+pub use memo::{Edges, Memo, MemoNode, Read, Reply};
 pub use observation::{BlindUpdate, Group, Observation, View};
 
 use std::collections::HashMap;
@@ -55,7 +58,7 @@ pub struct Slot {
 }
 
 /// The effect of a step: constant writes, and then blind updates in order.
-#[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Outcome {
     /// (slot, value) pairs.
     pub writes: Vec<(u32, u32)>,
@@ -184,6 +187,10 @@ impl RuleSet {
             self.observations.push(observation);
             self.observations.len() as u32 - 1
         })
+    }
+
+    pub fn find_outcome(&self, outcome: &Outcome) -> Option<u32> {
+        self.outcome_ids.get(outcome).copied()
     }
 
     pub fn intern_outcome(&mut self, outcome: Outcome) -> u32 {

@@ -11,14 +11,12 @@ use std::hash::{Hash, Hasher};
 use super::session::{SearchError, Session};
 use super::task::Queries;
 use crate::model::expand::DirectRequest;
-use crate::model::rules::{DirectResult, Leaf, StateKey, TreeKind};
+use crate::model::rules::{DirectResult, Leaf, Picks, StateKey, TreeKind};
 use crate::util::hashing::{FastMap, FxHasher};
 use crate::util::records::Record;
 
 /// The number of runs that Python makes between two checks of the limits and signals.
 const RUNS_PER_POLL: usize = 2048;
-/// Fewer batches are not divided among processes.
-const MIN_SHARED_BATCHES: usize = 3;
 
 /// The direct runs to make on one state.
 #[derive(Clone, Default)]
@@ -30,15 +28,31 @@ pub struct DirectQuery {
     pub steps: Vec<(u32, u32, StateKey)>,
 }
 
+/// One run of a query, with all its choices.
+#[derive(Clone, Copy)]
+pub struct DirectCall<'a> {
+    pub tree: u32,
+    pub state: &'a StateKey,
+    /// For a step property: the outcome of the step, and the state after it.
+    pub step: Option<(u32, &'a StateKey)>,
+}
+
+impl DirectCall<'_> {
+    pub fn result(&self, picks: Picks, leaf: Leaf) -> DirectResult {
+        DirectResult { tree: self.tree, step: self.step.map(|(outcome, _)| outcome), picks, leaf }
+    }
+}
+
 impl DirectQuery {
     pub fn run_count(&self) -> usize {
         self.trees.len() + self.steps.len()
     }
 
-    /// Iterates over its runs: the tree of each, and for a step property the outcome of the step.
-    pub fn runs(&self) -> impl Iterator<Item = (u32, Option<u32>)> {
-        let on_steps = self.steps.iter().map(|&(outcome, tree, _)| (tree, Some(outcome)));
-        self.trees.iter().map(|&tree| (tree, None)).chain(on_steps)
+    pub fn calls(&self) -> impl Iterator<Item = DirectCall<'_>> {
+        let call = |tree, step| DirectCall { tree, state: &self.state, step };
+        let on_steps =
+            self.steps.iter().map(move |(outcome, tree, after)| call(*tree, Some((*outcome, after))));
+        self.trees.iter().map(move |&tree| call(tree, None)).chain(on_steps)
     }
 }
 
@@ -156,7 +170,7 @@ impl Session<'_> {
             self.space.rules.write().expect("rules are not poisoned").set_direct_trees(trees);
         }
         direct.deduplicate();
-        let (mut rest, mut batches) = (direct.queries.as_slice(), Vec::new());
+        let mut rest = direct.queries.as_slice();
         while !rest.is_empty() {
             // A batch ends with the query that completes `RUNS_PER_POLL` runs.
             let mut runs = 0;
@@ -166,23 +180,10 @@ impl Session<'_> {
             };
             let (batch, later) =
                 rest.split_at(rest.iter().position(is_last).map_or(rest.len(), |last| last + 1));
-            batches.push(batch);
-            rest = later;
-        }
-        let cores = self.thread_count();
-        if cores == 1 || batches.len() < MIN_SHARED_BATCHES {
-            return self.answer_batches(&batches);
-        }
-        let answered =
-            self.host.announce_batches(&batches, cores).and_then(|()| self.answer_batches(&batches));
-        answered.and(self.host.announce_batches(&[], cores))
-    }
-
-    fn answer_batches(&mut self, batches: &[&[DirectQuery]]) -> Result<(), SearchError> {
-        for batch in batches {
-            let results = self.host.run_directly(batch)?;
+            let results = self.host.run_directly(batch, self.thread_count())?;
             self.store_direct_results(batch, &results).map_err(|error| SearchError::Failure(error.into()))?;
             self.poll()?;
+            rest = later;
         }
         Ok(())
     }

@@ -46,7 +46,7 @@ mod walks;
 
 pub use breadth_first::{BreadthFirst, StateBackend};
 pub use cluster::{Coordinator, DistributedWalks, Message, Transport, Worker, WorkerLost};
-pub use direct::{DirectQuery, Plan};
+pub use direct::{DirectCall, DirectQuery, Plan};
 pub use journal::{Journal, LevelDiffers, ModelChanged, read_level_sizes};
 pub use local::LocalBackend;
 pub use refinement::Refinement;

@@ -13,11 +13,13 @@ pub struct DirectBatch {
     pub queries: Vec<DirectQuery>,
     /// Those of each query, in the order of its runs. A run without a result is left to a tracked run.
     pub results: Vec<Vec<DirectResult>>,
+    /// The number of threads that may make its compiled runs.
+    pub threads: usize,
 }
 
 impl DirectBatch {
-    pub fn new(queries: &[DirectQuery]) -> DirectBatch {
-        DirectBatch { queries: queries.to_vec(), results: vec![Vec::new(); queries.len()] }
+    pub fn new(queries: &[DirectQuery], threads: usize) -> DirectBatch {
+        DirectBatch { queries: queries.to_vec(), results: vec![Vec::new(); queries.len()], threads }
     }
 
     fn query(&self, index: usize) -> PyResult<&DirectQuery> {
@@ -33,8 +35,8 @@ impl DirectBatch {
 
     fn count_runs(&self) -> BTreeMap<u32, usize> {
         let mut counts = BTreeMap::new();
-        for (tree, _) in self.queries.iter().flat_map(DirectQuery::runs) {
-            *counts.entry(tree).or_default() += 1;
+        for call in self.queries.iter().flat_map(DirectQuery::calls) {
+            *counts.entry(call.tree).or_default() += 1;
         }
         counts
     }
@@ -42,7 +44,7 @@ impl DirectBatch {
     #[pyo3(signature = (index, /))]
     fn describe(&self, index: usize) -> PyResult<(Vec<u32>, Vec<u32>)> {
         let (query, mut state) = (self.query(index)?, Vec::new());
-        let mut trees: Vec<u32> = query.runs().map(|(tree, _)| tree).collect();
+        let mut trees: Vec<u32> = query.calls().map(|call| call.tree).collect();
         trees.sort_unstable();
         trees.dedup();
         for (slot, number) in query.state.changes_from(&StateKey::default()) {
@@ -57,11 +59,12 @@ impl DirectBatch {
         Ok(DirectBatch {
             queries: vec![self.query(index)?.clone()],
             results: vec![self.results[index].clone()],
+            threads: 1,
         })
     }
 
     fn repeat(&self) -> DirectBatch {
-        DirectBatch::new(&self.queries)
+        DirectBatch::new(&self.queries, 1)
     }
 
     #[pyo3(signature = (repeated, /))]

@@ -16,22 +16,20 @@
 //! If `vote(s1, s2)` fails a guard that does not depend on its second argument, so would `vote(s1, s3)`. The
 //! loop then skips that tree; see `share_guard`.
 
-use std::collections::BTreeMap;
 use std::collections::hash_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
-use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError, PyValueError};
+use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError};
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyList, PyTuple};
 use pyo3::{PyTraverseError, PyVisit, intern};
 
 use super::batch::DirectBatch;
-use super::memo::{Memo, Node, Reply};
-use super::portable::{CommonNumbers, PortableReply};
-use super::reads::Read;
 use super::state::{DirectState, needs_tracking};
-use crate::model::rules::{DirectResult, Leaf, Outcome, Picks};
-use crate::model::search::DirectQuery;
+use crate::model::rules::{DirectResult, Leaf, Memo, MemoNode, Outcome, Picks, Read, Reply};
+use crate::model::search::DirectCall;
+use crate::python::compiler::{Ahead, Answer, Compiler};
 use crate::python::rules::decode_leaf;
 use crate::util::hashing::FastMap;
 
@@ -67,53 +65,56 @@ pub struct Dispatcher {
     /// By tree.
     calls: FastMap<u32, Call>,
     memo: Memo,
-    /// The number of replies so far that needed a call.
-    call_count: u64,
-    /// Set in a forked process.
-    common: Option<CommonNumbers>,
     /// Counts the states in which it has run trees.
     round: u64,
     /// For each tree, the last round in which a shared guard has disabled it.
     disabled_in: Vec<u64>,
 }
 
-fn to_value_error(error: postcard::Error) -> PyErr {
-    PyValueError::new_err(error.to_string())
-}
-
 impl Dispatcher {
-    /// Calls `answer` for each run of a query, with its tree and step, while the state of that run is loaded.
-    fn for_each_run(
-        &mut self,
-        py: Python<'_>,
-        query: &DirectQuery,
-        uses_memo: bool,
-        mut answer: impl FnMut(&mut Dispatcher, u32, Option<u32>) -> PyResult<()>,
-    ) -> PyResult<()> {
+    fn begin_query(&mut self, py: Python<'_>) -> PyResult<()> {
         self.round += 1;
-        {
-            let state = &mut *self.state.try_borrow_mut(py)?;
-            if self.memo.len() + state.helpers.len() + state.versions.len() > MAX_ENTRIES {
-                self.memo = Memo::default();
-                state.forget_versions();
-            }
-            state.load(py, &query.state)?;
-            state.earlier_versions.clear();
-            state.helpers.run = uses_memo.then(|| (self.run.clone_ref(py), self.raised.clone_ref(py)));
+        let state = &mut *self.state.try_borrow_mut(py)?;
+        if self.memo.len() + state.helpers.len() + state.versions.len() > MAX_ENTRIES {
+            self.memo = Memo::default();
+            state.forget_versions();
         }
-        for &tree in &query.trees {
-            answer(self, tree, None)?;
-        }
-        // A step property runs in the state after the step, and reads two states, which cached helpers
-        // cannot.
-        self.state.try_borrow_mut(py)?.helpers.run = None;
-        for (outcome, tree, successor) in &query.steps {
-            self.state.try_borrow_mut(py)?.load(py, successor)?;
-            self.state.try_borrow_mut(py)?.other_state = Some(query.state.clone());
-            answer(self, *tree, Some(*outcome))?;
-        }
-        self.state.try_borrow_mut(py)?.other_state = None;
+        state.earlier_versions.clear();
         Ok(())
+    }
+
+    /// Loads the state of a call. A step property runs in the state after the step.
+    fn enter(&self, py: Python<'_>, call: DirectCall, uses_memo: bool) -> PyResult<()> {
+        let state = &mut *self.state.try_borrow_mut(py)?;
+        state.load(py, call.step.map_or(call.state, |(_, after)| after))?;
+        state.other_state = call.step.map(|_| call.state.clone());
+        // A step property reads two states, which cached helpers cannot.
+        let caches_helpers = uses_memo && call.step.is_none();
+        state.helpers.run = caches_helpers.then(|| (self.run.clone_ref(py), self.raised.clone_ref(py)));
+        Ok(())
+    }
+
+    /// Appends the reply of a call, from its compiled method if that has one.
+    fn reply_compiled(
+        &mut self,
+        executor: &Bound<PyAny>,
+        compiler: &Bound<Compiler>,
+        (call, ahead): (DirectCall, Option<Ahead>),
+        results: &mut Vec<DirectResult>,
+    ) -> PyResult<()> {
+        let first = results.len();
+        let answer = compiler.try_borrow_mut()?.reply(executor.py(), call, ahead, results)?;
+        match answer {
+            Answer::Compiled => Ok(()),
+            Answer::NotCompiled => self.reply(executor, call, true, results),
+            Answer::Unconfirmed(unconfirmed) => {
+                self.reply(executor, call, false, results)?;
+                if compiler.try_borrow_mut()?.confirm(executor.py(), call, unconfirmed, &results[first..])? {
+                    return Ok(());
+                }
+                executor.call_method1("report_difference", (call.tree, results.len() == first)).map(drop)
+            }
+        }
     }
 
     fn find_reply(&self, py: Python<'_>, tree: u32) -> PyResult<Option<Reply>> {
@@ -121,11 +122,11 @@ impl Dispatcher {
         let mut state = self.state.try_borrow_mut(py)?;
         loop {
             let (version, id) = match node {
-                Node::End(reply) => return Ok(Some(reply)),
-                Node::Branch(Read::Cell(cell), id) => (Some(state.version(cell)), id),
-                Node::Branch(Read::EarlierCell(cell), id) => (Some(state.earlier_version(py, cell)?), id),
-                Node::Branch(Read::Slot(slot), id) => (Some(state.numbers[slot as usize]), id),
-                Node::Branch(Read::Call(call), id) => {
+                MemoNode::End(reply) => return Ok(Some(reply)),
+                MemoNode::Branch(Read::Cell(cell), id) => (Some(state.version(cell)), id),
+                MemoNode::Branch(Read::EarlierCell(cell), id) => (Some(state.earlier_version(py, cell)?), id),
+                MemoNode::Branch(Read::Slot(slot), id) => (Some(state.numbers[slot as usize]), id),
+                MemoNode::Branch(Read::Call(call), id) => {
                     if state.find_last_result(call).is_none() {
                         drop(state);
                         self.repeat_call(py, call)?;
@@ -134,7 +135,7 @@ impl Dispatcher {
                     (state.find_last_result(call), id)
                 }
             };
-            let Some(next) = version.and_then(|version| self.memo.edges.follow(id, version)) else {
+            let Some(next) = version.and_then(|version| self.memo.follow(id, version)) else {
                 return Ok(None);
             };
             node = next;
@@ -163,23 +164,23 @@ impl Dispatcher {
         Ok(!state.arities.is_empty())
     }
 
-    /// Appends the reply of a tree in the current state.
+    /// Appends the reply of a call in CPython.
     fn reply(
         &mut self,
         executor: &Bound<PyAny>,
-        tree: u32,
-        step: Option<u32>,
+        call: DirectCall,
         uses_memo: bool,
         results: &mut Vec<DirectResult>,
     ) -> PyResult<()> {
-        let (py, first) = (executor.py(), results.len());
-        let result = |leaf| DirectResult { tree, step, picks: Picks::new(), leaf };
+        let (py, tree, first) = (executor.py(), call.tree, results.len());
+        let result = |leaf| call.result(Picks::new(), leaf);
         if self.disabled_in.get(tree as usize) == Some(&self.round) {
             results.push(result(Leaf::Disabled));
             return Ok(());
         }
+        self.enter(py, call, uses_memo)?;
         if let Some(reply) = if uses_memo { self.find_reply(py, tree)? } else { None } {
-            self.memo.reuse(tree, step, reply, results);
+            self.memo.reuse(tree, call.step.map(|(outcome, _)| outcome), reply, results);
             return Ok(());
         }
         self.state.try_borrow_mut(py)?.begin_call();
@@ -188,7 +189,6 @@ impl Dispatcher {
                 executor.call_method1("prepare", (tree,))?.extract()?;
             new.insert(Call { function, arguments, is_step, if_true, shared_guards: FastMap::default() });
         }
-        self.call_count += 1;
         let ran = if self.calls[&tree].is_step {
             self.run_step(executor, tree, results)
         } else {
@@ -202,7 +202,7 @@ impl Dispatcher {
             results.push(result(Leaf::Disabled));
         }
         let reads = &self.state.try_borrow(py)?.reads;
-        if uses_memo && !reads.scope.has_other_reads {
+        if uses_memo && !reads.scope.has_other_reads && self.memo.wants(tree) {
             self.memo.add(tree, reads.list(), &results[first..]);
         }
         Ok(())
@@ -330,69 +330,43 @@ impl Dispatcher {
             failed_guard_class,
             calls,
             memo,
-            call_count: 0,
-            common: None,
             round: 0,
             disabled_in,
         }
     }
 
-    /// Takes the replies in `exported`, and runs the other trees.
-    #[pyo3(signature = (executor, batch, uses_memo, exported = None, /))]
+    #[pyo3(signature = (executor, batch, uses_memo, compiler, /))]
     fn answer(
         &mut self,
         executor: &Bound<PyAny>,
         batch: &mut DirectBatch,
         uses_memo: bool,
-        exported: Option<&[u8]>,
+        compiler: Option<&Bound<Compiler>>,
     ) -> PyResult<BTreeMap<u32, f64>> {
-        let (py, mut timings) = (executor.py(), BTreeMap::new());
-        let replies = exported.map(postcard::from_bytes::<Vec<PortableReply>>).transpose();
-        let mut replies = replies.map_err(to_value_error)?.unwrap_or_default().into_iter();
+        let (py, mut timings, mut ahead) = (executor.py(), BTreeMap::new(), VecDeque::new());
         for (index, (query, results)) in batch.queries.iter().zip(&mut batch.results).enumerate() {
+            if let Some(compiler) = compiler.filter(|_| ahead.is_empty() && batch.threads > 1) {
+                ahead = compiler.try_borrow_mut()?.run_ahead(py, &batch.queries[index..], batch.threads)?;
+            }
+            py.check_signals()?;
+            self.begin_query(py)?;
             results.reserve(2 * query.run_count());
-            self.for_each_run(py, query, uses_memo, |this, tree, step| {
-                if let Some(reply) = replies.next().filter(|reply| !reply.is_empty()) {
-                    let state = &mut *this.state.try_borrow_mut(py)?;
-                    results.extend(reply.into_iter().map(|result| result.import(state, tree, step)));
-                    return Ok(());
-                }
+            let mut replies = ahead.pop_front().unwrap_or_default();
+            for call in query.calls() {
                 let started = (index % TIMING_STRIDE == 0).then(Instant::now);
-                this.reply(executor, tree, step, uses_memo, results)?;
+                match compiler {
+                    Some(compiler) => {
+                        self.reply_compiled(executor, compiler, (call, replies.next()), results)?
+                    }
+                    None => self.reply(executor, call, uses_memo, results)?,
+                }
                 if let Some(started) = started {
-                    *timings.entry(tree).or_default() += started.elapsed().as_secs_f64();
+                    *timings.entry(call.tree).or_default() += started.elapsed().as_secs_f64();
                 }
-                Ok(())
-            })?;
+            }
         }
+        self.state.try_borrow_mut(py)?.other_state = None;
         Ok(timings)
-    }
-
-    #[pyo3(signature = (executor, batch, /))]
-    fn export(&mut self, executor: &Bound<PyAny>, batch: &DirectBatch) -> PyResult<Vec<u8>> {
-        let (py, mut replies, mut results) = (executor.py(), Vec::new(), Vec::new());
-        let common = self.common.take().unwrap_or_else(|| CommonNumbers::new(py, &self.state.borrow(py)));
-        let count_facts = || executor.call_method0(intern!(py, "count_facts"))?.extract::<usize>();
-        let mut facts = count_facts()?;
-        for query in &batch.queries {
-            self.for_each_run(py, query, true, |this, tree, step| {
-                let (calls_before, facts_before) = (this.call_count, facts);
-                results.clear();
-                this.reply(executor, tree, step, true, &mut results)?;
-                if this.call_count > calls_before {
-                    facts = count_facts()?;
-                }
-                // A tree without a call has failed a shared guard.
-                let call = this.calls.get(&tree);
-                let is_step = call.is_none_or(|call| call.is_step);
-                let is_portable = is_step || call.is_some_and(|call| call.if_true.is_some());
-                let reply = if is_portable && facts == facts_before { results.as_slice() } else { &[] };
-                replies.push(common.export(&*this.state.try_borrow(py)?, reply, is_step));
-                Ok(())
-            })?;
-        }
-        self.common = Some(common);
-        postcard::to_stdvec(&replies).map_err(to_value_error)
     }
 
     fn __traverse__(&self, visit: PyVisit) -> Result<(), PyTraverseError> {

@@ -14,9 +14,8 @@ use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyList, PyString, PyTuple};
 use pyo3::{PyTraverseError, PyVisit, ffi, intern};
 
-use super::memo::{Edges, Node};
-use super::reads::Read;
 use super::state::DirectState;
+use crate::model::rules::{Edges, MemoNode, Read};
 use crate::util::hashing::FastMap;
 
 /// After this many misses, a helper with fewer than `MIN_HITS` is retired.
@@ -38,7 +37,7 @@ struct Call {
     helper: u32,
     arguments: Py<PyTuple>,
     /// Its tree ends in the numbers of results.
-    root: Option<Node<u32>>,
+    root: Option<MemoNode<u32>>,
     /// The last value of `DirectState::loads` at which its result was found, and that result.
     last: (u64, u32),
 }
@@ -183,11 +182,11 @@ impl DirectState {
     /// Looks a call up, and notes the reads of a result that is found.
     fn look_up(&mut self, py: Python<'_>, call: u32) -> PyResult<Lookup> {
         let mut node = self.helpers.cache.calls[call as usize].root;
-        let notes_result = matches!(node, Some(Node::Branch(..)))
+        let notes_result = matches!(node, Some(MemoNode::Branch(..)))
             && !self.reads.scope.is_helper
             && self.list_changed(py)?.is_empty();
         // The tree of a helper has only cells. If the call is not found, it reads these next anyway.
-        while let Some(Node::Branch(Read::Cell(cell), id)) = node {
+        while let Some(MemoNode::Branch(Read::Cell(cell), id)) = node {
             if !notes_result {
                 if !self.is_unchanged(py, cell)? {
                     return Ok(Lookup::Outdated);
@@ -197,7 +196,7 @@ impl DirectState {
             let version = self.version(cell);
             node = self.helpers.cache.edges.follow(id, version);
         }
-        let Some(Node::End(result)) = node else { return Ok(Lookup::Missing) };
+        let Some(MemoNode::End(result)) = node else { return Ok(Lookup::Missing) };
         if notes_result {
             self.reads.push_once(Read::Call(call), result);
         }

@@ -11,11 +11,10 @@
 //!
 //! * `state` has the cells and slots.
 //! * `batch` has the runs that a search asks for.
-//! * `dispatcher` calls their methods, once for each combination of their choices.
-//! * `memo` reuses the result of a method in states that agree in all that it has read, which `reads`
-//!   records.
+//! * `dispatcher` passes them to the compiler, and calls the methods of the rest, once for each combination of
+//!   their choices.
+//! * `reads` records what a method has read, so that a `Memo` can reuse its result in other states.
 //! * `helpers` does the same for the methods that it calls.
-//! * `portable` passes replies from a forked process to its parent.
 //! * `slots` numbers the values that are written.
 //!
 //! The *version* of a cell is the value code in its slot or, if it has several slots, a number for their
@@ -26,12 +25,10 @@ mod batch;
 mod commit;
 mod dispatcher;
 mod helpers;
-mod memo;
 mod objects;
-mod portable;
 mod reads;
 mod slots;
-mod state;
+pub mod state;
 
 use pyo3::exceptions::PyException;
 use pyo3::prelude::*;
@@ -41,6 +38,7 @@ pub use batch::DirectBatch;
 pyo3::create_exception!(_engine, NeedsTracking, PyException, "Only a tracked run can do or report this.");
 
 pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    module.add("NeedsTracking", module.py().get_type::<NeedsTracking>())?;
     module.add_class::<DirectBatch>()?;
     module.add_class::<state::DirectState>()?;
     module.add_class::<dispatcher::Dispatcher>()?;

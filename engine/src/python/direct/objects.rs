@@ -92,7 +92,7 @@ impl DirectState {
     }
 
     pub fn value<'py>(&self, py: Python<'py>, slot: u32) -> PyResult<Bound<'py, PyAny>> {
-        self.slots[slot as usize].values.bind(py).get_item(self.numbers[slot as usize] as usize)
+        self.slots[slot as usize].values.bind(py).as_any().get_item(self.numbers[slot as usize])
     }
 
     fn thaw<'py>(&mut self, py: Python<'py>, number: u32) -> PyResult<Bound<'py, PyAny>> {

@@ -1,15 +1,6 @@
 //! The record of what the current call of a method has read, for the caches in `memo` and `helpers`.
 
-/// Something that a method has read. Each kind has a version, as a cell has: a number for what it was.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Read {
-    Cell(u32),
-    /// A cell in the state before the step, which a step property has read.
-    EarlierCell(u32),
-    Slot(u32),
-    /// The result of a helper, by the number of the call in `Helpers`.
-    Call(u32),
-}
+use crate::model::rules::Read;
 
 /// A call of a method, or of a helper within it.
 #[derive(Clone, Copy, Default)]

@@ -13,28 +13,15 @@ use super::NeedsTracking;
 use super::commit::Buffers;
 use super::helpers::Helpers;
 use super::objects::{Objects, Thawed};
-use super::reads::{Read, Reads};
+use super::reads::Reads;
 use super::slots::{Part, Parts, Slot};
-use crate::model::rules::{RuleSet, StateKey};
+pub use crate::model::compiled::program::Form;
+use crate::model::rules::{Read, RuleSet, StateKey};
 use crate::python::rules::Rules;
 use crate::python::values::classes::Class;
 use crate::python::values::heap::Change;
 use crate::python::values::sharing::{Sharing, Site};
 use crate::util::hashing::FastMap;
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Form {
-    /// One slot, with any value.
-    Value,
-    /// One slot, with the items of a list or deque.
-    Sequence,
-    /// A slot for each member.
-    Set,
-    /// A slot for each key, with the tuple `(value,)`, or `(value, position)` if the order is stored.
-    Dict,
-    /// A cell for each key.
-    Table,
-}
 
 pub struct Cell {
     pub form: Form,
@@ -53,7 +40,7 @@ pub struct Cell {
     pub slot_of: FastMap<Part, u32>,
     /// The keys and cells of a table.
     pub entries: Vec<(Py<PyAny>, u32)>,
-    table: Option<u32>,
+    pub table: Option<u32>,
     /// For a set: all possible members in canonical order, if they are known.
     pub universe: Option<Py<PyTuple>>,
     version: Option<u32>,
@@ -175,6 +162,9 @@ impl DirectState {
 
     /// Moves to another state.
     pub fn load(&mut self, py: Python<'_>, state: &StateKey) -> PyResult<()> {
+        if *state == self.state {
+            return Ok(());
+        }
         for (slot, number) in state.changes_from(&self.state) {
             self.python_numbers.bind(py).set_item(slot as usize, number)?;
             self.set_slot(slot, number);

@@ -145,5 +145,12 @@ class TypeSubstitutes:
                     substitute.assign(substitute.original)
 
 
+def restore_builtin(value: Any) -> Any:
+    """Return `type` or the module `builtins` for its substitute, and any other object as it is."""
+    if value is _Type:
+        return type
+    return builtins if value is _BUILTINS else value
+
+
 def _is_type(value: Any) -> bool:
     return value is type or value is _Type

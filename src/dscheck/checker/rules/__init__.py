@@ -34,6 +34,7 @@ The attribute `number` of a slot, view, group or observation is its id there, an
     monitors/           @linearizable and @sequentially_consistent
     filters/            keeps the elements that a loop ignores out of the footprint
     direct/             direct runs, for methods whose footprints are rarely reused
+    compiler/           translates those methods, so that the engine can run them
     reduction/          merges states by symmetry or by a @view
     audits/             checks that methods depend only on the state
     divergence.py       the error for a method whose runs differ although their reads were the same

@@ -208,10 +208,23 @@ def _make_fault(function: Callable[..., None], args: tuple[Any, ...], **bound: A
     return Instance("fault", function.__name__, args, function, perform, fairness=fairness)
 
 
-def _act(run: TrackedRun, model: Model, declared: Declared, args: tuple[Any, ...]) -> None:
+def begin_step(run: Any, model: Model, instance: Instance) -> tuple[tuple[Any, ...], Message | None]:
+    """Test the built-in guards of an action or handler. Return its arguments, and the message to take."""
+    if instance.delivery is None:
+        _require_all_up(run, model, instance.args)
+        return instance.args, None
+    message = _peek_deliverable(run, model, instance.delivery)
+    return (message.dst, message), message
+
+
+def _require_all_up(run: TrackedRun, model: Model, args: tuple[Any, ...]) -> None:
     for arg in args:
         if isinstance(arg, Node):
             faults.require_up(run, model.layout, arg)
+
+
+def _act(run: TrackedRun, model: Model, declared: Declared, args: tuple[Any, ...]) -> None:
+    _require_all_up(run, model, args)
     declared.perform(model, *args)
 
 

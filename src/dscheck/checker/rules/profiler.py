@@ -35,6 +35,16 @@ _Line = tuple[str, int]
 
 
 @dataclass(frozen=True, slots=True)
+class Fallback:
+    """A reason why some direct runs of a method were left to CPython."""
+
+    file: str
+    line: int
+    reason: str
+    runs: int
+
+
+@dataclass(frozen=True, slots=True)
 class MethodCost:
     """The time that a search spent in one method, or in updates such as `append` of one variable."""
 
@@ -46,6 +56,10 @@ class MethodCost:
     """Empty for a built-in step and for updates."""
     line: int
     """The line whose reads differ most between the runs, or else the first line of the method."""
+    compiled_runs: int = 0
+    """Those of its direct runs that the engine has made itself."""
+    fallbacks: tuple[Fallback, ...] = ()
+    """The most frequent first."""
 
 
 @dataclass
@@ -56,6 +70,8 @@ class Tally:
     seconds: float = 0.0
     tracked_runs: int = 0
     direct_runs: int = 0
+    compiled_runs: int = 0
+    fallbacks: tuple[Fallback, ...] = ()
     _started: float = 0.0
     _next_sample: int = 0
     _reads: Counter[tuple[_Line, int]] = field(default_factory=Counter)
@@ -125,7 +141,13 @@ def list_costs(profilers: Iterable[tuple[str, Profiler]]) -> tuple[MethodCost, .
     """Return the costs, largest first. Each profiler comes with a prefix, which names its model if needed."""
     costs = [
         MethodCost(
-            prefix + name, tally.seconds, tally.tracked_runs, tally.direct_runs, *tally.find_costliest_line()
+            prefix + name,
+            tally.seconds,
+            tally.tracked_runs,
+            tally.direct_runs,
+            *tally.find_costliest_line(),
+            tally.compiled_runs,
+            tally.fallbacks,
         )
         for prefix, profiler in profilers
         for name, tally in profiler.tallies.items()

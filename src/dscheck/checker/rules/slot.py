@@ -23,7 +23,7 @@ The classes here report each new value and view result to the engine.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Protocol
@@ -119,9 +119,47 @@ class Values(Protocol):
         """Return the number of a value, interning it if it is new."""
 
 
+class EngineValues(Protocol):
+    """The values that compiled runs have added to a slot. The engine has them in a more compact form."""
+
+    def convert(self, number: int) -> Any: ...
+
+    def find(self, value: Hashable) -> int | None:
+        """Return the number of a value, if the engine has it."""
+
+    def cover(self) -> Iterable[int]:
+        """Return the numbers of some values that together have every part that any has."""
+
+
+class _Values(list[Any]):
+    """The values of a `Numbering`. It can become a `SlotValues`, which a built-in list could not."""
+
+    engine: EngineValues | None = None
+
+
+class SlotValues(_Values):
+    """Values of which the engine has some. For each of those, the list has itself as a placeholder."""
+
+    engine: EngineValues
+
+    def __getitem__(self, index: Any) -> Any:
+        if isinstance(index, slice):
+            return list(map(self._read, range(len(self))[index]))
+        self[index] = value = self._read(index)
+        return value
+
+    def __iter__(self) -> Iterator[Any]:
+        return map(self._read, range(len(self)))
+
+    def _read(self, number: int) -> Any:
+        value = list.__getitem__(self, number)
+        return self.engine.convert(number % len(self)) if value is self else value
+
+
 class Numbering:
     def __init__(self, *values: Hashable) -> None:
-        self.values: list[Any] = []
+        self._values = _Values()
+        self.values: list[Any] = self._values
         self._numbers: dict[Hashable, int] = {}
         for value in values:
             self.number(value)
@@ -131,13 +169,26 @@ class Numbering:
 
         Values are identified by `key(value)`, which differs for 1 and True. `known_key` saves computing it.
         """
-        number = self._numbers.setdefault(known_key or key(value), len(self.values))
-        if number == len(self.values):
-            self.values.append(value)
+        count = len(self.values)
+        number = self._numbers.setdefault(known_key := known_key or key(value), count)
+        if number < count:
+            return number
+        if (engine := self._values.engine) is not None and (found := engine.find(value)) is not None:
+            self._numbers[known_key] = found
+            return found
+        self.values.append(value)
         return number
 
     def find(self, value: Hashable) -> int | None:
-        return self._numbers.get(key(value))
+        number, engine = self._numbers.get(key(value)), self._values.engine
+        return engine.find(value) if number is None and engine is not None else number
+
+    def share(self, engine: EngineValues) -> None:
+        """Let compiled runs add values."""
+        values = self._values
+        if values.engine is not None:  # another compiler has added some
+            self._numbers = {key(values[number]): number for number in range(len(values))}
+        values.__class__, values.engine = SlotValues, engine
 
 
 class View:
@@ -223,6 +274,28 @@ class Slot:
             self.view_limit = len(self.values)
         assert isinstance(self._numbering, Numbering), "direct runs write only variables"
         return self._numbering.number(value, value_key)
+
+    def share_values(self, engine: EngineValues) -> None:
+        """Let compiled runs add values; call `grow_directly` after they have."""
+        assert isinstance(self._numbering, Numbering), "direct runs write only variables"
+        self._numbering.share(engine)
+
+    def cover_values(self) -> dict[int, Any]:
+        """Return its values by number, for a check of their parts.
+
+        Of those that only the engine has, each is left out whose parts all occur in earlier ones.
+        """
+        if not isinstance(values := self.values, SlotValues):
+            return dict(enumerate(values))
+        numbers = {number for number, value in enumerate(list.__iter__(values)) if value is not values}
+        return {number: values[number] for number in sorted(numbers.union(values.engine.cover()))}
+
+    def grow_directly(self) -> None:
+        """Like `grow`, with the limit of `number_directly`."""
+        if self.view_limit is None and self._views:
+            limit = max(self._size, _MAX_VIEW_RESULTS // len(self._views) + 1)
+            self.view_limit = limit if limit < len(self.values) else None
+        self.grow()
 
     def grow(self) -> None:
         if len(self.values) > self._size:

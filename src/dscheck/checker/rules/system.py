@@ -32,6 +32,7 @@ from dscheck.checker.rules.audits.set_dependences import Dependence, assume_orde
 from dscheck.checker.rules.audits.stand_ins import StandInAudit
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.compiled_model import CompiledModel
+from dscheck.checker.rules.compiler import Compile
 from dscheck.checker.rules.direct.policy import Direct
 from dscheck.checker.rules.direct.runner import DirectRunner
 from dscheck.checker.rules.instances import (
@@ -69,19 +70,20 @@ class System(CompiledModel):
         only: Callable[[Instance], bool] | None = None,
         surroundings: Surroundings | None = None,
         direct: Direct = "auto",
+        compile_mode: Compile = "on",
         legacy: bool = False,
     ) -> None:
         """`only` filters the steps, to search a subset of the model's behaviours.
 
         `properties` are the names of those to check; None selects the default ones. `seed` selects the
         sample of the audit. With `surroundings`, runs are checked for caches, randomness and changes outside
-        the state. `direct` says when methods run directly. `legacy` numbers the values as an old checkpoint
-        did, so that it can be resumed.
+        the state. `direct` says when methods run directly, and `compile_mode` whether those runs are
+        compiled. `legacy` numbers the values as an old checkpoint did, so that it can be resumed.
         """
         selected = _select_properties(model, properties)
         super().__init__(model, selected, surroundings, legacy=legacy)
         self.dict_order_audit = DictOrderAudit(self)
-        self.direct = DirectRunner(self, direct, self.dict_order_audit)
+        self.direct = DirectRunner(self, direct, compile_mode, self.dict_order_audit)
         """Pass it to a breadth-first search, to run methods directly where footprints do not pay."""
         self.stand_in_audit = StandInAudit(self, self.direct)
         self.identity_audit = IdentityAudit(self, self.direct)

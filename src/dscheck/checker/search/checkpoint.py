@@ -12,7 +12,8 @@ order, which gives each value its former number. If a method then behaves differ
 and the checkpoint is refused.
 
 A journal of an earlier *encoding*, the way in which values are numbered, may fail to replay although the
-model is the same. So may one from another version of Python, whose bytecode decides which loops are filtered.
+model is the same. So may one from another version of Python, whose bytecode decides which loops are filtered,
+and one with another setting of `compile`, which decides when values are first numbered.
 The search is then *repeated* in `restarted`, and the former files are kept. The sizes of the levels depend on
 neither, so they take over the detection of a changed model:
 
@@ -65,6 +66,7 @@ _MANIFEST_SHAPE: Final = {
     "revision?": (int, None),
     "encoding?": int,
     "bytecode?": str,
+    "compiles?": bool,
     "merges_resets?": bool,
     "expected_levels?": [int],
     "corrections?": {"*": int},
@@ -149,6 +151,7 @@ class Checkpoint:
             "revision": find_revision(type(self.model)),
             "encoding": _ENCODING,
             "bytecode": _name_bytecode(),
+            "compiles": self._request.compile != "off",
             "merges_resets": True,
             **fields,
         }
@@ -338,6 +341,7 @@ class Checkpoint:
         if (
             self._manifest.get("encoding", 1) < _ENCODING
             or self._manifest.get("bytecode") != _name_bytecode()
+            or self._manifest.get("compiles", False) != (self._request.compile != "off")
         ):
             self._begin_repeat()
             raise CheckpointReopened
@@ -351,10 +355,10 @@ class Checkpoint:
             expected_levels=self._read_level_sizes(), merges_resets=self.merges_resets, **kept
         )
         _log_warning(
-            f"the search in {self.folder} is repeated from the start, because an earlier release or another "
-            "version of Python saved it and numbered the values differently, or the model has changed. The "
-            "counts of states will be compared. The former files are kept, and progress is saved in "
-            f"{self._file.parent}"
+            f"the search in {self.folder} is repeated from the start, because an earlier release, another "
+            f"version of Python or another {format_option('compile')} saved it and numbered the values "
+            "differently, or the model has changed. The counts of states will be compared. The former files "
+            f"are kept, and progress is saved in {self._file.parent}"
         )
 
     def handle_different_level(self, depth: int, size: int, *, has_copies: bool) -> NoReturn:

@@ -169,7 +169,13 @@ def _search_restricted(
     """Search for the same violation with only the allowed steps, up to the same depth and `states` states."""
     system, path, (_, tree, _) = candidate
     name, direct = system.instances[tree].name, system.direct.policy.mode
-    restricted = System(system.model, properties=[name], only=is_allowed, direct=direct)
+    restricted = System(
+        system.model,
+        properties=[name],
+        only=is_allowed,
+        direct=direct,
+        compile_mode=system.direct.compile_mode,
+    )
     search = Search(restricted.rules, restricted, restricted.initial, direct=restricted.direct)
     report = search.breadth_first(depth=len(path) - 1, states=states)
     if report.stop == "interrupted":

@@ -158,6 +158,7 @@ class Exploration:
             seed=self._request.seed,
             surroundings=self._surroundings,
             direct=self._request.direct,
+            compile_mode=self._request.compile,
             legacy=self._checkpoint is not None and self._checkpoint.has_legacy_encoding,
         )
         if self._checkpoint is not None:

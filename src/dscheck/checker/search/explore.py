@@ -25,6 +25,7 @@ from dscheck.checker.notation.parameters import resolve_parameters
 from dscheck.checker.notation.precision import NeedsPrecision, raise_precision, with_precision
 from dscheck.checker.notation.properties import TEMPORAL
 from dscheck.checker.notation.views import VIEW
+from dscheck.checker.rules.compiler import Compile
 from dscheck.checker.rules.direct.policy import Direct
 from dscheck.checker.search.checkpoint import Checkpoint, CheckpointReopened, open_checkpoint
 from dscheck.checker.search.exploration import Exploration
@@ -100,6 +101,7 @@ def explore(
     layers: bool | None = None,
     symmetry: Symmetry = "auto",
     direct: Direct = "auto",
+    compile: Compile = "on",
     checkpoint: str | PathLike[str] | None = None,
     checkpoint_interval: float = DEFAULT_INTERVAL_SECONDS,
     disk: str | PathLike[str] | None = None,
@@ -146,6 +148,8 @@ def explore(
             uses it, if possible, once there are many states; "on" uses it from the start, or raises.
         direct: whether an explicit search runs methods on each state instead of learning
             their footprints. "auto" does so for the methods whose footprints are rarely reused.
+        compile: whether the engine runs those methods itself, which is faster. With "check", Python
+            repeats every such run, and not only a sample, to compare the results.
         checkpoint: a folder in which to save progress. The same call in a later process resumes from it.
         checkpoint_interval: seconds between checkpoints. Only a killed process loses the work since then.
         disk: a folder for temporary files, for states that do not fit in `memory`.

@@ -19,6 +19,7 @@ from dscheck.checker.catalogue import model_class
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import parameters_of
+from dscheck.checker.rules.compiler import Compile
 from dscheck.checker.rules.direct.policy import Direct
 from dscheck.common.account import Omission, check_strictness
 from dscheck.common.cluster import Cluster
@@ -121,6 +122,16 @@ class Request:
             no_effect=(_SYMBOLIC,),
         ),
     ] = "auto"
+    compile: Annotated[
+        Compile,
+        Option(
+            "Engines",
+            "choice",
+            "Run those methods in the engine instead of in Python; check also repeats every such run in "
+            "Python, and compares the results.",
+            no_effect=(_SYMBOLIC,),
+        ),
+    ] = "on"
     disk: Annotated[str | None, DISK] = None
     cluster: bool = False
     """Whether the search is distributed. The address is in `RunOptions`."""
@@ -145,6 +156,7 @@ class Request:
         require_choice("engine", self.engine, Engine)
         require_choice("symmetry", self.symmetry, Symmetry)
         require_choice("direct", self.direct, Direct)
+        require_choice("compile", self.compile, Compile)
         check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)
         self._check_combinations()
 

@@ -103,6 +103,8 @@ def _add_costs(costs: Sequence[MethodCost]) -> tuple[MethodCost, ...]:
                 seconds=earlier.seconds + cost.seconds,
                 tracked_runs=earlier.tracked_runs + cost.tracked_runs,
                 direct_runs=earlier.direct_runs + cost.direct_runs,
+                compiled_runs=earlier.compiled_runs + cost.compiled_runs,
+                fallbacks=earlier.fallbacks or cost.fallbacks,
             )
         totals[cost.name] = cost
     return tuple(sorted(totals.values(), key=lambda cost: -cost.seconds))

@@ -17,14 +17,13 @@ pub trait Host: Sync {
     fn plan(&self, _states: u64, _missed: Vec<u32>) -> Result<Option<Plan>, SearchError> {
         Ok(None)
     }
-    /// Announces the batches of the next calls of `run_directly`, for which the host may use this many cores.
-    /// Without batches, it ends that.
-    fn announce_batches(&self, _batches: &[&[DirectQuery]], _cores: usize) -> Result<(), SearchError> {
-        Ok(())
-    }
     /// Makes direct runs, and returns the results of each query. A run that Python declines has none; the
     /// next plan then makes its tree tracked.
-    fn run_directly(&self, _queries: &[DirectQuery]) -> Result<Vec<Vec<DirectResult>>, SearchError> {
+    fn run_directly(
+        &self,
+        _queries: &[DirectQuery],
+        _threads: usize,
+    ) -> Result<Vec<Vec<DirectResult>>, SearchError> {
         unreachable!("no tree is direct without a plan")
     }
     /// Whether the model has a `@view`.

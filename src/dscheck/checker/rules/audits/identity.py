@@ -94,7 +94,8 @@ class IdentityAudit:
     def _has_records(self) -> bool:
         """Return whether any state has had a record, tuple or frozenset; only their identity is audited."""
         for slot in self._system.encoding.slots.all():
-            items = (item for value in slot.values for item in (value if type(value) is Items else [value]))
+            values = slot.cover_values().values()
+            items = (item for value in values for item in (value if type(value) is Items else [value]))
             packed = []
             for item in items:
                 if is_rebuilt(item):

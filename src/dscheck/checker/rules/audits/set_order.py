@@ -322,7 +322,7 @@ def _select_methods(system: System) -> dict[str, list[int]]:
             trees[instance.name].append(tree)
     of_network = set(system.encoding.network.places())
     stored = (
-        (MESSAGES if slot.place in of_network else slot.place.name, (slot.place.key, slot.values))
+        (MESSAGES if slot.place in of_network else slot.place.name, (slot.place.key, slot.cover_values()))
         for slot in system.encoding.slots.all()
     )
     uses = SetUses(system.model, stored)

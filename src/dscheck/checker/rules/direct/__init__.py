@@ -11,7 +11,6 @@ all states that agree in the whole variables that it reads, and in the results o
     results.py           turns a finished run into its leaf or its effects
     cells.py             describes the variables to the engine, which thaws and freezes them
     direct_run.py        adds messages, counters and client operations
-    forks.py             lets other processes perform some batches
     helpers.py           selects the methods whose results are cached
     returned_guards.py   makes a failed guard cheaper
     shared_guards.py     avoids repeating a failed guard with other arguments

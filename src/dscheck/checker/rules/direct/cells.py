@@ -136,6 +136,10 @@ class Cells:
         )
         self.writers: dict[Any, dict[str, Any]] = {}
         """For the model and each node: the function that assigns each variable."""
+        self.plain_cells: dict[tuple[Any, str], int] = {}
+        """By owner and name: the cells of the variables whose assignments only the engine checks."""
+        self.slots: list[Slot] = []
+        """Those that the engine has been given."""
         self._cells: list[Cell] = []
         self._by_holder: dict[Place | Collection, int] = {}
         self._grown: set[Slot] = set()
@@ -154,6 +158,8 @@ class Cells:
                     self.writers[owner][name] = write = partial(assign, number)
                     if isinstance(variable, WholeVariable):
                         self.writers[owner][name] = partial(_assign_whole, write, owner, variable)
+                    else:
+                        self.plain_cells[owner, name] = number
         self.add_new_slots()
 
     def _assign_abstract(self, cell: int, value: Any) -> None:
@@ -179,6 +185,7 @@ class Cells:
             if number is not None and place.within is not None:
                 member = place.key, self._cells[number].rank(place.key)
             self.state.add_slot(slot.values, partial(self.intern, slot), number, member)
+            self.slots.append(slot)
 
     def allocate(self, members: list[tuple[int, Any]]) -> None:
         """Give slots to new members, each with the number of its cell, in the order of a tracked run."""

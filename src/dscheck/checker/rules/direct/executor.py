@@ -1,7 +1,8 @@
 """`Executor`: performs a batch of direct runs with the engine's `Dispatcher`.
 
-The dispatcher goes through the batch's states, calls the methods, and handles their variables and choices. It
-calls back for the rest. Take `timeout(s1)`, which increments `s1.term` and sends a message:
+The dispatcher goes through the batch's states, and passes each run to the compiler. If that cannot make it,
+the dispatcher calls the method, and handles its variables and choices. It calls back for the rest. Take
+`timeout(s1)`, which increments `s1.term` and sends a message:
 
 1. The dispatcher calls `prepare` if the tree is new, and then the function that `prepare` gave it.
 2. The message goes to the `DirectRun`, which sets `has_effects`. So the dispatcher calls `take_effects`.
@@ -16,14 +17,20 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
-from dscheck._engine import Dispatcher
+from dscheck._engine import Dispatcher, NeedsTracking
 from dscheck.checker.notation.run import Disabled
+from dscheck.checker.rules.compiler import Compile, CompilerBug
+from dscheck.checker.rules.compiler.linker import Linker
 from dscheck.checker.rules.direct.calls import Calls
+from dscheck.checker.rules.direct.cells import Unsupported
 from dscheck.checker.rules.direct.direct_run import DirectRun
+from dscheck.checker.rules.direct.hooks import has_wrapper
 from dscheck.checker.rules.direct.results import Results
 from dscheck.checker.rules.direct.returned_guards import FailedGuard
+from dscheck.checker.rules.divergence import hidden_state_error
 from dscheck.common.errors import recording_raised
 from dscheck.common.limits import raise_if_out_of_memory
+from dscheck.common.option_names import format_option
 
 if TYPE_CHECKING:
     from dscheck._engine import DirectBatch
@@ -36,7 +43,7 @@ T = TypeVar("T")
 class Executor:
     """Runs the instances of one system. After an exception, such as Ctrl-C, it must not be used again."""
 
-    def __init__(self, system: CompiledModel, policy: Policy) -> None:
+    def __init__(self, system: CompiledModel, policy: Policy, compile_mode: Compile) -> None:
         self.declined: set[int] = set()
         """The trees whose direct run has failed."""
         self._system = system
@@ -49,23 +56,33 @@ class Executor:
         calls, results = Calls(system, policy, run), Results(system, policy, run)
         self.prepare, self.list_disabled = calls.prepare, calls.list_disabled
         self.take_effects, self.finish_reading = results.take_effects, results.finish_reading
-        self.count_facts = results.count_facts
+        self._error: BaseException | None = None
+        """That of the last declined run."""
+        self._compares_all = compile_mode == "check"
+        self.linker = None
+        # The steps of `mutate` must run in its wrapper.
+        if compile_mode != "off" and not has_wrapper():
+            self.linker = Linker(system, run, results, compares_all=self._compares_all)
 
-    def answer(self, batch: DirectBatch, exported: bytes | None, *, uses_memo: bool) -> dict[int, float]:
-        """Set the results of a batch, and return the seconds of each tree in a sample."""
-        return self._call_installed(partial(self._dispatcher.answer, self, batch, uses_memo, exported))
+    def answer(self, batch: DirectBatch, *, is_audit: bool) -> dict[int, float]:
+        """Set the results of a batch, and return the seconds of each tree in a sample.
 
-    def export(self, batch: DirectBatch) -> bytes:
-        """In a forked process: run a batch, and return the results for the parent's `answer`."""
-        return self._call_installed(partial(self._dispatcher.export, self, batch))
+        An audit makes every run in CPython, and uses no cached result.
+        """
+        compiler = None if is_audit or self.linker is None else self.linker.compiler
+        return self._call_installed(partial(self._dispatcher.answer, self, batch, not is_audit, compiler))
 
     def _call_installed(self, function: Callable[[], T]) -> T:
         """Call a function, while the model's variables are read from the cells."""
         run, layout = self._run, self._system.model.layout
         for cells in run.all_cells:
             cells.add_new_slots()
-        with layout.lock, recording_raised(self._raised):
-            result = run.call_installed(function)
+        try:
+            with layout.lock, recording_raised(self._raised):
+                result = run.call_installed(function)
+        finally:
+            if self.linker is not None:
+                self.linker.report_new_values()
         for cells in run.all_cells:
             cells.report_new_values()
         layout.check_sharing()
@@ -83,3 +100,20 @@ class Executor:
             run.abstract.state.discard()
         self._raised.clear()
         self.declined.add(tree)
+        self._error = error
+
+    def report_difference(self, tree: int, is_declined: bool) -> None:
+        """Raise an error for a compiled run whose result CPython has not confirmed."""
+        # The method may be one that cannot run directly at all. From here on, it has only tracked runs.
+        if is_declined and isinstance(self._error, Unsupported | NeedsTracking) and not self._compares_all:
+            return
+        instance, surroundings = self._system.instances[tree], self._system.surroundings
+        if surroundings is not None:
+            surroundings.check()
+            if surroundings.changed:  # compiled code has a copy of each constant
+                raise hidden_state_error(instance, "it had a different outcome", surroundings)
+        found = f"raises {self._error!r}" if is_declined else "has another result"
+        raise CompilerBug(
+            f"the compiled {instance.label()} is wrong: in CPython, it {found}. Please report this with the "
+            f"model, and meanwhile search with {format_option('compile', 'off')}"
+        )

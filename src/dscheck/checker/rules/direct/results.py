@@ -23,8 +23,6 @@ if TYPE_CHECKING:
 class Results:
     def __init__(self, system: CompiledModel, policy: Policy, run: DirectRun) -> None:
         self._system, self._policy, self._run = system, policy, run
-        self._registrations = 0
-        """The number of runs that may have sent a new message."""
 
     def take_effects(self) -> Effects:
         """End the run of a step, and return its effects on the slots that are in no cell."""
@@ -36,7 +34,6 @@ class Results:
             # A message that is sent for the first time needs steps that deliver it, and a slot.
             if may_be_new:
                 self._system.register_messages(run.sent)
-                self._registrations += 1
                 run.cells.add_new_slots()
         run.clear()
         return writes + sent, updates
@@ -67,8 +64,3 @@ class Results:
         # This raises an error if another tree of the mapping assigns one of the same variables.
         self._system.claim_places(tree, [slots[slot].place for slot, _ in writes])
         return self._system.rules.add_outcome(writes, [])
-
-    def count_facts(self) -> int:
-        """Return a number that grows whenever a run shows more than its results, such as a new message."""
-        orders, sharing = self._system.encoding.key_orders, self._system.model.layout.sharing
-        return self._registrations + orders.count + len(orders.reordered_tables) + sharing.count_facts()

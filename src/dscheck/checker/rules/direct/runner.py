@@ -3,8 +3,7 @@
 In each round of a search, the engine calls:
 
 1. `plan`, to learn which methods run directly;
-2. `announce`, if the round has several batches and the search several cores;
-3. `run`, with each batch of queries. A query has a state, the trees to run there, and the step
+2. `run`, with each batch of queries. A query has a state, the trees to run there, and the step
    properties to check on its steps.
 
 The results of some queries are kept. After the search, `audit` repeats these, to detect a method that depends
@@ -18,7 +17,6 @@ from functools import partial
 from time import monotonic
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.rules.direct.forks import Forks
 from dscheck.checker.rules.direct.policy import Direct, Policy
 from dscheck.checker.rules.divergence import hidden_state_error
 
@@ -26,6 +24,7 @@ if TYPE_CHECKING:
     from dscheck._engine import DirectBatch
     from dscheck.checker.rules.audits.dict_order import DictOrderAudit
     from dscheck.checker.rules.compiled_model import CompiledModel
+    from dscheck.checker.rules.compiler import Compile
     from dscheck.checker.rules.direct.executor import Executor
     from dscheck.common.limits import Budget
 
@@ -35,7 +34,10 @@ _LISTED_SAMPLES: Final = 8
 
 
 class DirectRunner:
-    def __init__(self, system: CompiledModel, mode: Direct, order_audit: DictOrderAudit) -> None:
+    def __init__(
+        self, system: CompiledModel, mode: Direct, compile_mode: Compile, order_audit: DictOrderAudit
+    ) -> None:
+        self.compile_mode = compile_mode
         self.policy = Policy(system.instances, system.encoding.slots, mode)
         self._system, self._order_audit = system, order_audit
         self._executor: Executor | None = None
@@ -43,7 +45,6 @@ class DirectRunner:
         """False if the model cannot run directly. One such case is a cached function that might read a
         variable, because only a tracked run notices that read.
         """
-        self._forks = Forks()
         self._samples: list[DirectBatch] = []
         """The last query of every `_stride`-th batch, with its results."""
         self._batches, self._stride = 0, 1
@@ -60,30 +61,31 @@ class DirectRunner:
         """Choose between tracked and direct runs; see `Policy.plan`."""
         return self.policy.plan(states, missed, self._is_possible)
 
-    def announce(self, batches: list[DirectBatch], cores: int) -> None:
-        self._forks.announce(batches, cores)
-
     def run(self, batch: DirectBatch) -> None:
         system, started = self._system, monotonic()
         if not self._is_possible or (executor := self._take_executor()) is None:
             return
-        exported = self._forks.take_exported(executor)
         try:
-            timings = self._answer(executor, batch, exported, uses_memo=True)
+            timings = self._answer(executor, batch, is_audit=False)
         finally:
             system.python_seconds += (seconds := monotonic() - started)
-        if exported is None:
-            self._forks.batch_seconds = seconds
         counts = batch.count_runs()
         for tree, count in counts.items():
             self.policy.method_of(tree).direct_runs += count
         system.profiler.add_direct_runs(system.instances, counts, seconds, timings)
         system.python_calls += sum(counts.values())
+        if executor.linker is not None:
+            system.python_calls -= executor.linker.update_profile(system.profiler)
         # A method that has been declined once gets only tracked runs from here on.
         for tree in executor.declined:
             self.policy.method_of(tree).is_eligible = False
         self._order_audit.sample_batch(batch)
         self._sample(batch)
+
+    def estimate_bytes(self) -> int:
+        """Return the memory of the values that the compiler has."""
+        linker = self._executor and self._executor.linker
+        return linker.compiler.estimate_bytes() if linker else 0
 
     def _take_executor(self) -> Executor | None:
         """Return the executor; None if the model cannot run directly at all.
@@ -96,15 +98,13 @@ class DirectRunner:
 
         executor, self._executor = self._executor, None
         try:
-            return executor or Executor(self._system, self.policy)
+            return executor or Executor(self._system, self.policy, self.compile_mode)
         except Unsupported:
             self._is_supported = False
             return None
 
-    def _answer(
-        self, executor: Executor, batch: DirectBatch, exported: bytes | None, *, uses_memo: bool
-    ) -> dict[int, float]:
-        answer = partial(executor.answer, exported=exported, uses_memo=uses_memo)
+    def _answer(self, executor: Executor, batch: DirectBatch, *, is_audit: bool) -> dict[int, float]:
+        answer = partial(executor.answer, is_audit=is_audit)
         surroundings = self._system.surroundings
         timings = answer(batch) if surroundings is None else surroundings.watch(None, answer, batch)
         self._executor = executor
@@ -129,7 +129,7 @@ class DirectRunner:
         for sample in self._samples:
             if budget.is_expired or not self._is_possible or (executor := self._take_executor()) is None:
                 return
-            self._answer(executor, repeated := sample.repeat(), None, uses_memo=False)
+            self._answer(executor, repeated := sample.repeat(), is_audit=True)
             if (tree := sample.find_difference(repeated)) is not None:
                 instance, surroundings = self._system.instances[tree], self._system.surroundings
                 raise hidden_state_error(instance, "it had a different outcome", surroundings)

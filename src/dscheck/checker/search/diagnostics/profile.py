@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import PurePath
 from typing import Final
 
-from dscheck.checker.rules.profiler import MethodCost
+from dscheck.checker.rules.profiler import Fallback, MethodCost
 from dscheck.common.formatting import format_duration
 from dscheck.common.report.tree import Row, Table
 from dscheck.common.text import escape_unprintable
@@ -57,7 +57,7 @@ def format_summary_rows(costs: Sequence[MethodCost], python_seconds: float) -> I
 
 def tabulate_costs(costs: Sequence[MethodCost]) -> Table:
     total = sum(cost.seconds for cost in costs) or 1.0
-    header = ["method", "time", "share", "tracked runs", "direct runs", "line that reads most"]
+    header = ["method", "time", "share", "tracked runs", "direct runs", "compiled", "line that reads most"]
     rows = []
     for cost in costs:
         cells = [
@@ -66,13 +66,25 @@ def tabulate_costs(costs: Sequence[MethodCost]) -> Table:
             f"{cost.seconds / total:.0%}",
             f"{cost.tracked_runs:,}",
             f"{cost.direct_runs:,}",
+            f"{cost.compiled_runs:,}",
             f"{_format_location(cost)}  {_read_source(cost)}" if cost.file else "",
         ]
         rows.append(Row(cells))
-    return Table(header, rows, right_aligned=range(1, 5))
+    return Table(header, rows, right_aligned=range(1, 6))
 
 
-def _format_location(cost: MethodCost) -> str:
+def tabulate_fallbacks(costs: Sequence[MethodCost]) -> Iterator[Table]:
+    """Yield a table of the reasons why direct runs were not compiled, if there are any."""
+    found = [(cost.name, fallback) for cost in costs for fallback in cost.fallbacks[:_MAX_NAMED]]
+    rows = [
+        Row([name, f"{one.runs:,}", _format_location(one), escape_unprintable(one.reason)])
+        for name, one in found
+    ]
+    if rows:
+        yield Table(["method", "runs in Python", "line", "reason"], rows, right_aligned=range(1, 2))
+
+
+def _format_location(cost: MethodCost | Fallback) -> str:
     return escape_unprintable(f"{PurePath(cost.file).name}:{cost.line}")
 
 

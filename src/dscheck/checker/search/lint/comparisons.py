@@ -163,7 +163,7 @@ class Comparisons:
     def _reached(self) -> set[str]:
         """The strings in all values, members and keys that the search has found."""
         slots, seen = self._system.encoding.slots.all(), set[int]()
-        values = (value for slot in slots for value in (slot.place.key, *slot.values))
+        values = (value for slot in slots for value in (slot.place.key, *slot.cover_values().values()))
         return {text for value in values for text in _iter_strings(value, seen)}
 
 

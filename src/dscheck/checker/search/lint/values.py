@@ -172,7 +172,7 @@ def _find_in_variables(slots: Sequence[Slot], types: FiniteTypes, model: type) -
         test = None if is_set else types.build_test(find_entry_type(value_type) if is_dict else value_type)
         subject = Subject(name, format_annotation(annotation))
         for slot in variable_slots if test or key_test else ():
-            for number, stored in enumerate(slot.values):
+            for number, stored in slot.cover_values().items():
                 if collection and not stored:
                     continue
                 value = unpack(stored[0] if is_dict else stored)

@@ -10,8 +10,7 @@
 //! That is coarser than a footprint, but costs almost nothing to record. It is only a cache: it is cleared
 //! when it is full, and a method that seldom finds its reply here does without it for a while.
 
-use super::reads::Read;
-use crate::model::rules::{DirectResult, Leaf, Picks};
+use super::{DirectResult, Leaf, Picks};
 use crate::util::hashing::FastMap;
 
 /// After this many misses of a method, its hits are counted. With fewer than `MIN_HITS`, it pauses, for twice
@@ -21,8 +20,19 @@ const MIN_HITS: u32 = WINDOW / 8;
 const MIN_PAUSE: u32 = 8 * WINDOW;
 const MAX_PAUSE: u32 = 64 * WINDOW;
 
+/// Something that a method has read. Each kind has a version, as a cell has: a number for what it was.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Read {
+    Cell(u32),
+    /// A cell in the state before the step, which a step property has read.
+    EarlierCell(u32),
+    Slot(u32),
+    /// The result of a helper, by the number of the call in `Helpers`.
+    Call(u32),
+}
+
 #[derive(Clone, Copy)]
-pub enum Node<End> {
+pub enum MemoNode<End> {
     /// The next thing to read, and the id of this node.
     Branch(Read, u32),
     End(End),
@@ -31,7 +41,7 @@ pub enum Node<End> {
 /// The edges of some decision trees. The caller stores their roots.
 pub struct Edges<End> {
     /// By the id of a branch and the version that it has read.
-    children: FastMap<(u32, u32), Node<End>>,
+    children: FastMap<(u32, u32), MemoNode<End>>,
     branches: u32,
 }
 
@@ -46,13 +56,13 @@ impl<End: Copy> Edges<End> {
         self.children.len()
     }
 
-    pub fn follow(&self, branch: u32, version: u32) -> Option<Node<End>> {
+    pub fn follow(&self, branch: u32, version: u32) -> Option<MemoNode<End>> {
         self.children.get(&(branch, version)).copied()
     }
 
     /// Adds a path of reads with their versions. It replaces a subtree that reads something else next, as
     /// after a helper has stopped being cached.
-    pub fn add(&mut self, root: &mut Option<Node<End>>, path: &[(Read, u32)], end: End) {
+    pub fn add(&mut self, root: &mut Option<MemoNode<End>>, path: &[(Read, u32)], end: End) {
         let (mut edge, mut known) = (None, *root);
         let mut attach = |children: &mut FastMap<_, _>, edge, node| match edge {
             Some(edge) => drop(children.insert(edge, node)),
@@ -60,17 +70,17 @@ impl<End: Copy> Edges<End> {
         };
         for &(read, version) in path {
             (edge, known) = match known {
-                Some(Node::Branch(expected, id)) if expected == read => {
+                Some(MemoNode::Branch(expected, id)) if expected == read => {
                     (Some((id, version)), self.follow(id, version))
                 }
                 _ => {
                     self.branches += 1;
-                    attach(&mut self.children, edge, Node::Branch(read, self.branches));
+                    attach(&mut self.children, edge, MemoNode::Branch(read, self.branches));
                     (Some((self.branches, version)), None)
                 }
             };
         }
-        attach(&mut self.children, edge, Node::End(end));
+        attach(&mut self.children, edge, MemoNode::End(end));
     }
 }
 
@@ -84,7 +94,7 @@ pub enum Reply {
 
 #[derive(Default)]
 struct Tree {
-    root: Option<Node<Reply>>,
+    root: Option<MemoNode<Reply>>,
     hits: u32,
     misses: u32,
     /// The number of further calls that do without the memo.
@@ -95,7 +105,7 @@ struct Tree {
 #[derive(Default)]
 pub struct Memo {
     trees: Vec<Tree>,
-    pub edges: Edges<Reply>,
+    edges: Edges<Reply>,
     results: Vec<(Picks, Leaf)>,
 }
 
@@ -105,8 +115,12 @@ impl Memo {
     }
 
     /// Returns the root of a tree, unless it pauses.
-    pub fn root(&self, tree: u32) -> Option<Node<Reply>> {
+    pub fn root(&self, tree: u32) -> Option<MemoNode<Reply>> {
         self.trees.get(tree as usize).filter(|tree| tree.pause == 0)?.root
+    }
+
+    pub fn follow(&self, branch: u32, version: u32) -> Option<MemoNode<Reply>> {
+        self.edges.follow(branch, version)
     }
 
     /// Appends the results of a reply that was found in a tree.
@@ -121,16 +135,17 @@ impl Memo {
         }
     }
 
-    /// Adds the reply of a call that was not found.
-    pub fn add(&mut self, tree: u32, reads: &[(Read, u32)], results: &[DirectResult]) {
+    /// Returns whether to `add` the reply of a call that was not found.
+    pub fn wants(&mut self, tree: u32) -> bool {
         if self.trees.len() <= tree as usize {
             self.trees.resize_with(tree as usize + 1, Tree::default);
         }
+        let pause = &mut self.trees[tree as usize].pause;
+        std::mem::replace(pause, pause.saturating_sub(1)) == 0
+    }
+
+    pub fn add(&mut self, tree: u32, reads: &[(Read, u32)], results: &[DirectResult]) {
         let tree = &mut self.trees[tree as usize];
-        if tree.pause > 0 {
-            tree.pause -= 1;
-            return;
-        }
         tree.misses += 1;
         if tree.misses == WINDOW {
             tree.pause =

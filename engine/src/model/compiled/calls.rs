@@ -1,0 +1,223 @@
+//! Calls of compiled functions, and callouts.
+
+use smallvec::SmallVec;
+
+use super::code::{Builtin, Known, Name, Node, Op};
+use super::evaluate::Flow;
+use super::loops::Goal;
+use super::machine::{Machine, Step};
+use super::program::{Callee, Equality, Member, Question};
+use super::value::{Kind, Value};
+
+/// Deeper recursion is left to CPython, so that it cannot overflow a thread's stack.
+const MAX_CALL_DEPTH: u32 = 40;
+
+type Arguments = SmallVec<[Value; 8]>;
+/// A name and a value.
+pub type Keyword = (Value, Value);
+type Keywords = SmallVec<[Keyword; 4]>;
+
+impl Machine<'_> {
+    #[inline]
+    fn find_callee(&mut self, atom: u32) -> Step<Callee> {
+        self.ask(self.program.atom(atom).callee.as_ref(), Question::Callee(atom))
+    }
+
+    #[inline]
+    fn evaluate_arguments(
+        &mut self,
+        nodes: &[Node],
+        arguments: &mut Arguments,
+        keywords: &mut Keywords,
+    ) -> Step<()> {
+        for node in nodes {
+            match node.op {
+                Op::Keyword => keywords.push((node.argument, self.evaluate(&node.children[0])?)),
+                Op::Star => {
+                    let iterable = self.evaluate(&node.children[0])?;
+                    let items = self.list(iterable)?;
+                    arguments.extend_from_slice(&items);
+                    self.heap.recycle(items);
+                }
+                _ => arguments.push(self.evaluate(node)?),
+            }
+        }
+        Ok(())
+    }
+
+    pub fn evaluate_call(&mut self, node: &Node) -> Step {
+        let (function, nodes) = (self.evaluate(&node.children[0])?, &node.children[1..]);
+        if let Value::Atom(atom) = function {
+            if let Callee::Builtin(builtin) = self.find_callee(atom)? {
+                if let Some(result) = self.call_on_syntax(builtin, nodes)? {
+                    return Ok(result);
+                }
+            }
+        }
+        let (mut arguments, mut keywords) = (Arguments::new(), Keywords::new());
+        self.evaluate_arguments(nodes, &mut arguments, &mut keywords)?;
+        self.call(function, &arguments, &keywords)
+    }
+
+    /// Makes the frequent calls of built-in functions, and those that evaluate a comprehension themselves.
+    #[inline]
+    fn call_on_syntax(&mut self, builtin: Builtin, nodes: &[Node]) -> Step<Option<Value>> {
+        let is_plain = |node: &Node| !matches!(node.op, Op::Star | Op::Keyword);
+        let result = match (builtin, nodes) {
+            (Builtin::Require, [condition]) if is_plain(condition) => {
+                let condition = self.evaluate(condition)?;
+                self.require(condition)?
+            }
+            (Builtin::Any | Builtin::All, [node @ Node { op: Op::Generator, .. }]) => {
+                let found = self.comprehend(node, Goal::First(Some(builtin == Builtin::Any)))?.items;
+                let result = found.is_empty() == (builtin == Builtin::All);
+                self.heap.recycle(found);
+                Value::from(result)
+            }
+            (Builtin::Next, [node @ Node { op: Op::Generator, .. }, rest @ ..])
+                if matches!(rest, [] | [Node { op: Op::Constant | Op::Local, .. }]) =>
+            {
+                let default = rest.first().map(|node| self.evaluate(node)).transpose()?;
+                let found = self.comprehend(node, Goal::First(None))?;
+                let first = self.arrange(found)?.first().copied();
+                first.or(default).map_or_else(|| self.raise(), Ok)?
+            }
+            (Builtin::Len, [node @ Node { op: Op::ListOf, .. }]) => {
+                let items = self.comprehend(node, Goal::Items)?.items;
+                let length = Value::Int(items.len() as i32);
+                self.heap.recycle(items);
+                length
+            }
+            (_, [node @ Node { op: Op::Generator | Op::ListOf, .. }]) if builtin.consumes_iterables() => {
+                let listing = self.comprehend(node, Goal::Items)?;
+                self.consume(builtin, listing, &[], &[])?
+            }
+            _ => return Ok(None),
+        };
+        Ok(Some(result))
+    }
+
+    pub fn evaluate_method_call(&mut self, node: &Node) -> Step {
+        let (owner, name) = (self.evaluate(&node.children[0])?, node.number() as u32);
+        let (nodes, kind) = (&node.children[1..], self.kind(owner));
+        let (mut arguments, mut keywords) = (Arguments::new(), Keywords::new());
+        let has_members = match owner {
+            Value::Atom(id) => {
+                self.program.atom(id).equality != Equality::Callout || self.program.atom(id).is_unique
+            }
+            _ => kind.class().is_some(),
+        };
+        if has_members {
+            let function = match self.find_attribute(owner, name)? {
+                Member::Method(function) => {
+                    arguments.push(owner);
+                    function
+                }
+                member => self.get_member(owner, member)?,
+            };
+            self.evaluate_arguments(nodes, &mut arguments, &mut keywords)?;
+            return self.call(function, &arguments, &keywords);
+        }
+        if kind == Kind::Scalar {
+            arguments.extend([node.argument, owner]);
+        }
+        self.evaluate_arguments(nodes, &mut arguments, &mut keywords)?;
+        match Name::find(name) {
+            _ if kind == Kind::Scalar => {
+                self.call_out(self.program.known(Known::CallMethod), &arguments, &keywords)
+            }
+            Some(name) => self.call_method(owner, name, &arguments, &keywords),
+            None => self.fall_back("it calls a method of a container that is not compiled"),
+        }
+    }
+
+    pub fn call(&mut self, function: Value, arguments: &[Value], keywords: &[Keyword]) -> Step {
+        match (function, self.kind(function), self.items(function)) {
+            (Value::Atom(atom), ..) => match self.find_callee(atom)? {
+                Callee::Function(number) => {
+                    self.call_function(number as usize, Value::UNSET, arguments, keywords)
+                }
+                Callee::Builtin(builtin) => self.call_builtin(builtin, arguments, keywords),
+                Callee::Callout => self.call_out(atom, arguments, keywords),
+            },
+            (_, Kind::Closure, &[Value::Int(number), frame]) => {
+                self.call_function(number as usize, frame, arguments, keywords)
+            }
+            (_, Kind::Method, &[function, owner]) => {
+                let arguments: Arguments = [owner].iter().chain(arguments).copied().collect();
+                self.call(function, &arguments, keywords)
+            }
+            _ => self.raise(),
+        }
+    }
+
+    fn call_function(
+        &mut self,
+        number: usize,
+        parent: Value,
+        arguments: &[Value],
+        keywords: &[Keyword],
+    ) -> Step {
+        let (function, frame) = (&self.program.functions[number], self.run.stack.len());
+        let (given, rest) = arguments.split_at(arguments.len().min(function.positional));
+        if self.run.call_depth == MAX_CALL_DEPTH {
+            return self.fall_back("its recursion is deep");
+        }
+        self.count_step()?;
+        self.run.stack.resize(frame + function.frame_size, Value::UNSET);
+        self.run.stack[frame] = parent;
+        self.run.stack[frame + 1..][..given.len()].copy_from_slice(given);
+        if function.has_star {
+            self.run.stack[frame + 1 + function.parameters.len()] = self.heap.add_slice(Kind::Tuple, rest);
+        } else if !rest.is_empty() {
+            return self.raise();
+        }
+        for &(name, value) in keywords {
+            match function.parameters.iter().position(|&(parameter, _)| parameter == name) {
+                Some(position) if position >= given.len() => self.run.stack[frame + 1 + position] = value,
+                _ => return self.raise(),
+            }
+        }
+        for (position, &(_, default)) in function.parameters.iter().enumerate().skip(given.len()) {
+            match (self.run.stack[frame + 1 + position], default) {
+                (Value::UNSET, Value::UNSET) => return self.raise(),
+                (Value::UNSET, _) => self.run.stack[frame + 1 + position] = default,
+                _ => {}
+            }
+        }
+        let caller = (std::mem::replace(&mut self.run.frame, frame), self.run.location);
+        self.run.call_depth += 1;
+        let flow = self.execute(&function.body)?;
+        self.run.call_depth -= 1;
+        (self.run.frame, self.run.location) = caller;
+        self.run.stack.truncate(frame.max(self.run.pinned));
+        Ok(if flow == Flow::Return { self.run.returned } else { Value::NONE })
+    }
+
+    pub fn call_known(&mut self, known: Known, arguments: &[Value]) -> Step {
+        self.call_out(self.program.known(known), arguments, &[])
+    }
+
+    pub fn call_out(&mut self, function: u32, arguments: &[Value], keywords: &[Keyword]) -> Step {
+        let (mut named, mut call) = (Arguments::new(), Arguments::new());
+        for &(name, value) in keywords {
+            named.extend([name, self.freeze(value, None, 0)?]);
+        }
+        let named = if named.is_empty() { Value::NONE } else { self.find_or_draft(Kind::Tuple, &mut named) };
+        call.extend([Value::Atom(function), named]);
+        for &argument in arguments {
+            // An iterator stays one, since `str` or `len` would show the difference from a tuple.
+            call.push(match self.kind(argument) {
+                Kind::Iterator => {
+                    let items = self.collect(Kind::Tuple, argument)?;
+                    let items = self.freeze(items, None, 0)?;
+                    self.find_or_draft(Kind::Iterator, &mut [items])
+                }
+                _ => self.freeze(argument, None, 0)?,
+            });
+        }
+        let call = self.find_or_draft(Kind::Tuple, &mut call);
+        let result = self.ask(self.program.callouts.get(&call), Question::Callout(call))?;
+        Ok(self.thaw(result, None))
+    }
+}

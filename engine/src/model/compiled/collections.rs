@@ -1,0 +1,323 @@
+//! Lookups, subscripts and slices, and the algebra of sets.
+//!
+//! Sets and dicts are lists that are searched by hash, since those of a model are small.
+
+use super::code::{Known, Op};
+use super::heap::Order;
+use super::machine::{Machine, Step};
+use super::value::{Kind, Value};
+
+/// CPython searches a larger set or dict faster.
+const MAX_MEMBERS: usize = 512;
+
+/// The positions that a slice or a range selects.
+#[derive(Clone, Copy)]
+pub struct Span {
+    pub start: i64,
+    pub step: i64,
+    pub count: usize,
+}
+
+impl Span {
+    fn new(start: i64, stop: i64, step: i64) -> Span {
+        let distance = if step > 0 { stop - start } else { start - stop };
+        Span { start, step, count: ((distance.max(0) + step.abs() - 1) / step.abs()) as usize }
+    }
+
+    #[inline]
+    pub fn at(self, position: usize) -> i64 {
+        self.start + self.step * position as i64
+    }
+}
+
+impl Machine<'_> {
+    pub fn span(&self, range: Value) -> Span {
+        let bound =
+            |position: usize| i64::from(self.items(range)[position].as_int().expect("it has integers"));
+        Span::new(bound(0), bound(1), bound(2))
+    }
+
+    pub fn length(&mut self, value: Value) -> Step<usize> {
+        Ok(match self.kind(value) {
+            Kind::Dict => self.items(value).len() / 2,
+            Kind::Keys | Kind::Values | Kind::Items => self.items(self.items(value)[0]).len() / 2,
+            Kind::Range => self.span(value).count,
+            kind if kind.is_sequence() || kind.is_set() => self.items(value).len(),
+            _ => {
+                let length = self.call_known(Known::Len, &[value])?;
+                self.expect_int(length)? as usize
+            }
+        })
+    }
+
+    /// Returns the position of a member or key among the items, of which every `stride`th is one.
+    pub fn find_at(
+        &mut self,
+        holder: Value,
+        wanted: Value,
+        stride: usize,
+        depth: u32,
+    ) -> Step<Option<usize>> {
+        let (hash, count) = (self.hash(wanted, depth)?, self.items(holder).len());
+        if count > stride * MAX_MEMBERS {
+            return self.fall_back("a collection is very large");
+        }
+        let mut position = 0;
+        while let Some(&member) = self.items(holder).get(position) {
+            let may_be_equal = match member {
+                _ if member == wanted => return Ok(Some(position)),
+                Value::Stored(id) => {
+                    let summary = self.program.store.summary(id);
+                    summary.hash == hash || !summary.has_hash
+                }
+                _ => true,
+            };
+            if may_be_equal && self.is_equal_at(member, wanted, depth)? {
+                return Ok(Some(position));
+            }
+            position += stride;
+        }
+        Ok(None)
+    }
+
+    /// Searches a set. Which of two equal members a result has is not imitated, so they must be the same.
+    pub fn find_member(&mut self, set: Value, wanted: Value) -> Step<Option<usize>> {
+        self.run.is_loosely_equal = false;
+        let found = self.find_at(set, wanted, 1, 0)?;
+        if self.run.is_loosely_equal {
+            self.fall_back("a set gets equal members of two classes")
+        } else {
+            Ok(found)
+        }
+    }
+
+    pub fn look_up(&mut self, dict: Value, key: Value) -> Step<Option<Value>> {
+        Ok(self.find_at(dict, key, 2, 0)?.map(|position| self.items(dict)[position + 1]))
+    }
+
+    /// Returns the position of the first equal item of a sequence.
+    pub fn find_item(&mut self, sequence: Value, wanted: Value) -> Step<Option<usize>> {
+        self.count_steps(self.items(sequence).len())?;
+        for position in 0..self.items(sequence).len() {
+            if self.is_equal(self.items(sequence)[position], wanted)? {
+                return Ok(Some(position));
+            }
+        }
+        Ok(None)
+    }
+
+    pub fn contains(&mut self, holder: Value, wanted: Value) -> Step<bool> {
+        match (self.kind(holder), wanted.as_int()) {
+            (Kind::Set | Kind::FrozenSet, _) => Ok(self.find_at(holder, wanted, 1, 0)?.is_some()),
+            (Kind::Dict, _) => Ok(self.find_at(holder, wanted, 2, 0)?.is_some()),
+            (Kind::Keys, _) => self.contains(self.items(holder)[0], wanted),
+            (Kind::Range, Some(number)) => {
+                let span = self.span(holder);
+                let distance = i64::from(number) - span.start;
+                Ok(distance % span.step == 0 && (0..span.count as i64).contains(&(distance / span.step)))
+            }
+            (Kind::Range, None) if wanted == Value::NONE => Ok(false),
+            (Kind::Values, _) => {
+                let values = self.collect(Kind::Tuple, holder)?;
+                self.contains(values, wanted)
+            }
+            (Kind::Scalar, _) => Ok(self.operate(Op::In, &[wanted, holder])? == Value::TRUE),
+            (kind, _) if kind.is_sequence() => Ok(self.find_item(holder, wanted)?.is_some()),
+            _ => self.raise(),
+        }
+    }
+
+    /// Returns the position that an index selects among `count`.
+    #[inline]
+    pub fn locate(&mut self, index: Value, count: usize) -> Step<usize> {
+        let index = self.expect_int(index)?;
+        let position = if index < 0 { index + count as i64 } else { index };
+        if (0..count as i64).contains(&position) { Ok(position as usize) } else { self.raise() }
+    }
+
+    #[inline]
+    pub fn get_item(&mut self, holder: Value, index: Value) -> Step {
+        match self.kind(holder) {
+            Kind::Dict => self.look_up(holder, index)?.map_or_else(|| self.raise(), Ok),
+            Kind::Range => {
+                let span = self.span(holder);
+                Ok(Value::Int(span.at(self.locate(index, span.count)?) as i32))
+            }
+            kind if kind.is_sequence() => {
+                let position = self.locate(index, self.items(holder).len())?;
+                Ok(self.items(holder)[position])
+            }
+            _ => self.operate(Op::Item, &[holder, index]),
+        }
+    }
+
+    pub fn set_item(&mut self, holder: Value, index: Value, value: Value) -> Step<()> {
+        match self.kind(holder) {
+            Kind::Dict => match self.find_at(holder, index, 2, 0)? {
+                Some(position) => {
+                    let dict = self.change(holder)?;
+                    (dict.items[position + 1], dict.version) = (value, dict.version.wrapping_sub(1));
+                }
+                None => self.change(holder)?.items.extend([index, value]),
+            },
+            Kind::List | Kind::Deque => {
+                let position = self.locate(index, self.items(holder).len())?;
+                self.change(holder)?.items[position] = value;
+            }
+            _ => return self.raise(),
+        }
+        Ok(())
+    }
+
+    /// Removes an item or entry, and returns its value; `None` if a dict lacks the key.
+    pub fn pop_item(&mut self, holder: Value, index: Value) -> Step<Option<Value>> {
+        match self.kind(holder) {
+            Kind::Dict => {
+                let Some(position) = self.find_at(holder, index, 2, 0)? else {
+                    return if self.is_own(holder) { Ok(None) } else { self.change(holder).map(|_| None) };
+                };
+                Ok(self.change(holder)?.items.drain(position..position + 2).next_back())
+            }
+            Kind::List | Kind::Deque => {
+                let position = self.locate(index, self.items(holder).len())?;
+                Ok(Some(self.change(holder)?.items.remove(position)))
+            }
+            _ => self.raise(),
+        }
+    }
+
+    /// Applies the start, stop and step of a slice to a list or tuple.
+    fn select(&mut self, holder: Value, [start, stop, step]: [Value; 3]) -> Step<Span> {
+        let step = if step == Value::NONE { 1 } else { self.expect_int(step)? };
+        if step == 0 || !(self.kind(holder).is_tuple() || self.kind(holder) == Kind::List) {
+            return self.raise();
+        }
+        let count = self.items(holder).len() as i64;
+        let (lowest, highest) = if step > 0 { (0, count) } else { (-1, count - 1) };
+        let mut clamp = |bound: Value, default: i64| match bound {
+            Value::NONE => Ok(default),
+            _ => self.expect_int(bound).map(|at| if at < 0 { at + count } else { at }.clamp(lowest, highest)),
+        };
+        let (first, last) = if step > 0 { (lowest, highest) } else { (highest, lowest) };
+        Ok(Span::new(clamp(start, first)?, clamp(stop, last)?, step))
+    }
+
+    pub fn get_slice(&mut self, holder: Value, bounds: [Value; 3]) -> Step {
+        if self.kind(holder) == Kind::Scalar {
+            return self.operate(Op::Slice, &[holder, bounds[0], bounds[1], bounds[2]]);
+        }
+        let (span, mut items) = (self.select(holder, bounds)?, self.heap.take_vec());
+        items.extend((0..span.count).map(|position| self.items(holder)[span.at(position) as usize]));
+        Ok(self.heap.add(if self.kind(holder) == Kind::List { Kind::List } else { Kind::Tuple }, items))
+    }
+
+    pub fn set_slice(&mut self, list: Value, bounds: [Value; 3], items: &[Value]) -> Step<()> {
+        let Span { start, step, count } = self.select(list, bounds)?;
+        if step != 1 || self.kind(list) != Kind::List {
+            return self.raise();
+        }
+        self.check_length(self.items(list).len() + items.len())?;
+        self.change(list)?.items.splice(start as usize..start as usize + count, items.iter().copied());
+        Ok(())
+    }
+
+    pub fn add_member(&mut self, set: Value, member: Value) -> Step<()> {
+        let is_new = self.find_member(set, member)?.is_none();
+        let set = self.change(set)?;
+        if is_new {
+            set.items.push(member);
+            let is_sorted = matches!(set.order, Order::Sorted | Order::NeedsSorting);
+            set.order = if is_sorted { Order::NeedsSorting } else { Order::Unknown };
+        } else {
+            set.version = set.version.wrapping_sub(1);
+        }
+        Ok(())
+    }
+
+    /// Returns whether the set had the member.
+    pub fn remove_member(&mut self, set: Value, member: Value) -> Step<bool> {
+        let found = self.find_at(set, member, 1, 0)?;
+        let set = self.change(set)?;
+        Ok(found.map(|position| set.items.remove(position)).is_some())
+    }
+
+    /// Creates a set or frozenset from items that may repeat.
+    pub fn create_set(&mut self, kind: Kind, items: Vec<Value>) -> Step {
+        let empty = self.heap.take_vec();
+        let set @ Value::Local(id) = self.heap.add(kind, empty) else { unreachable!("it is on the heap") };
+        for &item in &items {
+            if self.find_member(set, item)?.is_none() {
+                self.heap.objects[id as usize].items.push(item);
+            }
+        }
+        self.heap.recycle(items);
+        Ok(set)
+    }
+
+    /// Creates a dict from alternating keys and values.
+    pub fn create_dict(&mut self, items: Vec<Value>) -> Step {
+        let empty = self.heap.take_vec();
+        let dict @ Value::Local(id) = self.heap.add(Kind::Dict, empty) else {
+            unreachable!("it is on the heap")
+        };
+        for pair in items.chunks_exact(2) {
+            match self.find_at(dict, pair[0], 2, 0)? {
+                Some(position) => self.heap.objects[id as usize].items[position + 1] = pair[1],
+                None => self.heap.objects[id as usize].items.extend_from_slice(pair),
+            }
+        }
+        self.heap.recycle(items);
+        Ok(dict)
+    }
+
+    /// Returns a set for the view of a dict's keys, and any other value as it is.
+    #[inline]
+    pub fn keys_as_set(&mut self, value: Value) -> Value {
+        if self.kind(value) != Kind::Keys {
+            return value;
+        }
+        let mut keys = self.heap.take_vec();
+        keys.extend(self.items(self.items(value)[0]).iter().step_by(2));
+        self.heap.add(Kind::Set, keys)
+    }
+
+    pub fn is_subset(&mut self, small: Value, large: Value) -> Step<bool> {
+        for position in 0..self.items(small).len() {
+            if self.find_at(large, self.items(small)[position], 1, 0)?.is_none() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Returns the members of the result of `|`, `&`, `-` or `^`. Those of `left` come first, in their order.
+    pub fn combine_sets(&mut self, op: Op, left: Value, right: Value) -> Step<Vec<Value>> {
+        let mut members = self.heap.take_vec();
+        for position in 0..self.items(left).len() {
+            let member = self.items(left)[position];
+            if op == Op::BitOr || self.find_member(right, member)?.is_some() == (op == Op::BitAnd) {
+                members.push(member);
+            }
+        }
+        for position in (0..self.items(right).len()).filter(|_| matches!(op, Op::BitOr | Op::BitXor)) {
+            let member = self.items(right)[position];
+            if self.find_member(left, member)?.is_none() {
+                members.push(member);
+            }
+        }
+        Ok(members)
+    }
+
+    /// Applies `|=`, `&=`, `-=` or `^=` to a set.
+    pub fn update_set(&mut self, op: Op, set: Value, other: Value) -> Step<()> {
+        let members = self.combine_sets(op, set, other)?;
+        let set = self.change(set)?;
+        if matches!(op, Op::BitOr | Op::BitXor) {
+            let is_sorted = matches!(set.order, Order::Sorted | Order::NeedsSorting);
+            set.order = if is_sorted { Order::NeedsSorting } else { Order::Unknown };
+        }
+        let former = std::mem::replace(&mut set.items, members);
+        self.heap.recycle(former);
+        Ok(())
+    }
+}

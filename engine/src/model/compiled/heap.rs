@@ -1,0 +1,100 @@
+//! The objects that runs create. None is freed until the whole heap is cleared, between two runs.
+
+use super::value::{Kind, Value};
+
+/// The order in which CPython iterates over a set or an iterator.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub enum Order {
+    #[default]
+    Unknown,
+    /// That of its items. After a member is added to a set, it is unknown.
+    Listed,
+    /// That of its items, which is the canonical one. After a member is added, they need sorting.
+    Sorted,
+    /// The canonical order.
+    NeedsSorting,
+}
+
+/// Where a container is in the state.
+#[derive(Clone, Copy)]
+pub struct Origin {
+    pub variable: u32,
+    /// A hash of the steps from the variable.
+    pub path: u64,
+}
+
+#[derive(Default)]
+pub struct Object {
+    pub kind: Kind,
+    pub order: Order,
+    pub items: Vec<Value>,
+    /// Counts the changes, except to the values of a dict.
+    pub version: u32,
+    /// Set if it is a container that was thawed from the state.
+    pub origin: Option<Origin>,
+    /// The last run that has changed it.
+    pub changed_in: u64,
+    /// The last run that has stored it, and the path.
+    pub held: (u64, u64),
+    /// For an iterator, whose items are computed in advance: what must not change until they are used.
+    pub watch: Watch,
+}
+
+#[derive(Clone, Copy, Default)]
+pub enum Watch {
+    #[default]
+    Nothing,
+    /// A container, with its version.
+    Container(u32, u32),
+    /// The machine's count of changes.
+    Everything(u64),
+    /// That, and its count of assignments to captured variables.
+    Code(u64, u64),
+}
+
+#[derive(Default)]
+pub struct Heap {
+    pub objects: Vec<Object>,
+    /// Empty, but with allocated memory.
+    spare: Vec<Vec<Value>>,
+}
+
+impl Heap {
+    #[inline]
+    pub fn take_vec(&mut self) -> Vec<Value> {
+        self.spare.pop().unwrap_or_default()
+    }
+
+    #[inline]
+    pub fn recycle(&mut self, mut items: Vec<Value>) {
+        if (1..=256).contains(&items.capacity()) {
+            items.clear();
+            self.spare.push(items);
+        }
+    }
+
+    #[inline]
+    pub fn add(&mut self, kind: Kind, items: Vec<Value>) -> Value {
+        self.add_object(Object { kind, items, ..Object::default() })
+    }
+
+    #[inline]
+    pub fn add_object(&mut self, object: Object) -> Value {
+        self.objects.push(object);
+        Value::Local(self.objects.len() as u32 - 1)
+    }
+
+    #[inline]
+    pub fn add_slice(&mut self, kind: Kind, items: &[Value]) -> Value {
+        let mut copy = self.take_vec();
+        copy.extend_from_slice(items);
+        self.add(kind, copy)
+    }
+
+    pub fn clear(&mut self) {
+        self.spare.truncate(4096);
+        while let Some(object) = self.objects.pop() {
+            self.recycle(object.items);
+        }
+    }
+}

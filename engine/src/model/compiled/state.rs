@@ -1,0 +1,321 @@
+//! The state that a worker has loaded, and the objects of its variables.
+//!
+//! A variable is thawed when a run first reads it. Later runs get the same objects, until a run changes them
+//! or a state has another value there.
+
+use std::mem::swap;
+
+use smallvec::SmallVec;
+
+use super::heap::{Object, Order, Origin};
+use super::machine::{Machine, Step};
+use super::program::{Form, Program, Question};
+use super::value::{Kind, Value};
+use crate::model::rules::{Read, StateKey};
+use crate::util::hashing::{FastMap, hash};
+
+#[derive(Clone, Default)]
+pub struct LoadedCell {
+    /// The slots of the members of a set or dict.
+    pub present: Vec<u32>,
+    /// A number for the contents of a cell with several slots.
+    version: Option<u32>,
+    thawed: Value,
+    /// The object that the current run has assigned.
+    pub assigned: Value,
+    pub is_changed: bool,
+    /// The last call that has read it.
+    read_in: u64,
+}
+
+#[derive(Default)]
+pub struct Loaded {
+    key: StateKey,
+    pub numbers: Vec<u32>,
+    pub cells: Vec<LoadedCell>,
+}
+
+impl Loaded {
+    pub fn load(&mut self, program: &Program, key: &StateKey) {
+        self.numbers.resize(program.slots.len(), 0);
+        self.cells.resize_with(program.cells.len(), LoadedCell::default);
+        for (slot, number) in key.changes_from(&self.key) {
+            let before = std::mem::replace(&mut self.numbers[slot as usize], number);
+            let Some(id) = program.slots[slot as usize].cell else { continue };
+            let (cell, present) = (&program.cells[id as usize], &mut self.cells[id as usize].present);
+            if matches!(cell.form, Form::Set | Form::Dict) && (before == 0) != (number == 0) {
+                match present.binary_search(&slot) {
+                    Ok(position) => drop(present.remove(position)),
+                    Err(position) => present.insert(position, slot),
+                }
+            }
+            for outdated in [id, cell.variable] {
+                let outdated = &mut self.cells[outdated as usize];
+                (outdated.version, outdated.thawed) = (None, Value::UNSET);
+            }
+        }
+        self.key = key.clone();
+    }
+
+    fn version(&mut self, program: &Program, id: u32, versions: &mut FastMap<Box<[u32]>, u32>) -> u32 {
+        let (cell, loaded) = (&program.cells[id as usize], &self.cells[id as usize]);
+        let contents: SmallVec<[u32; 32]> = match (cell.form, loaded.version) {
+            (Form::Value | Form::Sequence, _) => return self.numbers[cell.slot as usize],
+            (_, Some(version)) => return version,
+            (Form::Set, _) => loaded.present.as_slice().into(),
+            (Form::Dict, _) => {
+                loaded.present.iter().flat_map(|&slot| [slot, self.numbers[slot as usize]]).collect()
+            }
+            _ => cell.entries.iter().map(|&(_, entry)| self.version(program, entry, versions)).collect(),
+        };
+        let next = versions.len() as u32;
+        let version = versions.get(contents.as_slice()).copied().unwrap_or_else(|| {
+            versions.insert(contents.as_slice().into(), next);
+            next
+        });
+        *self.cells[id as usize].version.insert(version)
+    }
+}
+
+#[derive(Default)]
+pub struct States {
+    pub current: Loaded,
+    /// For a step property: the state before the step or, during `before(...)`, the one after it.
+    pub other: Loaded,
+    pub has_other: bool,
+    pub is_earlier: bool,
+    /// The variables that the run has assigned or changed.
+    pub touched: Vec<u32>,
+    /// What the current call has read, in all its runs.
+    pub reads: Vec<Read>,
+    /// Counts the calls.
+    call: u64,
+    pub versions: FastMap<Box<[u32]>, u32>,
+    /// The number of thawed objects on the heap.
+    pub thawed_count: usize,
+}
+
+impl States {
+    pub fn begin_call(&mut self) {
+        self.call += 1;
+        self.reads.clear();
+    }
+
+    pub fn switch(&mut self) {
+        swap(&mut self.current, &mut self.other);
+        self.is_earlier = !self.is_earlier;
+    }
+
+    pub fn note_change(&mut self, variable: u32) {
+        self.current.cells[variable as usize].is_changed = true;
+        self.touch(variable);
+    }
+
+    fn touch(&mut self, variable: u32) {
+        if !self.touched.contains(&variable) {
+            self.touched.push(variable);
+        }
+    }
+
+    #[inline]
+    fn note_read(&mut self, cell: u32) {
+        if std::mem::replace(&mut self.current.cells[cell as usize].read_in, self.call) != self.call {
+            self.reads.push(if self.is_earlier { Read::EarlierCell(cell) } else { Read::Cell(cell) });
+        }
+    }
+
+    /// Undoes the assignments of a run, and forgets the objects that it has changed.
+    pub fn undo(&mut self) {
+        if self.is_earlier {
+            self.switch();
+        }
+        for variable in self.touched.drain(..) {
+            // A property may have changed a container of either state.
+            for (loaded, is_other) in [(&mut self.current, false), (&mut self.other, true)] {
+                let Some(cell) = loaded.cells.get_mut(variable as usize) else { continue };
+                if std::mem::take(&mut cell.is_changed) || self.has_other || is_other {
+                    cell.thawed = Value::UNSET;
+                }
+                cell.assigned = Value::UNSET;
+            }
+        }
+    }
+
+    pub fn version(&mut self, program: &Program, read: Read) -> u32 {
+        match read {
+            Read::Cell(cell) => self.current.version(program, cell, &mut self.versions),
+            Read::EarlierCell(cell) => self.other.version(program, cell, &mut self.versions),
+            Read::Slot(slot) => self.current.numbers[slot as usize],
+            Read::Call(_) => unreachable!("compiled helpers are not cached"),
+        }
+    }
+
+    pub fn forget_objects(&mut self) {
+        self.thawed_count = 0;
+        self.current
+            .cells
+            .iter_mut()
+            .chain(&mut self.other.cells)
+            .for_each(|cell| cell.thawed = Value::UNSET);
+    }
+
+    pub fn forget_versions(&mut self) {
+        self.versions = FastMap::default();
+        self.current.cells.iter_mut().chain(&mut self.other.cells).for_each(|cell| cell.version = None);
+    }
+}
+
+/// Returns the path of a container's item. It distinguishes at least what the sites of `Sharing` do.
+pub fn extend_path(path: u64, kind: Kind, items: &[Value], position: usize) -> u64 {
+    let step = match kind {
+        Kind::Dict if matches!(items[position & !1], Value::Text(_)) => items[position & !1].bits(),
+        Kind::Tuple => position as u64 + 1,
+        _ => kind.class().map_or(0, |class| Value::Atom(class).bits() + ((position as u64) << 40)),
+    };
+    hash(path.wrapping_add(hash(step)))
+}
+
+pub fn root_path(variable: u32) -> u64 {
+    hash(u64::from(variable))
+}
+
+impl Machine<'_> {
+    #[inline]
+    pub fn read_variable(&mut self, cell: u32) -> Step {
+        self.states.note_read(cell);
+        match self.states.current.cells[cell as usize] {
+            LoadedCell { assigned: Value::UNSET, thawed: Value::UNSET, .. } => {
+                let count = self.heap.objects.len();
+                let thawed = self.thaw_cell(cell, Origin { variable: cell, path: root_path(cell) })?;
+                self.states.thawed_count += self.heap.objects.len() - count;
+                self.states.current.cells[cell as usize].thawed = thawed;
+                Ok(thawed)
+            }
+            LoadedCell { assigned: Value::UNSET, thawed, .. } => Ok(thawed),
+            LoadedCell { assigned, .. } => {
+                if self.program.cells[cell as usize].form == Form::Set && self.kind(assigned) != Kind::Set {
+                    return self.fall_back("it reads a set variable after assigning a frozenset");
+                }
+                Ok(assigned)
+            }
+        }
+    }
+
+    pub fn assign_variable(&mut self, id: u32, value: Value) -> Step<()> {
+        self.check_class(id, value)?;
+        if self.program.cells[id as usize].form != Form::Value && !self.is_own(value) {
+            return self.fall_back("it stores a constant container");
+        }
+        self.note_effect();
+        self.states.note_read(id); // the writes are the differences from the old value
+        self.states.touch(id);
+        self.states.current.cells[id as usize].assigned = value;
+        Ok(())
+    }
+
+    /// Returns whether a value is no constant with containers.
+    pub fn is_own(&self, value: Value) -> bool {
+        !matches!(value, Value::Stored(id) if self.program.store.summary(id).has_containers)
+    }
+
+    pub fn check_class(&mut self, id: u32, value: Value) -> Step<()> {
+        let (cell, kind) = (&self.program.cells[id as usize], self.kind(value));
+        if cell.form == Form::Value || kind == cell.kind || (cell.form == Form::Set && kind.is_set()) {
+            return Ok(());
+        }
+        self.fall_back("it assigns a container of another class than the variable's")
+    }
+
+    pub fn read_slot(&mut self, slot: u32) -> Step {
+        if self.states.is_earlier {
+            return self.fall_back("it reads the state of a fault before the step");
+        }
+        if !self.states.reads.contains(&Read::Slot(slot)) {
+            self.states.reads.push(Read::Slot(slot));
+        }
+        self.slot_value(slot)
+    }
+
+    #[inline]
+    fn slot_value(&mut self, slot: u32) -> Step {
+        let number = self.states.current.numbers[slot as usize];
+        match self.program.slots[slot as usize].values.get(number as usize) {
+            Some(&Value::UNSET) => self.fall_back("it reads a variable that holds objects"),
+            Some(&value) => Ok(value),
+            None => self.ask(None, Question::SlotValues(slot)),
+        }
+    }
+
+    fn thaw_cell(&mut self, id: u32, origin: Origin) -> Step {
+        let (program, cell) = (self.program, &self.program.cells[id as usize]);
+        if cell.form == Form::Value {
+            let value = self.slot_value(cell.slot)?;
+            return Ok(self.thaw(value, Some(origin)));
+        }
+        let mut items = self.heap.take_vec();
+        let mut members: SmallVec<[u32; 32]> =
+            self.states.current.cells[id as usize].present.as_slice().into();
+        members.sort_unstable_by_key(|&slot| program.slots[slot as usize].rank);
+        match cell.form {
+            Form::Set => items.extend(members.iter().map(|&slot| program.slots[slot as usize].member)),
+            Form::Dict => {
+                let mut entries = SmallVec::<[(Value, Value, Value); 16]>::new();
+                for slot in members {
+                    let entry = self.slot_value(slot)?;
+                    let (key, entry) = (program.slots[slot as usize].member, self.items(entry));
+                    entries.push((entry.get(1).copied().unwrap_or_default(), key, entry[0]));
+                }
+                if cell.has_positions {
+                    entries.sort_by_key(|&(position, ..)| position);
+                }
+                items.extend(entries.iter().flat_map(|&(_, key, value)| [key, value]));
+            }
+            Form::Table => {
+                for &(key, entry) in &cell.entries {
+                    let path = extend_path(origin.path, Kind::Dict, &[key], 0);
+                    items.extend([key, self.thaw_cell(entry, Origin { path, ..origin })?]);
+                }
+            }
+            _ => {
+                let stored = self.slot_value(cell.slot)?;
+                items.extend_from_slice(self.items(stored));
+            }
+        }
+        if matches!(cell.form, Form::Dict | Form::Sequence) {
+            self.thaw_items(cell.kind, &mut items, Some(origin));
+        }
+        let order = if cell.has_universe { Order::Listed } else { Order::Sorted };
+        Ok(self.heap.add_object(Object {
+            kind: cell.kind,
+            order,
+            items,
+            origin: Some(origin),
+            ..Object::default()
+        }))
+    }
+
+    /// Returns a stored value with new containers. Without an origin, they are no part of the state.
+    #[inline]
+    pub fn thaw(&mut self, value: Value, origin: Option<Origin>) -> Value {
+        if self.is_own(value) {
+            return value;
+        }
+        let (kind, mut items) = (self.kind(value), self.copy_items(value));
+        self.thaw_items(kind, &mut items, origin);
+        let order = if kind == Kind::Set && origin.is_some() { Order::NeedsSorting } else { Order::Unknown };
+        let origin = origin.filter(|_| kind.is_container());
+        self.heap.add_object(Object { kind, order, items, origin, ..Object::default() })
+    }
+
+    fn thaw_items(&mut self, kind: Kind, items: &mut [Value], origin: Option<Origin>) {
+        for position in 0..items.len() {
+            if !self.is_own(items[position]) {
+                let extend = |origin: Origin| Origin {
+                    path: extend_path(origin.path, kind, items, position),
+                    ..origin
+                };
+                items[position] = self.thaw(items[position], origin.map(extend));
+            }
+        }
+    }
+}

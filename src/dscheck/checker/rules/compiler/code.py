@@ -1,0 +1,55 @@
+"""The syntax that the engine interprets. `Op` in engine/src/model/compiled/code.rs lists the operations."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, NamedTuple
+
+
+@dataclass(slots=True)
+class Node:
+    op: str
+    children: Sequence[Node] = ()
+    argument: Any = None
+    location: int = 0
+    """For a statement: the number of its line in `Locations`."""
+
+
+class Function(NamedTuple):
+    parameters: Sequence[str]
+    """Without `*args`."""
+    positional_only: int
+    positional: int
+    has_star: bool
+    defaults: dict[str, Any]
+    frame_size: int
+    body: Node
+
+
+def constant(value: Any) -> Node:
+    return Node("Constant", (), value)
+
+
+def call(function: Any, *arguments: Node) -> Node:
+    if (
+        function is isinstance
+        and len(arguments) == 2
+        and not {"Star", "Keyword"} & {one.op for one in arguments}
+    ):
+        return Node("IsInstance", arguments)
+    return Node("Call", (constant(function), *arguments))
+
+
+class Locations:
+    """Numbers the lines of compiled code, from 1."""
+
+    def __init__(self) -> None:
+        self.lines: list[tuple[str, int]] = [("", 0)]
+        self._numbers: dict[tuple[str, int], int] = {}
+
+    def number(self, file: str, line: int) -> int:
+        number = self._numbers.setdefault((file, line), len(self.lines))
+        if number == len(self.lines):
+            self.lines.append((file, line))
+        return number

@@ -1,0 +1,200 @@
+"""The functions that the engine implements, and those that it calls in CPython because they are pure.
+
+The engine caches the result of a callout by its arguments. So the function must run no code of the model, and
+its result must depend on neither the identity of an argument nor the order of a set.
+"""
+
+from __future__ import annotations
+
+import copy
+import dataclasses
+import itertools
+import math
+import operator
+from abc import ABCMeta
+from collections import deque
+from collections.abc import Callable, Iterator
+from enum import Enum, EnumType
+from fractions import Fraction
+from types import BuiltinFunctionType, NoneType, UnionType
+from typing import Any, Final
+
+from dscheck._engine import NotCompiled
+from dscheck.checker.notation.actions import choose, require
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.properties import before
+from dscheck.checker.rules.compiler.objects import NUMBERS_AND_TEXTS, is_plain_enum
+
+BUILTINS: Final[dict[Any, str]] = {
+    abs: "Abs",
+    all: "All",
+    any: "Any",
+    bool: "Bool",
+    dict: "Dict",
+    enumerate: "Enumerate",
+    filter: "Filter",
+    frozenset: "FrozenSet",
+    getattr: "GetAttr",
+    int: "Int",
+    isinstance: "IsInstance",
+    iter: "Iter",
+    len: "Len",
+    list: "List",
+    map: "Map",
+    max: "Max",
+    min: "Min",
+    next: "Next",
+    range: "Range",
+    reversed: "Reversed",
+    set: "Set",
+    sorted: "Sorted",
+    sum: "Sum",
+    tuple: "Tuple",
+    type: "Type",
+    zip: "Zip",
+    dict.fromkeys: "FromKeys",
+    deque: "Deque",
+    itertools.chain: "Chain",
+    itertools.chain.from_iterable: "ChainFromIterable",
+    itertools.combinations: "Combinations",
+    itertools.permutations: "Permutations",
+    itertools.product: "Product",
+    itertools.pairwise: "Pairwise",
+    copy.copy: "Copy",
+    copy.deepcopy: "Deepcopy",
+    dataclasses.replace: "Replace",
+    require: "Require",
+    choose: "Choose",
+    before: "Before",
+    Node.send: "Send",
+}
+"""With their names in `Builtin` in code.rs."""
+
+TRANSLATED: Final = (Model.is_majority, Node.reply, Node.broadcast)
+"""The functions of dscheck that are compiled like a model's."""
+
+_OPERATORS: Final[dict[str, Callable[..., Any]]] = {
+    "Not": operator.not_,
+    "USub": operator.neg,
+    "UAdd": operator.pos,
+    "Invert": operator.invert,
+    "Add": operator.add,
+    "Sub": operator.sub,
+    "Mult": operator.mul,
+    "Div": operator.truediv,
+    "FloorDiv": operator.floordiv,
+    "Mod": operator.mod,
+    "Pow": operator.pow,
+    "Item": operator.getitem,
+    "LShift": operator.lshift,
+    "RShift": operator.rshift,
+    "BitOr": operator.or_,
+    "BitXor": operator.xor,
+    "BitAnd": operator.and_,
+    "Eq": operator.eq,
+    "Lt": operator.lt,
+    "Gt": operator.gt,
+    "In": lambda item, holder: item in holder,
+    "Slice": lambda holder, *bounds: holder[slice(*bounds)],
+}
+_PLAIN_METACLASSES: Final = (type, ABCMeta, EnumType)
+
+
+def format_field(value: Any, conversion: int, spec: str | None) -> str:
+    """Implement a replacement field of an f-string."""
+    converters: dict[int, Callable[[Any], str]] = {ord("s"): str, ord("r"): repr, ord("a"): ascii}
+    return format(converters[conversion](value) if conversion in converters else value, spec or "")
+
+
+def _operate(name: str, *operands: Any) -> Any:
+    return _OPERATORS[name](*operands)
+
+
+def _call_method(name: str, owner: Any, /, *arguments: Any, **keywords: Any) -> Any:
+    given = (*arguments, *keywords.values())
+    if name == "format" and not NUMBERS_AND_TEXTS.issuperset(map(type, given)):  # "{0.term}" reads a variable
+        raise NotCompiled("it calls str.format with an object")
+    return getattr(owner, name)(*arguments, **keywords)
+
+
+def _iterate(value: Any) -> tuple[Any, ...]:
+    return tuple(value)
+
+
+def _measure(value: Any) -> int:
+    return len(value)
+
+
+def _is_subclass(cls: type, classes: Any) -> bool:
+    if type(classes) in (tuple, UnionType):
+        return any(_is_subclass(cls, one) for one in getattr(classes, "__args__", classes))
+    if type(classes) not in _PLAIN_METACLASSES or "__class__" in {
+        n for b in cls.__mro__[:-1] for n in vars(b)
+    }:
+        raise NotCompiled("it calls isinstance with something other than plain classes")
+    return issubclass(cls, classes)
+
+
+KNOWN: Final[dict[str, Any]] = {
+    "NoneType": NoneType,
+    "Bool": bool,
+    "Int": int,
+    "Str": str,
+    "Tuple": tuple,
+    "List": list,
+    "Deque": deque,
+    "Dict": dict,
+    "Set": set,
+    "FrozenSet": frozenset,
+    "Range": range,
+    "Operate": _operate,
+    "CallMethod": _call_method,
+    "IsSubclass": _is_subclass,
+    "Address": Node.send,
+    "Len": _measure,
+    "Iterate": _iterate,
+}
+"""By their names in `Known` in code.rs."""
+
+_PURE_ON_ANY: Final = (Model.all, Model.pairs, vars(Node)["peers"].fget, _is_subclass, super)
+_PURE_ON_DATA: Final = (
+    *(_operate, _call_method, _iterate, _measure, format_field),
+    *(ascii, bin, chr, divmod, float, format, hex, int, ord, pow, repr, round, str, Fraction),
+)
+
+
+def is_pure(function: Any) -> bool:
+    if isinstance(function, EnumType):
+        return is_plain_enum(function)
+    is_of_math = isinstance(function, BuiltinFunctionType) and function.__self__ is math
+    return is_of_math or any(function is one for one in (*_PURE_ON_ANY, *_PURE_ON_DATA))
+
+
+def call_pure(function: Any, arguments: list[Any], keywords: dict[str, Any]) -> Any:
+    """Raises NotCompiled if the call raises, or if its result might differ next time."""
+    if function is super and not isinstance(arguments[-1], Model | Node):
+        raise NotCompiled("it calls super() on a record")
+    is_checked = not any(function is one for one in _PURE_ON_ANY)
+    if is_checked and not all(map(_is_data, (*arguments, *keywords.values()))):
+        raise NotCompiled("the operation is not compiled for such an object")
+    try:
+        return function(*arguments, **keywords)
+    except NotCompiled:
+        raise
+    except Exception as error:
+        raise NotCompiled(f"it raises {type(error).__name__}") from None
+
+
+def _is_data(value: Any) -> bool:
+    cls: Any = type(value)
+    if cls in (tuple, list, range):
+        return cls is range or all(type(item) is not list and _is_data(item) for item in value)
+    if isinstance(value, Iterator):
+        return cls is type(iter(())) and _is_data(tuple(copy.copy(value)))
+    if isinstance(value, Enum | EnumType):
+        return is_plain_enum(cls if isinstance(value, Enum) else value)
+    if isinstance(value, Node):
+        special = (name for base in cls.__mro__ if base not in Node.__mro__ for name in vars(base))
+        return not any(name.startswith("__") and callable(getattr(cls, name, None)) for name in special)
+    return cls in NUMBERS_AND_TEXTS or cls in (*_PLAIN_METACLASSES, UnionType)

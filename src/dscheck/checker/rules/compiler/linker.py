@@ -1,0 +1,272 @@
+"""`Linker`: the callbacks of the engine's `Compiler`, which asks for each thing when a run first needs it.
+
+For `require(self.has_quorum(s))` in the action `lead(s1)`, it calls:
+
+1. `prepare` and `start`, which give the function `lead` and its arguments;
+2. `find_callee`, which translates `lead`;
+3. `find_member` for `self.has_quorum`, and `find_callee` again.
+
+A callback raises NotCompiled if runs that get there must fall back. The engine keeps every answer.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Sequence
+from enum import Enum
+from functools import cached_property
+from itertools import starmap
+from operator import sub
+from pathlib import Path
+from sysconfig import get_path
+from types import (
+    BuiltinFunctionType,
+    ClassMethodDescriptorType,
+    FunctionType,
+    MemberDescriptorType,
+    ModuleType,
+)
+from typing import TYPE_CHECKING, Any, Final, NewType
+
+from dscheck._engine import Compiler, NotCompiled, freeze
+from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.parameters import Param
+from dscheck.checker.notation.run import Disabled
+from dscheck.checker.notation.type_calls import restore_builtin
+from dscheck.checker.notation.variables import Variable
+from dscheck.checker.rules.compiler import functions, objects
+from dscheck.checker.rules.compiler.code import Function, Locations
+from dscheck.checker.rules.compiler.lowering import lower_function
+from dscheck.checker.rules.compiler.stored_values import CompiledValues, unpack_stored
+from dscheck.checker.rules.direct.calls import returns_bool
+from dscheck.checker.rules.instances import STEPS, begin_step
+from dscheck.checker.rules.profiler import Fallback, Profiler
+from dscheck.checker.rules.slot import View
+from dscheck.common.errors import ModelError, recording_raised
+from dscheck.common.user_frames import is_dscheck
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.messages import Message
+    from dscheck.checker.rules.compiled_model import CompiledModel
+    from dscheck.checker.rules.direct.cells import Cell
+    from dscheck.checker.rules.direct.direct_run import DirectRun
+    from dscheck.checker.rules.direct.results import Results
+    from dscheck.checker.rules.instances import Instance
+    from dscheck.checker.rules.runs.slot_run import Effects
+    from dscheck.checker.rules.slot import Slot
+
+_ABSENT: Final = object()
+_PLAIN_GETTERS: Final = (object.__getattribute__, type.__getattribute__, ModuleType.__getattribute__)
+
+
+class Linker:
+    def __init__(
+        self, system: CompiledModel, run: DirectRun, results: Results, *, compares_all: bool
+    ) -> None:
+        self._system, self._run, self._results = system, run, results
+        self._attributes = {id(owner): vars(owner) for owner in run.cells.writers}
+        """Those of the model and its nodes. During direct runs, they have others."""
+        self._locations = Locations()
+        self._methods: dict[str, int] = {}
+        self._instances: list[Instance] = []
+        """The first of each method."""
+        self._counts: list[tuple[int, int]] = []
+        """For each method: its compiled runs so far, and those that CPython has repeated."""
+        self._shared: list[Slot] = []
+        """The slots with values that only the engine has."""
+        known = objects.Objects()
+        self.describe, self.describe_atom, self.build = known.describe, known.describe_atom, objects.build
+        self.compiler = Compiler(self, run.cells.state, compares_all)
+
+    # -- code
+
+    def find_known(self, name: str) -> Any:
+        return functions.KNOWN[name]
+
+    def prepare(self, tree: int) -> tuple[int, bool, int | None, list[int]]:
+        """Return the method's number, whether it is a step, the leaf of True, and the slots for `start`."""
+        system, instance = self._system, self._system.instances[tree]
+        if not (instance.kind in ("action", "receive", "leads_to") or returns_bool(instance)):
+            raise NotCompiled("this kind of method is not compiled")
+        method = self._methods.setdefault(instance.name, len(self._methods))
+        if method == len(self._instances):
+            self._instances.append(instance)
+        layout, slots = system.model.layout, system.encoding.slots
+        places = [layout.up[node] for node in instance.args if isinstance(node, Node) and node in layout.up]
+        read = [slots[place].number for place in places if instance.kind in STEPS]
+        if instance.delivery is not None:
+            observed = instance.delivery.presence.subject
+            read.append((observed.slot if isinstance(observed, View) else observed).number)
+            read += [slots[layout.partition].number] if layout.partition else []
+        self._run.cells.add_new_slots()
+        if_true = system.encode_result(instance, 1) if returns_bool(instance) else None
+        return method, instance.kind in STEPS, if_true, read
+
+    def start(self, tree: int) -> tuple[Any, Sequence[Any], Message | None] | None:
+        """Return the function of a tree, its arguments and its message; None if the step is disabled now."""
+        model, instance = self._system.model, self._system.instances[tree]
+        if instance.kind not in STEPS:
+            return instance.source, (model, *instance.args), None
+        try:
+            with recording_raised([]):
+                arguments, message = begin_step(self._run, model, instance)
+        except Disabled:
+            return None
+        return instance.source, (model, *map(unpack, arguments)), message
+
+    def find_callee(self, function: Any) -> Function | str | None:
+        """Return the translation of a function, the name of a built-in one, or None for a callout."""
+        if isinstance(function, type | FunctionType | BuiltinFunctionType) and function in functions.BUILTINS:
+            return functions.BUILTINS[function]
+        if type(function) is NewType:  # type: ignore[comparison-overlap]
+            return "Identity"
+        if functions.is_pure(function):
+            return None
+        if isinstance(function, type):
+            return objects.lower_constructor(function)
+        if type(function) is FunctionType:
+            if function.__module__ == "collections" and function.__name__ == "_replace":
+                return "ReplaceInTuple"
+            if function in functions.TRANSLATED or not _is_of_library(function.__code__.co_filename):
+                return lower_function(function, self._locations)
+        name = getattr(function, "__qualname__", type(function).__name__)
+        raise NotCompiled(f"it calls {name}, which is not compiled")
+
+    def call(self, packed: tuple[Any, ...]) -> Any:
+        function, named, *arguments = packed
+        if function is Node.send:
+            return self._address(*arguments)
+        keywords = dict(zip(named[::2], named[1::2], strict=True)) if named else {}
+        with recording_raised([]):
+            return functions.call_pure(function, arguments, keywords)
+
+    def find_member(self, owner: Any, name: str, is_of_record: bool) -> tuple[str, Any]:
+        """Return the kind of an attribute, as in `Member` in program.rs, and its content."""
+        cls = owner if is_of_record else type(owner)
+        member = _look_up(cls.__mro__, name)
+        if cls is super:
+            classes = type(owner.__self__).__mro__
+            member = _look_up(classes[classes.index(owner.__thisclass__) + 1 :], name)
+            if type(member) in (FunctionType, classmethod, staticmethod):
+                return "constant", getattr(owner, name)
+        elif isinstance(member, Variable) and id(owner) in self._attributes:
+            if (cell := self._run.cells.plain_cells.get((owner, name))) is not None:
+                return "cell", cell
+        elif member is vars(Node)["up"] and id(owner) in self._attributes:
+            place = owner.layout.up.get(owner)
+            return ("slot", self._system.encoding.slots[place].number) if place else ("constant", True)
+        elif type(member) is property:
+            return "property", member.fget
+        elif found := _bind(member, cls) if is_of_record else self._find_on_atom(owner, name, member):
+            return found
+        raise NotCompiled(f"the attribute {name} of {cls.__name__} is not compiled")
+
+    def _find_on_atom(self, owner: Any, name: str, member: Any) -> tuple[str, Any] | None:
+        cls: Any = type(owner)
+        if isinstance(owner, Enum) and name in ("name", "value") and objects.is_plain_enum(cls):
+            return "constant", getattr(owner, name)
+        if cls in objects.NUMBERS_AND_TEXTS or not (
+            cls.__getattribute__ in _PLAIN_GETTERS or isinstance(owner, Enum)
+        ):
+            return None
+        if isinstance(owner, type):
+            own = _look_up(owner.__mro__, name)
+            is_plain = type(own) in (FunctionType, classmethod, staticmethod, ClassMethodDescriptorType)
+            is_member = issubclass(owner, Enum) and name in owner.__members__
+            if (
+                is_plain
+                or is_member
+                or name == "__name__"
+                or (own is not _ABSENT and not hasattr(own, "__get__"))
+            ):
+                return "constant", getattr(owner, name)
+            return None
+        if type(member) is MemberDescriptorType:
+            return ("constant", getattr(owner, name)) if hasattr(owner, name) else None
+        attributes = self._attributes.get(id(owner)) or getattr(owner, "__dict__", {})
+        if name in attributes and (isinstance(member, Param) or not inspect.isdatadescriptor(member)):
+            return "constant", restore_builtin(attributes[name])
+        if isinstance(member, cached_property) and name in vars(owner):  # a run in CPython has computed it
+            return "constant", vars(owner)[name]
+        return _bind(member, cls)
+
+    # -- messages
+
+    def _address(self, sender: Node, to: Node, message: Message) -> Message:
+        try:
+            with recording_raised([]):
+                Node.send(sender, to, message)
+            return self._run.sent[-1]
+        except (ModelError, AttributeError):
+            raise NotCompiled("it sends an invalid message") from None
+        finally:
+            self._run.clear()
+
+    def encode_messages(self, messages: tuple[Any, ...]) -> Effects:
+        """Return the effects of taking the first message, unless that is None, and of sending the rest."""
+        taken, *sent = messages
+        if taken is not None:
+            self._run.take(taken)
+        for message in sent:
+            self._run.send(message)
+        return self._results.take_effects()
+
+    # -- values
+
+    def name_kind(self, cell: Cell) -> str | None:
+        return objects.KINDS.get(type(cell.empty))
+
+    def unpack(self, slot: int, stored: Any) -> Any:
+        return unpack_stored(self._run.cells.slots[slot], stored)
+
+    def represent(self, value: Any) -> Any:
+        return self._system.encoding.key_orders.represent(freeze(value)).thaw()
+
+    def share(self, number: int) -> None:
+        """Let the engine append placeholders to the values of a slot."""
+        slot = self._run.cells.slots[number]
+        slot.share_values(CompiledValues(self.compiler, slot))
+        self._shared.append(slot)
+
+    def report_new_values(self) -> None:
+        for slot in self._shared:
+            slot.grow_directly()
+
+    # -- costs
+
+    def update_profile(self, profiler: Profiler) -> int:
+        """Add the compiled runs since the last call. Return how many of them CPython has not repeated."""
+        before, fallbacks = self._counts, self.compiler.count_fallbacks()
+        self._counts = self.compiler.count_calls()
+        for method, (instance, (compiled, _)) in enumerate(zip(self._instances, self._counts, strict=False)):
+            tally = profiler.tally_of(instance)
+            tally.compiled_runs += compiled - (before[method][0] if method < len(before) else 0)
+            found = [
+                Fallback(*(self._locations.lines[location] if location else tally.definition), reason, runs)
+                for (number, location, reason), runs in fallbacks.items()
+                if number == method
+            ]
+            tally.fallbacks = tuple(sorted(found, key=lambda fallback: -fallback.runs))
+        return sum(starmap(sub, self._counts)) - sum(starmap(sub, before))
+
+
+def _look_up(classes: Sequence[type], name: str) -> Any:
+    return next((vars(cls)[name] for cls in classes if name in vars(cls)), _ABSENT)
+
+
+def _bind(member: Any, cls: type) -> tuple[str, Any] | None:
+    """Return what a member of a class gives on an instance; None if that takes unknown code."""
+    if type(member) is FunctionType:
+        return "method", member
+    if type(member) in (classmethod, staticmethod):
+        return "constant", member.__get__(None, cls)
+    return None if member is _ABSENT or hasattr(type(member), "__get__") else ("constant", member)
+
+
+def _is_of_library(file: str) -> bool:
+    """Return whether a file is of dscheck or the standard library, whose globals nothing watches."""
+    parents = Path(file).resolve().parents
+    is_installed = any(Path(get_path(name)).resolve() in parents for name in ("purelib", "platlib"))
+    is_standard = Path(get_path("stdlib")).resolve() in parents and not is_installed
+    return is_dscheck(file) or is_standard or file.startswith("<frozen")

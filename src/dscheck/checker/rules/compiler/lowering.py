@@ -1,0 +1,344 @@
+"""Translates a function's syntax tree into the engine's syntax.
+
+A global or a variable of the function's closure becomes a constant. Whatever has no translation becomes the
+operation `Unsupported`, so that only the runs that reach it fall back. Any exception ends a compiled run, so
+`raise` is such a statement, and the handlers of a `try` are not needed.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import inspect
+from collections.abc import Sequence
+from types import FunctionType
+from typing import Any, Final
+
+from dscheck._engine import NotCompiled
+from dscheck.checker.notation.properties import before
+from dscheck.checker.notation.type_calls import restore_builtin
+from dscheck.checker.rules.compiler.code import Function, Locations, Node, call, constant
+from dscheck.checker.rules.compiler.functions import format_field
+from dscheck.checker.rules.compiler.patterns import Pattern
+from dscheck.checker.rules.compiler.scopes import Comprehension, Scope, list_bound_names
+from dscheck.common.syntax import find_definition
+
+_MAX_NESTING: Final = 60
+"""The interpreter is recursive, and runs on a thread's small stack."""
+_NOT_PLAIN: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+_UNTRANSLATED: Final = (ast.Global, ast.Nonlocal, ast.Yield, ast.YieldFrom)
+"""They change the meaning of a whole function."""
+_COMPREHENSIONS: Final = {
+    ast.ListComp: "ListOf",
+    ast.SetComp: "SetOf",
+    ast.DictComp: "DictOf",
+    ast.GeneratorExp: "Generator",
+}
+_DROP_FUNCTIONS: Final = (min, max, sorted, map, filter, before)
+"""They call a function that they are given, and do not return it."""
+
+
+def lower_function(function: FunctionType, locations: Locations) -> Function:
+    """Raises NotCompiled if no run of the function can be compiled."""
+    code = function.__code__
+    if code.co_flags & _NOT_PLAIN:
+        raise NotCompiled(f"{function.__qualname__} is a generator or a coroutine")
+    definition, class_name = find_definition(code) or (None, "")
+    if not isinstance(definition, ast.FunctionDef | ast.Lambda):
+        raise NotCompiled(f"the source of {function.__qualname__} is not available")
+    positional = reversed(code.co_varnames[: code.co_argcount])
+    defaults = dict(zip(positional, reversed(function.__defaults__ or ()), strict=False))
+    lowering = _Lowering(function, class_name, locations)
+    return lowering.lower_function(definition, defaults | (function.__kwdefaults__ or {}))
+
+
+class _Lowering:
+    def __init__(self, function: FunctionType, class_name: str, locations: Locations) -> None:
+        self._function, self._class_name, self._locations = function, class_name, locations
+        self._closure = dict(zip(function.__code__.co_freevars, function.__closure__ or (), strict=True))
+        self._scope = Scope(None, ())
+        self._nesting = 0
+
+    def lower_function(
+        self, node: ast.FunctionDef | ast.Lambda, defaults: dict[str, Any], *, is_dropped: bool = False
+    ) -> Function:
+        arguments, enclosing = node.args, self._scope
+        positional = [argument.arg for argument in (*arguments.posonlyargs, *arguments.args)]
+        parameters = [*positional, *(argument.arg for argument in arguments.kwonlyargs)]
+        body = (
+            node.body
+            if isinstance(node, ast.FunctionDef)
+            else [ast.copy_location(ast.Return(node.body), node)]
+        )
+        if arguments.kwarg or any(isinstance(one, _UNTRANSLATED) for one in ast.walk(ast.Module(body, []))):
+            raise NotCompiled("a function has **keywords, `yield`, `global` or `nonlocal`")
+        for name in parameters:
+            self._check_name(name)
+        star = [arguments.vararg.arg] if arguments.vararg else []
+        self._scope = scope = Scope(enclosing, [*parameters, *star, *list_bound_names(body)])
+        scope.may_outlive_call = not is_dropped
+        try:
+            block = self._lower_block(body)
+        finally:
+            self._scope = enclosing
+        only = len(arguments.posonlyargs)
+        return Function(parameters, only, len(positional), bool(star), defaults, scope.frame.size, block)
+
+    def _locate(self, node: ast.stmt | ast.expr) -> int:
+        return self._locations.number(self._function.__code__.co_filename, node.lineno)
+
+    def _lower(self, node: ast.stmt | ast.expr) -> Node:
+        self._nesting += 1
+        try:
+            if self._nesting > _MAX_NESTING:
+                raise NotCompiled("the code is nested deeply")
+            if isinstance(node, ast.expr):
+                return self._lower_expression(node)
+            lowered = self._lower_statement(node)
+            lowered.location = lowered.location or self._locate(node)
+            return lowered
+        except NotCompiled as error:
+            return Node("Unsupported", (), str(error), self._locate(node))
+        finally:
+            self._nesting -= 1
+
+    def _lower_all(self, nodes: Sequence[ast.expr | None]) -> list[Node]:
+        return [constant(None) if node is None else self._lower(node) for node in nodes]
+
+    # -- statements
+
+    def _lower_block(self, statements: Sequence[ast.stmt]) -> Node:
+        lowered = [self._lower(statement) for statement in statements]
+        return lowered[0] if len(lowered) == 1 else Node("Block", lowered)
+
+    def _lower_statement(self, node: ast.stmt) -> Node:
+        block = self._lower_block
+        match node:
+            case ast.Pass() | ast.Expr(value=ast.Constant()) | ast.AnnAssign(target=ast.Name(), value=None):
+                return Node("Block")
+            case ast.Expr(value=value):
+                return Node("Assign", [self._lower(value)])
+            case ast.Assign(targets=targets, value=value):
+                return Node("Assign", [self._lower(value), *map(self._lower_target, targets)])
+            case ast.AnnAssign(target=target, value=ast.expr() as value):
+                return Node("Assign", [self._lower(value), self._lower_target(target)])
+            case ast.AugAssign():
+                return self._lower_augmented(node)
+            case ast.If(test=test, body=body, orelse=otherwise):
+                return Node("If", [self._lower(test), block(body), block(otherwise)])
+            case ast.For(target=target, iter=iterable, body=body, orelse=otherwise):
+                return Node(
+                    "For", [self._lower_target(target), self._lower(iterable), block(body), block(otherwise)]
+                )
+            case ast.While(test=test, body=body, orelse=otherwise):
+                return Node("While", [self._lower(test), block(body), block(otherwise)])
+            case ast.Return(value=value):
+                return Node("Return", self._lower_all([value]))
+            case ast.Break() | ast.Continue():
+                return Node(type(node).__name__)
+            case ast.Delete(targets=targets):
+                return Node("Block", [Node("Delete", [self._lower_target(target)]) for target in targets])
+            case ast.Assert(test=test) if __debug__:
+                failed = Node("Unsupported", (), "an assertion fails", self._locate(node))
+                return Node("If", [self._lower(test), Node("Block"), failed])
+            case ast.Try(body=body, orelse=otherwise, finalbody=[]):
+                return Node("Block", [Node("Try", [block(body)]), block(otherwise)])
+            case ast.Match():
+                return self._lower_match(node)
+            case ast.FunctionDef(name=name, decorator_list=[]):
+                return Node("Assign", [self._lower_closure(node), self._scope.write(name)])
+            case ast.Raise():
+                raise NotCompiled("it raises an exception")
+        raise NotCompiled(f"this `{type(node).__name__.lower()}` statement is not compiled")
+
+    def _lower_target(self, node: ast.expr) -> Node:
+        match node:
+            case ast.Name(id=name):
+                return self._scope.write(self._check_name(name))
+            case ast.Tuple(elts=targets) | ast.List(elts=targets):
+                return Node("Tuple", [self._lower_target(target) for target in targets])
+            case ast.Starred(value=target):
+                return Node("Star", [self._lower_target(target)])
+        return self._lower(node)
+
+    def _lower_augmented(self, node: ast.AugAssign) -> Node:
+        """In `a[i] += 1`, the parts `a` and `i` are evaluated once."""
+        target = self._lower_target(node.target)
+        if isinstance(node.target, ast.Name):
+            old = self._read_name(node.target.id)
+        else:
+            parts = [self._scope.add_temporary(child) for child in target.children]
+            old = Node(target.op, [first for first, _ in parts], target.argument)
+            target.children = [again for _, again in parts]
+        operation = Node(_name_operator(node.op), [old, self._lower(node.value)])
+        return Node("Assign", [Node("InPlace", [operation]), target])
+
+    def _lower_match(self, node: ast.Match) -> Node:
+        """Each case is tried while no earlier one has matched, so that the cases are not nested."""
+        keep, subject = self._scope.add_temporary(self._lower(node.subject))
+        begin, is_open = self._scope.add_temporary(constant(True))
+        close = Node("Assign", [constant(False), is_open])
+        statements = [Node("Assign", [keep]), Node("Assign", [begin])]
+        for case in node.cases:
+            pattern = Pattern(self._scope, self._lower)
+            matches = Node("And", [is_open, pattern.test(case.pattern, subject)])
+            guard = self._lower(case.guard) if case.guard else constant(True)
+            guarded = Node("If", [guard, Node("Block", [close, self._lower_block(case.body)]), Node("Block")])
+            statements.append(
+                Node("If", [matches, Node("Block", [*pattern.captures, guarded]), Node("Block")])
+            )
+        return Node("Block", statements)
+
+    # -- expressions
+
+    def _lower_expression(self, node: ast.expr) -> Node:
+        lower_all = self._lower_all
+        match node:
+            case ast.Constant(value=value):
+                return constant(value)
+            case ast.Name(id=name):
+                return self._read_name(name)
+            case ast.Attribute(value=owner, attr=name):
+                return Node("Attribute", [self._lower(owner)], self._check_name(name))
+            case ast.Subscript(value=holder, slice=ast.Slice(lower=start, upper=stop, step=step)):
+                return Node("Slice", lower_all([holder, start, stop, step]))
+            case ast.Subscript(value=holder, slice=index):
+                return Node("Item", lower_all([holder, index]))
+            case ast.UnaryOp(op=op, operand=operand):
+                return Node(_name_operator(op), [self._lower(operand)])
+            case ast.BinOp(left=left, op=op, right=right):
+                return Node(_name_operator(op), lower_all([left, right]))
+            case ast.BoolOp(op=op, values=operands):
+                return Node(_name_operator(op), lower_all(operands))
+            case ast.Compare():
+                return self._lower_comparison(node)
+            case ast.IfExp(test=test, body=then, orelse=otherwise):
+                return Node("If", lower_all([test, then, otherwise]))
+            case ast.NamedExpr(target=ast.Name(id=name), value=value):
+                target = self._scope.find_function().write(self._check_name(name))
+                return Node("Walrus", [self._lower(value)], target.argument)
+            case ast.Tuple(elts=items) if all(isinstance(item, ast.Constant) for item in items):
+                return constant(ast.literal_eval(node))
+            case ast.Tuple(elts=items) | ast.List(elts=items) | ast.Set(elts=items):
+                return Node(type(node).__name__, lower_all(items))
+            case ast.Starred(value=iterable):
+                return Node("Star", [self._lower(iterable)])
+            case ast.Dict(keys=keys, values=values):
+                pairs = zip(keys, values, strict=True)
+                entries = [
+                    Node("Tuple", lower_all([k, v])) if k else Node("Star", lower_all([v])) for k, v in pairs
+                ]
+                return Node("Dict", entries)
+            case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
+                return self._lower_comprehension(node)
+            case ast.Call():
+                return self._lower_call(node)
+            case ast.Lambda():
+                return self._lower_closure(node)
+            case ast.JoinedStr(values=parts):
+                return Node("CallMethod", [constant(""), Node("Tuple", lower_all(parts))], "join")
+            case ast.FormattedValue(value=value, conversion=conversion, format_spec=spec):
+                return call(format_field, self._lower(value), constant(conversion), *lower_all([spec]))
+        raise NotCompiled("this kind of expression is not compiled")
+
+    def _check_name(self, name: str) -> str:
+        if self._class_name and name.startswith("__") and not name.endswith("__"):
+            raise NotCompiled(f"the name {name} is private to its class")
+        return name
+
+    def _read_name(self, name: str) -> Node:
+        if local := self._scope.read(self._check_name(name)):
+            return local
+        function = self._function
+        try:
+            if name in self._closure:
+                return constant(self._closure[name].cell_contents)
+            holder = function.__globals__ if name in function.__globals__ else function.__builtins__
+            return constant(restore_builtin(holder[name]))
+        except (KeyError, ValueError):
+            raise NotCompiled(f"{name} is not defined") from None
+
+    def _lower_comparison(self, node: ast.Compare) -> Node:
+        left, comparisons = self._lower(node.left), []
+        for op, operand in zip(node.ops[:-1], node.comparators, strict=False):
+            right, again = self._scope.add_temporary(self._lower(operand))
+            comparisons.append(Node(_name_operator(op), [left, right]))
+            left = again
+        last = Node(_name_operator(node.ops[-1]), [left, self._lower(node.comparators[-1])])
+        return Node("And", [*comparisons, last]) if comparisons else last
+
+    def _lower_comprehension(self, node: Comprehension) -> Node:
+        enclosing, clauses = self._scope, node.generators
+        if any(clause.is_async for clause in clauses) or isinstance(getattr(node, "elt", None), ast.Starred):
+            raise NotCompiled("this kind of comprehension is not compiled")
+        first = self._lower(clauses[0].iter)
+        names = list_bound_names(clause.target for clause in clauses)
+        self._scope = Scope(enclosing, names, enclosing.frame, is_lazy=isinstance(node, ast.GeneratorExp))
+        try:
+            headers = []
+            for clause in clauses:
+                iterable = first if clause is clauses[0] else self._lower(clause.iter)
+                headers.append(("For", [self._lower_target(clause.target), iterable]))
+                headers += [("If", [self._lower(test)]) for test in clause.ifs]
+            if not isinstance(node, ast.DictComp):
+                item = self._lower(node.elt)
+            elif node.value is None:
+                raise NotCompiled("this kind of comprehension is not compiled")
+            else:
+                item = Node("Tuple", self._lower_all([node.key, node.value]))
+        finally:
+            self._scope = enclosing
+        body = Node("Yield", [item])
+        for op, children in reversed(headers):
+            body = Node(op, [*children, body])
+        return Node(_COMPREHENSIONS[type(node)], [body])
+
+    def _lower_closure(self, node: ast.FunctionDef | ast.Lambda, *, is_dropped: bool = False) -> Node:
+        arguments = node.args
+        positional = reversed([*arguments.posonlyargs, *arguments.args])
+        given = [*zip(positional, reversed(arguments.defaults), strict=False)]
+        given += [
+            (one, value)
+            for one, value in zip(arguments.kwonlyargs, arguments.kw_defaults, strict=True)
+            if value
+        ]
+        defaults = {argument.arg: value.value for argument, value in given if isinstance(value, ast.Constant)}
+        if len(defaults) < len(given):
+            raise NotCompiled("a local function has a default that is no literal")
+        return Node("Lambda", (), self.lower_function(node, defaults, is_dropped=is_dropped))
+
+    def _lower_call(self, node: ast.Call) -> Node:
+        if any(keyword.arg is None for keyword in node.keywords):
+            raise NotCompiled("it passes **keywords")
+        function = self._lower(node.func)
+        known = function.argument if function.op == "Constant" else None
+        if known is builtins.super and not node.args:
+            return self._lower_super()
+        drops_functions = any(known is one for one in _DROP_FUNCTIONS)
+
+        def lower(argument: ast.expr) -> Node:
+            if drops_functions and isinstance(argument, ast.Lambda):
+                return self._lower_closure(argument, is_dropped=True)
+            return self._lower(argument)
+
+        # Python evaluates `*args` before all keywords too.
+        arguments = [lower(argument) for argument in node.args]
+        arguments += [
+            Node("Keyword", [lower(one.value)], self._check_name(one.arg or "")) for one in node.keywords
+        ]
+        if function.op == "Attribute":
+            return Node("CallMethod", [*function.children, *arguments], function.argument)
+        return Node("Call", [function, *arguments]) if known is None else call(known, *arguments)
+
+    def _lower_super(self) -> Node:
+        code = self._function.__code__
+        is_in_method = self._scope.parent is not None and self._scope.parent.parent is None
+        if not (is_in_method and code.co_argcount and "__class__" in self._closure):
+            raise NotCompiled("it calls super() outside a method")
+        return call(super, self._read_name("__class__"), self._read_name(code.co_varnames[0]))
+
+
+def _name_operator(op: ast.AST) -> str:
+    if isinstance(op, ast.MatMult):
+        raise NotCompiled("the operator @ is not compiled")
+    return type(op).__name__
