@@ -119,6 +119,8 @@ class Rules:
         """Add a view: a function of one slot's value."""
     def extend_view(self, view: int, results: list[int]) -> None:
         """Append results for the slot's next values. A view must cover every value that a state can hold."""
+    def estimate_result_bytes(self) -> int:
+        """Return the memory of the outcomes, the views and the results of direct runs."""
     def fill_view(self, view: int, result: int, count: int) -> None:
         """Like `extend_view`, with the same result for `count` values."""
     def observe_slot(self, slot: int) -> int: ...
@@ -269,6 +271,9 @@ class Dispatcher:
     ) -> dict[int, float]:
         """Set the results of a batch, and return the seconds of each tree in a sample."""
 
+SAMPLING_INTERVAL: int
+"""Even with inline runs, one in this many states gets a query."""
+
 class NeedsTracking(Exception):  # noqa: N818 - it is control flow
     """Only a tracked run can do or report this."""
 
@@ -287,8 +292,10 @@ class Compiler:
         """Return the number of a slot's value, if it has one here."""
     def cover_values(self, slot: int, /) -> list[int]:
         """Return the numbers of some values of a slot, which together have every part that any has."""
-    def count_calls(self) -> list[tuple[int, int]]:
-        """Return for each method its compiled runs, and how many of them CPython has repeated."""
+    def plan_inline_runs(self) -> bool:
+        """Decide whether the search makes compiled runs itself, without queries, until the next call."""
+    def count_calls(self) -> list[tuple[int, int, int]]:
+        """Return for each method its compiled runs, those that CPython has repeated, and its inline runs."""
     def count_fallbacks(self) -> dict[tuple[int, int, str], int]:
         """Return the number of runs that were left to CPython, by method, location and reason."""
     def estimate_bytes(self) -> int:

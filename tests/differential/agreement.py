@@ -112,7 +112,7 @@ def check_coverage(
 def without_measurements(result: Result) -> dict[str, Any]:
     """Return a result as JSON, without the times and memory figures that vary between runs."""
     data = result.to_json()
-    for measured in ("seconds", "python_seconds", "store_bytes", "bytes_per_state"):
+    for measured in ("seconds", "python_seconds", "store_bytes", "value_bytes", "bytes_per_state"):
         del data["cost"][measured]
     del data["request"]["memory"]
     return data

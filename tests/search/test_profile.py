@@ -67,7 +67,7 @@ def test_profile_counts_runs_and_finds_the_line_that_reads_most(engine: str) -> 
 
 
 def test_profile_counts_direct_runs() -> None:
-    result = explore(Pool(), direct="on")
+    result = explore(Pool(), direct="on", compile="off")
     costs = {cost.name: cost for cost in result.profile}
     assert sum(cost.tracked_runs + cost.direct_runs for cost in result.profile) == result.python_calls
     assert costs["accept"].direct_runs > costs["accept"].tracked_runs

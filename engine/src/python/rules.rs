@@ -140,6 +140,10 @@ impl Rules {
         Ok(())
     }
 
+    fn estimate_result_bytes(&self) -> usize {
+        self.write().estimate_result_bytes()
+    }
+
     fn fill_view(&self, view: u32, result: u32, count: usize) -> PyResult<()> {
         self.extend_view(view, vec![result; count])
     }

@@ -2,15 +2,20 @@
 
 use super::calls::Keyword;
 use super::code::{Builtin, Known, Name, Op};
+use super::heap::Object;
 use super::loops::{DEPENDS_ON_ORDER, Listing, ordered};
 use super::machine::{Machine, Step, Stop};
+use super::program::Missing;
 use super::value::{Kind, Value};
 
 impl Builtin {
     /// Whether it takes all items of its first argument before it returns.
     pub fn consumes_iterables(self) -> bool {
         use Builtin::*;
-        matches!(self, Sum | Min | Max | Sorted | List | Tuple | Set | FrozenSet | Deque | Dict | Choose)
+        matches!(
+            self,
+            Sum | Min | Max | Sorted | List | Tuple | Set | FrozenSet | Deque | Dict | Counter | Choose
+        )
     }
 }
 
@@ -41,11 +46,14 @@ impl Machine<'_> {
             (Identity, &[value], []) => Ok(value),
             (Bool, &[value], []) => self.is_true(value).map(Value::from),
             (Type, &[value], []) => self.class_of(value).map(Value::Atom),
-            (GetAttr, &[owner, Value::Text(name)], []) => self.get_attribute(owner, name),
+            (GetAttr, &[owner, Value::Text(name)] | &[owner, Value::Text(name), _], []) => {
+                self.get_attribute(owner, name)
+            }
             (Int, &[value @ (Value::Int(_) | Value::FALSE | Value::TRUE)], []) => {
                 self.apply_unary(Op::UAdd, value)
             }
             (Int, ..) => self.call_out(self.program.known(Known::Int), arguments, keywords),
+            (Abs, &[value @ Value::Atom(_)], []) => self.call_known(Known::Abs, &[value]),
             (Abs, &[value], []) => {
                 let is_negative = self.expect_int(value)? < 0;
                 self.apply_unary(if is_negative { Op::USub } else { Op::UAdd }, value)
@@ -77,6 +85,15 @@ impl Machine<'_> {
             }
             (Set, &[iterable], []) => self.collect(Kind::Set, iterable),
             (FrozenSet, &[iterable], []) => self.collect(Kind::FrozenSet, iterable),
+            (Dict, &[pairs], []) if self.kind(pairs) != Kind::Dict => {
+                let listing = self.list_any(pairs)?;
+                self.create_from_pairs(listing)
+            }
+            (DefaultDict, &[Value::Atom(factory)], []) if self.program.atom(factory).is_callable => {
+                Ok(self.create_with_default(Missing::Inserts(factory)))
+            }
+            (Counter, [], []) => Ok(self.create_with_default(Missing::Zero)),
+            (Counter, &[counted], []) if self.kind(counted) == Kind::Dict => self.raise(),
             (Dict, [] | [_], _) => {
                 let dict = self.heap.add(Kind::Dict, Vec::new());
                 self.call_method(dict, Name::Update, arguments, keywords).map(|_| dict)
@@ -105,6 +122,7 @@ impl Machine<'_> {
                 Ok(self.heap.add(kind, fields))
             }
             (Copy, &[value], []) if self.kind(value).is_container() => {
+                self.expect_plain(value)?;
                 let items = self.copy_items(value);
                 Ok(self.heap.add(self.kind(value), items))
             }
@@ -136,10 +154,12 @@ impl Machine<'_> {
             (Builtin::Set, [], []) => self.create(Kind::Set, listing),
             (Builtin::FrozenSet, [], []) => self.create(Kind::FrozenSet, listing),
             (Builtin::Dict, [], []) => self.create_from_pairs(listing),
+            (Builtin::Counter, [], []) => self.count(listing),
             (Builtin::Choose, [], []) if listing.is_unordered && listing.items.len() > 1 => {
                 self.fall_back(DEPENDS_ON_ORDER)
             }
             (Builtin::Choose, [], []) => self.choose(listing.items),
+            (Builtin::Sum, [], &[(name, start)]) if name == Name::Start.text() => self.sum(listing, start),
             (Builtin::Sum, [] | [_], []) => {
                 self.sum(listing, others.first().copied().unwrap_or(Value::Int(0)))
             }
@@ -164,6 +184,20 @@ impl Machine<'_> {
         }
         self.heap.recycle(pairs);
         self.create_dict(items)
+    }
+
+    fn create_with_default(&mut self, missing: Missing) -> Value {
+        self.heap.add_object(Object { kind: Kind::Dict, missing, ..Object::default() })
+    }
+
+    fn count(&mut self, listing: Listing) -> Step {
+        let (items, counter) = (self.arrange(listing)?, self.create_with_default(Missing::Zero));
+        for item in items {
+            let count = self.get_item(counter, item)?;
+            let count = self.apply(Op::Add, count, Value::Int(1))?;
+            self.set_item(counter, item, count)?;
+        }
+        Ok(counter)
     }
 
     fn create_range(&mut self, arguments: &[Value]) -> Step {
@@ -215,7 +249,7 @@ impl Machine<'_> {
         })
     }
 
-    /// Returns whether the order of two neighbours in a sorted list depends on that of the input.
+    /// Returns whether the order of two items in a sorted list depends on that of the input.
     fn is_tie(&mut self, pair: &[(Value, Value)]) -> Step<bool> {
         let [(first_key, first), (second_key, second)] = *pair else { return Ok(false) };
         let is_scalar = self.kind(first) == Kind::Scalar || self.is_own_stored(first);
@@ -258,11 +292,12 @@ impl Machine<'_> {
         if listing.is_unordered {
             // Sorting shows that no order of the items would compare two that have no order.
             self.sort_keyed(&mut keyed, is_max)?;
-            return if self.is_tie(&keyed[..keyed.len().min(2)])? {
-                self.stop(Stop::NeedsOrders)
-            } else {
-                Ok(keyed[0].1)
-            };
+            for &other in &keyed[1..] {
+                if self.is_tie(&[keyed[0], other])? {
+                    return self.stop(Stop::NeedsOrders);
+                }
+            }
+            return Ok(keyed[0].1);
         }
         let mut best = keyed[0];
         for &next in &keyed[1..] {
@@ -366,6 +401,7 @@ impl Machine<'_> {
         if !kind.is_data() || !self.is_own(value) {
             return self.fall_back("it copies a constant container, range, function, view or iterator");
         }
+        self.expect_plain(value)?;
         self.count_steps(copies.len())?;
         let (depth, mut items) = (self.descend(depth)?, self.copy_items(value));
         for item in &mut items {

@@ -32,6 +32,16 @@ impl Machine<'_> {
     ) -> Step<()> {
         for node in nodes {
             match node.op {
+                Op::Keyword if node.argument == Value::NONE => {
+                    let dict = self.evaluate(&node.children[0])?;
+                    let pairs = self.items(dict).chunks_exact(2);
+                    if self.kind(dict) != Kind::Dict
+                        || pairs.clone().any(|pair| !matches!(pair[0], Value::Text(_)))
+                    {
+                        return self.raise();
+                    }
+                    keywords.extend(pairs.map(|pair| (pair[0], pair[1])));
+                }
                 Op::Keyword => keywords.push((node.argument, self.evaluate(&node.children[0])?)),
                 Op::Star => {
                     let iterable = self.evaluate(&node.children[0])?;
@@ -42,7 +52,10 @@ impl Machine<'_> {
                 _ => arguments.push(self.evaluate(node)?),
             }
         }
-        Ok(())
+        let is_repeated = |(position, (name, _)): (usize, &Keyword)| {
+            keywords[..position].iter().any(|(other, _)| other == name)
+        };
+        if keywords.iter().enumerate().any(is_repeated) { self.raise() } else { Ok(()) }
     }
 
     pub fn evaluate_call(&mut self, node: &Node) -> Step {
@@ -88,6 +101,8 @@ impl Machine<'_> {
                 self.heap.recycle(items);
                 length
             }
+            // These two compare each item at once, so the generator must not change it afterwards.
+            (Builtin::Min | Builtin::Max, [Node { op: Op::Generator, .. }]) => return Ok(None),
             (_, [node @ Node { op: Op::Generator | Op::ListOf, .. }]) if builtin.consumes_iterables() => {
                 let listing = self.comprehend(node, Goal::Items)?;
                 self.consume(builtin, listing, &[], &[])?
@@ -140,8 +155,11 @@ impl Machine<'_> {
                 Callee::Builtin(builtin) => self.call_builtin(builtin, arguments, keywords),
                 Callee::Callout => self.call_out(atom, arguments, keywords),
             },
-            (_, Kind::Closure, &[Value::Int(number), frame]) => {
-                self.call_function(number as usize, frame, arguments, keywords)
+            (_, Kind::Closure, &[Value::Int(number), ..]) => {
+                self.call_function(number as usize, function, arguments, keywords)
+            }
+            (_, Kind::Method, &[Value::Text(name), owner]) => {
+                self.call_method(owner, Name::find(name).expect("the method is known"), arguments, keywords)
             }
             (_, Kind::Method, &[function, owner]) => {
                 let arguments: Arguments = [owner].iter().chain(arguments).copied().collect();
@@ -151,10 +169,11 @@ impl Machine<'_> {
         }
     }
 
+    /// `closure` is unset unless the function is a local one.
     fn call_function(
         &mut self,
         number: usize,
-        parent: Value,
+        closure: Value,
         arguments: &[Value],
         keywords: &[Keyword],
     ) -> Step {
@@ -165,17 +184,30 @@ impl Machine<'_> {
         }
         self.count_step()?;
         self.run.stack.resize(frame + function.frame_size, Value::UNSET);
-        self.run.stack[frame] = parent;
+        self.run.stack[frame] = self.items(closure).get(1).copied().unwrap_or_default();
         self.run.stack[frame + 1..][..given.len()].copy_from_slice(given);
         if function.has_star {
             self.run.stack[frame + 1 + function.parameters.len()] = self.heap.add_slice(Kind::Tuple, rest);
         } else if !rest.is_empty() {
             return self.raise();
         }
+        let mut others = Vec::new();
         for &(name, value) in keywords {
             match function.parameters.iter().position(|&(parameter, _)| parameter == name) {
                 Some(position) if position >= given.len() => self.run.stack[frame + 1 + position] = value,
+                None if function.has_keywords => others.extend([name, value]),
                 _ => return self.raise(),
+            }
+        }
+        if function.has_keywords {
+            let position = 1 + function.parameters.len() + usize::from(function.has_star);
+            self.run.stack[frame + position] = self.heap.add(Kind::Dict, others);
+        }
+        for index in (2..self.items(closure).len()).step_by(2) {
+            let (position, default) =
+                (self.items(closure)[index].bits() as u32 as usize, self.items(closure)[index + 1]);
+            if self.run.stack[frame + position] == Value::UNSET {
+                self.run.stack[frame + position] = default;
             }
         }
         for (position, &(_, default)) in function.parameters.iter().enumerate().skip(given.len()) {

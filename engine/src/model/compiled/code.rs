@@ -45,9 +45,9 @@ named! {
         CallMethod,
         /// iterable; only among arguments, items and targets
         Star,
-        /// (name) value; only among arguments
+        /// (name) value; only among arguments. Without a name, the value is a dict, as in `f(**value)`.
         Keyword,
-        /// (number of the function)
+        /// (number of the function) the position of a parameter and its default, alternating
         Lambda,
         /// (class) fields
         Record,
@@ -105,7 +105,9 @@ named! {
     Name {
         Add = "add", Append = "append", AppendLeft = "appendleft", Clear = "clear", Copy = "copy",
         Count = "count", Difference = "difference", DifferenceUpdate = "difference_update",
-        Discard = "discard", Extend = "extend", Get = "get", Index = "index", Insert = "insert",
+        Discard = "discard", Extend = "extend", ExtendLeft = "extendleft", Rotate = "rotate",
+        SymmetricDifferenceUpdate = "symmetric_difference_update",
+        Get = "get", Index = "index", Insert = "insert",
         Intersection = "intersection", IntersectionUpdate = "intersection_update", IsDisjoint = "isdisjoint",
         IsSubset = "issubset", IsSuperset = "issuperset", Items = "items", Keys = "keys", Pop = "pop",
         PopItem = "popitem", PopLeft = "popleft", Remove = "remove", Reverse = "reverse",
@@ -117,7 +119,8 @@ named! {
 
 named! {
     Builtin {
-        Abs, All, Any, Before, Bool, Chain, ChainFromIterable, Choose, Combinations, Copy, Deepcopy, Deque,
+        Abs, All, Any, Before, Bool, Chain, ChainFromIterable, Choose, Combinations, Copy, Counter, Deepcopy,
+        DefaultDict, Deque,
         Dict, Enumerate, Filter, FromKeys, FrozenSet, GetAttr, Identity, Int, IsInstance, Iter, Len, List,
         Map, Max, Min, Next, Pairwise, Permutations, Product, Range, Replace, ReplaceInTuple, Require, Reversed, Send, Set,
         Sorted, Sum, Tuple, Type, Zip,
@@ -135,6 +138,7 @@ named! {
         /// (class, second argument of `isinstance`)
         IsSubclass,
         Len,
+        Abs,
         /// Lists the items of an immutable value, such as a string.
         Iterate,
         /// (sender, receiver, message): the message as `send` puts it into the network.
@@ -175,13 +179,15 @@ impl Node {
     }
 }
 
-/// Its frame has the position of the enclosing frame, the parameters, `*args`, and the other locals.
+/// Its frame has the position of the enclosing frame, the parameters, `*args`, `**keywords`, and the other
+/// locals.
 pub struct Function {
     /// Their names, which are unset if they are positional-only, and their defaults.
     pub parameters: Vec<(Value, Value)>,
     /// The number of those that are not keyword-only.
     pub positional: usize,
     pub has_star: bool,
+    pub has_keywords: bool,
     pub frame_size: usize,
     pub body: Node,
 }

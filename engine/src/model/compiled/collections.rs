@@ -5,6 +5,7 @@
 use super::code::{Known, Op};
 use super::heap::Order;
 use super::machine::{Machine, Step};
+use super::program::Missing;
 use super::value::{Kind, Value};
 
 /// CPython searches a larger set or dict faster.
@@ -117,6 +118,17 @@ impl Machine<'_> {
                 Ok(distance % span.step == 0 && (0..span.count as i64).contains(&(distance / span.step)))
             }
             (Kind::Range, None) if wanted == Value::NONE => Ok(false),
+            (Kind::Items, _) if self.kind(wanted) == Kind::Tuple && self.items(wanted).len() == 2 => {
+                let found = self.look_up(self.items(holder)[0], self.items(wanted)[0])?;
+                found.map_or(Ok(false), |value| self.is_equal(value, self.items(wanted)[1]))
+            }
+            (Kind::Iterator, _) => {
+                let (items, mut is_found) = (self.list_any(holder)?.items, false);
+                for item in items {
+                    is_found |= self.is_equal(item, wanted)?;
+                }
+                Ok(is_found)
+            }
             (Kind::Values, _) => {
                 let values = self.collect(Kind::Tuple, holder)?;
                 self.contains(values, wanted)
@@ -138,7 +150,7 @@ impl Machine<'_> {
     #[inline]
     pub fn get_item(&mut self, holder: Value, index: Value) -> Step {
         match self.kind(holder) {
-            Kind::Dict => self.look_up(holder, index)?.map_or_else(|| self.raise(), Ok),
+            Kind::Dict => self.look_up(holder, index)?.map_or_else(|| self.get_missing(holder, index), Ok),
             Kind::Range => {
                 let span = self.span(holder);
                 Ok(Value::Int(span.at(self.locate(index, span.count)?) as i32))
@@ -148,6 +160,17 @@ impl Machine<'_> {
                 Ok(self.items(holder)[position])
             }
             _ => self.operate(Op::Item, &[holder, index]),
+        }
+    }
+
+    fn get_missing(&mut self, dict: Value, key: Value) -> Step {
+        match self.missing(dict) {
+            Missing::Raises => self.raise(),
+            Missing::Zero => Ok(Value::Int(0)),
+            Missing::Inserts(factory) => {
+                let value = self.call(Value::Atom(factory), &[], &[])?;
+                self.set_item(dict, key, value).map(|()| value)
+            }
         }
     }
 

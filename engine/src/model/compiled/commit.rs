@@ -196,6 +196,7 @@ impl Machine<'_> {
         if !(kind.is_data() || (kind == Kind::Range && path.is_none())) {
             return self.fall_back("it stores or passes on a range, function, view or iterator");
         }
+        self.expect_plain(object)?;
         if let Some(path) = path {
             self.hold(object, path);
         }

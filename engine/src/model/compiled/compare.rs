@@ -6,7 +6,7 @@ use smallvec::SmallVec;
 
 use super::code::{Known, Op};
 use super::machine::{Machine, Step};
-use super::program::Equality;
+use super::program::{Equality, Missing};
 use super::value::{Kind, Value};
 
 const UNKNOWN_EQUALITY: &str = "it compares or hashes an object whose `==` is not compiled";
@@ -117,6 +117,9 @@ impl Machine<'_> {
         let (kind, other, depth) = (self.kind(left), self.kind(right), self.descend(depth)?);
         if !kind.is_data() || !other.is_data() {
             return self.fall_back("it compares a range, function, view or iterator");
+        }
+        if self.missing(left) == Missing::Zero {
+            self.expect_plain(right)?; // two Counters ignore their zeros
         }
         let is_comparable =
             kind == other || (kind.is_tuple() && other.is_tuple()) || (kind.is_set() && other.is_set());

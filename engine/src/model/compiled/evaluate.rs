@@ -1,6 +1,6 @@
 //! Interprets expressions and statements.
 
-use super::code::{Node, Op};
+use super::code::{Name, Node, Op};
 use super::compare::holds;
 use super::loops::{Goal, Listing};
 use super::machine::{Machine, Step};
@@ -179,8 +179,13 @@ impl Machine<'_> {
             }
             Op::Generator => self.defer(&mut |this| this.comprehend(node, Goal::Items)),
             Op::Lambda => {
+                let mut items = self.heap.take_vec();
+                items.extend([node.argument, Value::Int(self.run.frame as i32)]);
+                for child in children {
+                    items.push(self.evaluate(child)?);
+                }
                 self.run.pinned = self.run.stack.len();
-                Ok(self.heap.add_slice(Kind::Closure, &[node.argument, Value::Int(self.run.frame as i32)]))
+                Ok(self.heap.add(Kind::Closure, items))
             }
             Op::IsSequence => match self.evaluate(&children[0])? {
                 Value::Atom(id) if !self.program.atom(id).is_unique => self.raise(),
@@ -247,6 +252,14 @@ impl Machine<'_> {
                 Some(position) => return Ok(Member::Constant(self.items(owner)[position])),
                 None => MemberKey { owner: class, name, is_of_record: true },
             },
+            // As in `max(votes, key=votes.get)`. Any other name may be one that the container lacks.
+            _ if matches!(
+                (self.kind(owner), Name::find(name)),
+                (Kind::Dict, Some(Name::Get)) | (Kind::List | Kind::Tuple, Some(Name::Count | Name::Index))
+            ) =>
+            {
+                return Ok(Member::Method(Value::Text(name)));
+            }
             _ => return self.raise(),
         };
         self.ask(self.program.members.get(&key), Question::Member(key))

@@ -1,5 +1,6 @@
 //! The objects that runs create. None is freed until the whole heap is cleared, between two runs.
 
+use super::program::Missing;
 use super::value::{Kind, Value};
 
 /// The order in which CPython iterates over a set or an iterator.
@@ -27,6 +28,7 @@ pub struct Origin {
 pub struct Object {
     pub kind: Kind,
     pub order: Order,
+    pub missing: Missing,
     pub items: Vec<Value>,
     /// Counts the changes, except to the values of a dict.
     pub version: u32,

@@ -2,7 +2,7 @@
 
 use super::code::Known;
 use super::heap::{Heap, Object};
-use super::program::{Program, Question, Reason};
+use super::program::{Missing, Program, Question, Reason};
 use super::state::States;
 use super::value::{Kind, MAX_DEPTH, Store, Value};
 use crate::util::hashing::FastMap;
@@ -70,6 +70,8 @@ pub struct Registers {
     /// Counts all runs.
     pub number: u64,
     pub steps: u32,
+    /// The number of objects that earlier runs have left on the heap, besides the thawed ones.
+    pub first_object: usize,
     pub location: u32,
     /// A bit for each statement that has run, by its location modulo 64.
     pub coverage: u64,
@@ -171,7 +173,9 @@ impl<'a> Machine<'a> {
 
     #[cold]
     fn check_limits(&mut self) -> Step<()> {
-        if self.run.steps > MAX_STEPS || self.heap.objects.len() > MAX_OBJECTS {
+        if self.run.steps > MAX_STEPS
+            || self.heap.objects.len() - self.states.thawed_count - self.run.first_object > MAX_OBJECTS
+        {
             return self.fall_back("the run is very long");
         }
         Ok(())
@@ -209,6 +213,19 @@ impl<'a> Machine<'a> {
         if let Value::Local(id) = value { Some(&self.heap.objects[id as usize]) } else { None }
     }
 
+    #[inline]
+    pub fn missing(&self, dict: Value) -> Missing {
+        self.object(dict).map_or(Missing::Raises, |object| object.missing)
+    }
+
+    /// Ends the run for a `Counter` or `defaultdict`, of which only the basic operations are compiled.
+    pub fn expect_plain(&mut self, value: Value) -> Step<()> {
+        if self.missing(value) == Missing::Raises {
+            return Ok(());
+        }
+        self.fall_back("this use of a Counter or defaultdict is not compiled")
+    }
+
     pub fn copy_items(&mut self, value: Value) -> Vec<Value> {
         let mut copy = self.heap.take_vec();
         copy.extend_from_slice(self.items(value));
@@ -240,8 +257,10 @@ impl<'a> Machine<'a> {
         self.run.oldest_change = 0;
     }
 
+    /// Converts an index or a count, which may be a member of an `IntEnum`.
     pub fn expect_int(&mut self, value: Value) -> Step<i64> {
-        value.as_int().map_or_else(|| self.raise(), |number| Ok(i64::from(number)))
+        let plain = if let Value::Atom(id) = value { self.program.atom(id).plain } else { value };
+        plain.as_int().map_or_else(|| self.raise(), |number| Ok(i64::from(number)))
     }
 
     #[inline]
@@ -258,7 +277,7 @@ impl<'a> Machine<'a> {
             (_, Kind::Tuple) => Known::Tuple,
             (_, Kind::List) => Known::List,
             (_, Kind::Deque) => Known::Deque,
-            (_, Kind::Dict) => Known::Dict,
+            (_, Kind::Dict) => self.expect_plain(value).map(|()| Known::Dict)?,
             (_, Kind::Set) => Known::Set,
             (_, Kind::FrozenSet) => Known::FrozenSet,
             (_, Kind::Range) => Known::Range,

@@ -5,6 +5,7 @@ use super::code::{Name, Op};
 use super::heap::Watch;
 use super::loops::ordered;
 use super::machine::{Machine, Step};
+use super::program::Missing;
 use super::value::{Kind, Value};
 
 impl Machine<'_> {
@@ -17,6 +18,7 @@ impl Machine<'_> {
     ) -> Step {
         match (self.kind(owner), name, arguments, keywords) {
             (Kind::Dict, Name::Update, [] | [_], _) => {
+                self.expect_not_counter(owner)?;
                 self.change(owner)?;
                 arguments.iter().try_for_each(|&other| self.update_dict(owner, other))?;
                 keywords.iter().try_for_each(|&(key, value)| self.set_item(owner, key, value))?;
@@ -34,6 +36,7 @@ impl Machine<'_> {
                 Ok(Value::NONE)
             }
             (kind, Name::Copy, [], _) if kind.is_container() || kind.is_set() => {
+                self.expect_plain(owner)?;
                 let items = self.copy_items(owner);
                 Ok(self.heap.add(kind, items))
             }
@@ -63,6 +66,16 @@ impl Machine<'_> {
             (Name::Append, &[item]) => self.change(owner)?.items.push(item),
             (Name::AppendLeft, &[item]) if kind == Kind::Deque => self.change(owner)?.items.insert(0, item),
             (Name::Extend, &[iterable]) => self.extend(owner, iterable)?,
+            (Name::ExtendLeft, &[iterable]) if kind == Kind::Deque && iterable != owner => {
+                self.extend(owner, iterable)?;
+                let items = &mut self.change(owner)?.items;
+                items[length..].reverse();
+                items.rotate_left(length);
+            }
+            (Name::Rotate, [] | [_]) if kind == Kind::Deque => {
+                let count = self.expect_int(arguments.first().copied().unwrap_or(Value::Int(1)))?;
+                self.change(owner)?.items.rotate_right(count.rem_euclid(length.max(1) as i64) as usize);
+            }
             (Name::Reverse, []) => self.change(owner)?.items.reverse(),
             (Name::Insert, &[index, item]) => {
                 let index = self.expect_int(index)?;
@@ -103,7 +116,12 @@ impl Machine<'_> {
         Ok(())
     }
 
+    fn expect_not_counter(&mut self, dict: Value) -> Step<()> {
+        if self.missing(dict) == Missing::Zero { self.expect_plain(dict) } else { Ok(()) }
+    }
+
     pub fn update_dict(&mut self, dict: Value, mut other: Value) -> Step<()> {
+        self.expect_not_counter(dict)?;
         self.check_independent(dict, other)?;
         if self.kind(other) != Kind::Dict {
             let pairs = self.list_any(other)?;
@@ -139,14 +157,14 @@ impl Machine<'_> {
     }
 
     fn call_set_method(&mut self, set: Value, name: Name, arguments: &[Value]) -> Step {
-        let (kind, mut op) = (self.kind(set), Op::BitOr);
-        match name {
-            Name::Intersection | Name::IntersectionUpdate => op = Op::BitAnd,
-            Name::Difference | Name::DifferenceUpdate => op = Op::Sub,
-            Name::SymmetricDifference if arguments.len() == 1 => op = Op::BitXor,
+        let kind = self.kind(set);
+        let op = match name {
+            Name::Intersection | Name::IntersectionUpdate => Op::BitAnd,
+            Name::Difference | Name::DifferenceUpdate => Op::Sub,
+            Name::SymmetricDifference | Name::SymmetricDifferenceUpdate if arguments.len() == 1 => Op::BitXor,
             Name::SymmetricDifference => return self.raise(),
-            _ => {}
-        }
+            _ => Op::BitOr,
+        };
         match (name, arguments) {
             (Name::Union | Name::Intersection | Name::Difference | Name::SymmetricDifference, _) => {
                 let mut result = self.collect(kind, set)?;
@@ -166,7 +184,13 @@ impl Machine<'_> {
                 }));
             }
             _ if kind == Kind::FrozenSet => return self.raise(),
-            (Name::Update | Name::IntersectionUpdate | Name::DifferenceUpdate, &[other]) => {
+            (
+                Name::Update
+                | Name::IntersectionUpdate
+                | Name::DifferenceUpdate
+                | Name::SymmetricDifferenceUpdate,
+                &[other],
+            ) => {
                 self.check_independent(set, other)?;
                 let other = self.collect(Kind::Set, other)?;
                 self.update_set(op, set, other)?;

@@ -74,7 +74,11 @@ impl Machine<'_> {
                 return Ok(self.heap.add(kind, members));
             }
             Op::Add if kind == other && kind.is_sequence() => self.copy_items(left),
-            Op::BitOr if kind == other && kind == Kind::Dict => self.copy_items(left),
+            Op::BitOr if kind == other && kind == Kind::Dict => {
+                self.expect_plain(left)?;
+                self.expect_plain(right)?;
+                self.copy_items(left)
+            }
             Op::Mult if kind.is_sequence() => return self.repeat(kind, left, right),
             Op::Mult if other.is_sequence() => return self.repeat(other, right, left),
             _ if kind == Kind::Scalar => return self.operate(op, &[left, right]),
@@ -98,6 +102,10 @@ impl Machine<'_> {
             (Kind::List | Kind::Deque, Op::Add) => self.extend(left, right)?,
             (Kind::Set, _) if is_set_operator(op) && self.kind(right).is_set() => {
                 self.update_set(op, left, right)?
+            }
+            (Kind::List, Op::Mult) => {
+                let repeated = self.repeat(Kind::List, left, right)?;
+                self.change(left)?.items = self.copy_items(repeated);
             }
             (Kind::Dict, Op::BitOr) => self.update_dict(left, right)?,
             (kind, _) if kind.is_container() => return self.raise(),

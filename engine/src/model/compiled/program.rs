@@ -12,6 +12,8 @@ use crate::util::hashing::{FastMap, FastSet, hash};
 /// Something that a run needs, and the program lacks.
 #[derive(Clone, Copy, Debug)]
 pub enum Question {
+    /// The slots that Python has added.
+    Slots,
     Entry,
     Start,
     /// The values of a slot that Python has numbered.
@@ -101,6 +103,17 @@ pub enum Form {
     Table,
 }
 
+/// What a dict gives for a key that it lacks.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub enum Missing {
+    #[default]
+    Raises,
+    /// It is a `Counter`.
+    Zero,
+    /// It is a `defaultdict`, with the atom of its factory.
+    Inserts(u32),
+}
+
 /// A variable, or an entry of a table.
 pub struct Cell {
     pub form: Form,
@@ -116,8 +129,9 @@ pub struct Cell {
     pub variable: u32,
     pub has_positions: bool,
     pub keeps_order: bool,
-    /// Whether a set iterates in the order of a list of its possible members.
-    pub has_universe: bool,
+    /// For a set or dict: whether its members are in the canonical order, and not in that of an annotation.
+    pub is_sorted: bool,
+    pub missing: Missing,
 }
 
 #[derive(Default)]
@@ -179,6 +193,8 @@ pub struct Program {
     pub entries: Vec<Option<Result<Entry, Reason>>>,
     /// Those of the runs that CPython has repeated.
     pub facts: FastSet<u64>,
+    /// Whether a search makes inline runs in new states. That pays only if few of them need a query anyway.
+    pub runs_inline: bool,
 }
 
 impl Program {

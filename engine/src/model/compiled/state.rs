@@ -4,6 +4,7 @@
 //! or a state has another value there.
 
 use std::mem::swap;
+use std::sync::Arc;
 
 use smallvec::SmallVec;
 
@@ -36,10 +37,21 @@ pub struct Loaded {
 }
 
 impl Loaded {
-    pub fn load(&mut self, program: &Program, key: &StateKey) {
+    /// Returns false, and changes nothing, if the state has a slot that the program lacks.
+    #[inline]
+    pub fn load(&mut self, program: &Program, key: &StateKey) -> bool {
+        (Arc::ptr_eq(&key.0, &self.key.0) && self.numbers.len() == program.slots.len())
+            || self.load_other(program, key)
+    }
+
+    fn load_other(&mut self, program: &Program, key: &StateKey) -> bool {
+        let changes = key.changes_from(&self.key);
+        if changes.iter().any(|&(slot, _)| slot as usize >= program.slots.len()) {
+            return false;
+        }
         self.numbers.resize(program.slots.len(), 0);
         self.cells.resize_with(program.cells.len(), LoadedCell::default);
-        for (slot, number) in key.changes_from(&self.key) {
+        for (slot, number) in changes {
             let before = std::mem::replace(&mut self.numbers[slot as usize], number);
             let Some(id) = program.slots[slot as usize].cell else { continue };
             let (cell, present) = (&program.cells[id as usize], &mut self.cells[id as usize].present);
@@ -55,6 +67,7 @@ impl Loaded {
             }
         }
         self.key = key.clone();
+        true
     }
 
     fn version(&mut self, program: &Program, id: u32, versions: &mut FastMap<Box<[u32]>, u32>) -> u32 {
@@ -220,7 +233,8 @@ impl Machine<'_> {
 
     pub fn check_class(&mut self, id: u32, value: Value) -> Step<()> {
         let (cell, kind) = (&self.program.cells[id as usize], self.kind(value));
-        if cell.form == Form::Value || kind == cell.kind || (cell.form == Form::Set && kind.is_set()) {
+        let is_declared = kind == cell.kind && self.missing(value) == cell.missing;
+        if cell.form == Form::Value || is_declared || (cell.form == Form::Set && kind.is_set()) {
             return Ok(());
         }
         self.fall_back("it assigns a container of another class than the variable's")
@@ -284,9 +298,10 @@ impl Machine<'_> {
         if matches!(cell.form, Form::Dict | Form::Sequence) {
             self.thaw_items(cell.kind, &mut items, Some(origin));
         }
-        let order = if cell.has_universe { Order::Listed } else { Order::Sorted };
+        let order = if cell.is_sorted { Order::Sorted } else { Order::Listed };
         Ok(self.heap.add_object(Object {
             kind: cell.kind,
+            missing: cell.missing,
             order,
             items,
             origin: Some(origin),

@@ -95,9 +95,9 @@ pub enum Kind {
     FrozenSet,
     /// Start, stop and step.
     Range,
-    /// A function and its first argument.
+    /// A function and its first argument. For the method of a container, the function is its name.
     Method,
-    /// The number of a function, and the position of the enclosing frame.
+    /// The number of a function, the position of the enclosing frame, and the children of its `Lambda`.
     Closure,
     /// The only item of these three views is their dict.
     Keys,

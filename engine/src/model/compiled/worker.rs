@@ -83,9 +83,10 @@ impl Worker {
             states.forget_versions();
         }
         states.has_other = call.step.is_some();
-        states.current.load(program, call.step.map_or(call.state, |(_, after)| after));
-        if states.has_other {
-            states.other.load(program, call.state);
+        if !states.current.load(program, call.step.map_or(call.state, |(_, after)| after))
+            || (states.has_other && !states.other.load(program, call.state))
+        {
+            return Reply::Question(Question::Slots);
         }
         let mut node = self.memo.root(call.tree);
         while let Some(MemoNode::Branch(read, id)) = node {
@@ -151,7 +152,8 @@ fn find_leaf(program: &Program, rules: &RuleSet, ending: &Ending, outcome: &mut 
         outcome.writes.extend((number != write.before).then_some((write.slot, number)));
     }
     outcome.writes.sort_unstable();
-    rules.find_outcome(outcome).map(Leaf::Outcome)
+    // A search can apply an outcome only once a step has had it.
+    rules.find_outcome(outcome).ok().filter(|&id| rules.step_outcomes.contains(id)).map(Leaf::Outcome)
 }
 
 impl Machine<'_> {
@@ -222,7 +224,7 @@ impl Machine<'_> {
         }
         let run = &mut *self.run;
         (run.pinned, run.call_depth, run.location, run.coverage) = (0, 0, 0, 0);
-        run.number += 1;
+        (run.number, run.first_object) = (run.number + 1, self.heap.objects.len() - self.states.thawed_count);
         run.stack.clear();
         run.sent.clear();
         run.changed.clear();

@@ -3,11 +3,17 @@
 //! When the walk of a tree ends at a gap:
 //!
 //! 1. If the tree has a direct result for this state, that result is used.
-//! 2. Otherwise, if Python has chosen direct runs for the tree, a `Miss` requests one.
+//! 2. Otherwise, if Python has chosen direct runs for the tree, this thread may make a compiled one. That is an
+//!    *inline* run. If it gives anything new, such as a value, a `Miss` requests a direct run.
 //! 3. Otherwise a `Miss` requests a tracked run.
+//!
+//! The result of an inline run is not stored. The program only grows, so the run can be repeated when a trace or
+//! the state graph needs the steps again, whatever Python has chosen by then.
 
 use super::{Branch, Expander, Miss, Phase, Snapshot, walk};
-use crate::model::rules::{Gap, Leaf, StateKey, StateResults, UNKNOWN_STEP, WalkEnd};
+use crate::model::compiled::worker::Reply;
+use crate::model::rules::{DirectResult, Gap, Leaf, StateKey, StateResults, UNKNOWN_STEP, WalkEnd};
+use crate::model::search::DirectCall;
 
 /// The subject of a direct run.
 #[derive(Clone)]
@@ -37,10 +43,24 @@ impl Expander {
         self.direct_results.get_or_init(|| snapshot.rules.direct.load(state_key(snapshot, &self.words)))
     }
 
-    /// Takes a tree's result from its direct runs in the current state. Returns false if there are none.
+    /// Takes a tree's result from its direct or inline runs in the current state. Returns false if there are none.
     fn use_direct_results(&mut self, snapshot: &Snapshot, tree: u32) -> bool {
         self.direct_results(snapshot);
-        match self.direct_results.get().map_or(&[][..], |results| results.get(tree, None)) {
+        let (stored, (worker, inline)) =
+            (self.direct_results.get().expect("they are loaded"), &mut self.compiled);
+        let mut results: &[DirectResult] = stored.get(tree, None);
+        if let Some(program) = snapshot.rules.compiled.as_ref().filter(|_| results.is_empty()) {
+            let is_planned =
+                program.runs_inline && !stored.is_sampled && snapshot.rules.direct.is_direct(tree);
+            let call = DirectCall { tree, state: &stored.state, step: None };
+            inline.clear();
+            if (is_planned || !snapshot.is_exploring)
+                && matches!(worker.reply(program, snapshot.rules, call, inline), Reply::Final(_))
+            {
+                results = inline;
+            }
+        }
+        match results {
             [] => return false,
             [only] if only.picks.is_empty() => {
                 let leaf = only.leaf;

@@ -47,11 +47,12 @@ use step_cache::StepCache;
 use tree_set::{ReadSets, SparseSet};
 use valid_steps::EffectSet;
 
+use crate::model::compiled::worker::Worker;
 use crate::model::layout::{Layout, NO_SLOT};
 use crate::model::patches::Patches;
 use crate::model::rules::{
-    Gap, Leaf, Node, NodeId, Observation, Picks, RuleSet, StateResults, StepId, TreeKind, UNKNOWN_STEP,
-    WalkEnd,
+    DirectResult, Gap, Leaf, Node, NodeId, Observation, Picks, RuleSet, StateResults, StepId, TreeKind,
+    UNKNOWN_STEP, WalkEnd,
 };
 use crate::model::store::{MergedStates, Store};
 use crate::model::symmetry::SymmetryScratch;
@@ -77,6 +78,8 @@ pub struct Snapshot<'a> {
     pub bitmap_index: Option<&'a BitmapIndex>,
     /// Whether the words of each successor are needed, and not only its root.
     pub needs_words: bool,
+    /// Whether the states are new, and their misses will be answered. Otherwise they were expanded before.
+    pub is_exploring: bool,
     /// Goals that have been reached and are no longer evaluated.
     pub reached_goals: &'a TreeSet,
 }
@@ -178,6 +181,8 @@ pub struct Expander {
     pub counters: TreeSet,
     /// The direct results of the current state, loaded at the first use.
     direct_results: OnceCell<StateResults>,
+    /// Makes compiled runs, and has the results of the last one.
+    compiled: (Worker, Vec<DirectResult>),
     /// The result of the last `apply_outcome`.
     successor: Successor,
     step_cache: StepCache,
@@ -188,7 +193,8 @@ pub struct Expander {
 impl Expander {
     /// Discards all cached results. Needed when the layout or the node ids change.
     pub fn reset(&mut self) {
-        *self = Expander { recent_roots: std::mem::take(&mut self.recent_roots), ..Expander::default() };
+        let Expander { recent_roots, compiled, .. } = std::mem::take(self);
+        *self = Expander { recent_roots, compiled, ..Expander::default() };
         self.recent_roots.clear();
     }
 

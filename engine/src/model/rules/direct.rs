@@ -17,8 +17,11 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::Leaf;
-use crate::util::hashing::{FastMap, FxHasher};
+use crate::util::hashing::{FastMap, FxHasher, hash};
 use crate::util::varint::{read_varint, write_varint};
+
+/// One state in this many `is_sampled`.
+pub const SAMPLING_INTERVAL: u64 = 64;
 
 /// The alternative that a run takes at each nondeterministic choice.
 pub type Picks = SmallVec<[u32; 4]>;
@@ -43,6 +46,11 @@ impl StateKey {
         let mut hasher = FxHasher::default();
         hasher.write(&self.0);
         hasher.finish()
+    }
+
+    /// Returns whether it is among the states whose compiled runs always go through Python's checks.
+    pub fn is_sampled(&self) -> bool {
+        hash(self.digest()) % SAMPLING_INTERVAL == 0
     }
 
     /// Iterates over the non-zero slots and their values, in ascending order.
@@ -94,6 +102,7 @@ impl DirectResult {
 #[derive(Default)]
 pub struct StateResults {
     pub state: StateKey,
+    pub is_sampled: bool,
     results: Vec<DirectResult>,
 }
 
@@ -176,7 +185,7 @@ impl DirectTable {
         if !results.is_sorted_by_key(|result| (result.step, result.tree)) {
             results.sort_by_key(|result| (result.step, result.tree));
         }
-        StateResults { state, results }
+        StateResults { is_sampled: state.is_sampled(), state, results }
     }
 }
 

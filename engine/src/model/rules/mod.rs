@@ -30,7 +30,7 @@ mod memo;
 mod observation;
 
 pub use descriptions::{Signature, TreeDescriptions};
-pub use direct::{DirectResult, DirectTable, Picks, StateKey, StateResults};
+pub use direct::{DirectResult, DirectTable, Picks, SAMPLING_INTERVAL, StateKey, StateResults};
 pub use forest::{
     CONTINUATION_BASE, Children, Contradiction, Forest, Gap, Leaf, Node, NodeId, PathEntry, Tree, TreeKind,
     WalkEnd,
@@ -41,11 +41,13 @@ pub use observation::{BlindUpdate, Group, Observation, View};
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, Hash};
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::compiled::program::Program;
 use crate::model::symmetry::Symmetry;
-use crate::util::hashing::{FastMap, FxHasher};
+use crate::util::hashing::{FastMap, FxHasher, hash};
 
 #[derive(Serialize, Deserialize)]
 pub struct Slot {
@@ -106,13 +108,17 @@ pub struct RuleSet {
     pub outcomes: Vec<Outcome>,
     pub forest: Forest,
     pub direct: DirectTable,
+    /// Set once the search runs compiled methods itself; see `expand::direct`.
+    #[serde(skip)]
+    pub compiled: Option<Arc<Program>>,
     pub descriptions: TreeDescriptions,
     #[serde(skip)]
     pub independence: Independence,
     #[serde(skip)]
     observation_ids: HashMap<Observation, u32>,
+    /// By a digest. After a collision, the next digest is used.
     #[serde(skip)]
-    outcome_ids: FastMap<Outcome, u32>,
+    outcome_ids: FastMap<u32, u32>,
     /// The outcomes of steps, which write this model's slots.
     pub step_outcomes: UsedOutcomes,
     /// The outcomes of refinement mappings, which write the slots of the abstract model. An outcome may be in
@@ -189,18 +195,34 @@ impl RuleSet {
         })
     }
 
-    pub fn find_outcome(&self, outcome: &Outcome) -> Option<u32> {
-        self.outcome_ids.get(outcome).copied()
+    /// Returns the number of an outcome, or else the free digest for it.
+    pub fn find_outcome(&self, outcome: &Outcome) -> Result<u32, u32> {
+        let mut digest = hash(BuildHasherDefault::<FxHasher>::default().hash_one(outcome)) as u32;
+        while let Some(&id) = self.outcome_ids.get(&digest) {
+            if self.outcomes[id as usize] == *outcome {
+                return Ok(id);
+            }
+            digest = digest.wrapping_add(1);
+        }
+        Err(digest)
     }
 
-    pub fn intern_outcome(&mut self, outcome: Outcome) -> u32 {
-        if let Some(&id) = self.outcome_ids.get(&outcome) {
-            return id;
-        }
-        let id = self.outcomes.len() as u32;
-        self.outcomes.push(outcome.clone());
-        self.outcome_ids.insert(outcome, id);
-        id
+    pub fn intern_outcome(&mut self, mut outcome: Outcome) -> u32 {
+        self.find_outcome(&outcome).unwrap_or_else(|digest| {
+            let id = self.outcomes.len() as u32;
+            outcome.writes.shrink_to_fit();
+            self.outcomes.push(outcome);
+            self.outcome_ids.insert(digest, id);
+            id
+        })
+    }
+
+    /// Estimates the memory that grows with the values and the direct runs, in the engine.
+    pub fn estimate_result_bytes(&self) -> usize {
+        /// With its writes, its digest and its patch.
+        const OUTCOME_BYTES: usize = 160;
+        let view_entries: usize = self.views.iter().map(|view| view.results.len()).sum();
+        OUTCOME_BYTES * self.outcomes.len() + 4 * view_entries + self.direct.estimated_bytes()
     }
 
     /// Returns, for each enabled footprint of a step, its tree and the slots that it reads or writes.

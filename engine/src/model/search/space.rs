@@ -182,6 +182,7 @@ impl StateSpace {
             step_effects: &self.step_effects,
             bitmap_index: self.index_cache.index.as_ref(),
             needs_words: needs_words || rules.symmetry.is_some(),
+            is_exploring: false,
             reached_goals,
         }
     }

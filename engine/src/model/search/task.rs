@@ -184,6 +184,8 @@ impl Context<'_> {
 pub trait Task: Send {
     /// Whether the task needs the words of successors, and not only their roots.
     const NEEDS_WORDS: bool;
+    /// See `Snapshot::is_exploring`.
+    const IS_EXPLORING: bool = false;
     /// Works until the task is done, is blocked on queries, or must stop.
     fn advance(&mut self, context: &Context, expander: &mut Expander);
     fn is_pending(&self) -> bool;

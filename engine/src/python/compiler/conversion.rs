@@ -1,5 +1,8 @@
 //! Converts between Python's objects and the interpreter's values and code.
 
+use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
+
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyDict, PyFrozenSet, PyInt, PyList, PySet, PyString, PyTuple};
@@ -34,8 +37,25 @@ pub fn parse_kind(name: &str) -> PyResult<Kind> {
     parse(&KINDS, name)
 }
 
+/// A program that the rules may refer to. It can be changed only while they do not.
+pub struct SharedProgram(pub Arc<Program>);
+
+impl Deref for SharedProgram {
+    type Target = Program;
+
+    fn deref(&self) -> &Program {
+        &self.0
+    }
+}
+
+impl DerefMut for SharedProgram {
+    fn deref_mut(&mut self) -> &mut Program {
+        Arc::get_mut(&mut self.0).expect("the program has been withdrawn from the rules")
+    }
+}
+
 pub struct Converter {
-    pub program: Program,
+    pub program: SharedProgram,
     pub linker: Py<PyAny>,
     /// The object of each atom.
     atoms: Vec<Py<PyAny>>,
@@ -48,7 +68,7 @@ pub struct Converter {
 impl Converter {
     pub fn new(linker: Py<PyAny>) -> Converter {
         let (atoms, imported, exported) = Default::default();
-        Converter { program: Program::new(), linker, atoms, imported, exported }
+        Converter { program: SharedProgram(Arc::new(Program::new())), linker, atoms, imported, exported }
     }
 
     pub fn import(&mut self, object: &Bound<PyAny>) -> PyResult<Value> {
@@ -218,6 +238,7 @@ impl Converter {
             parameters,
             positional: function.getattr("positional")?.extract()?,
             has_star: function.getattr("has_star")?.extract()?,
+            has_keywords: function.getattr("has_keywords")?.extract()?,
             frame_size: function.getattr("frame_size")?.extract()?,
             body: self.import_node(&function.getattr("body")?)?,
         };

@@ -11,7 +11,7 @@ use super::NotCompiled;
 use super::conversion::{Converter, parse, parse_kind};
 use crate::model::compiled::code::{Builtin, Known};
 use crate::model::compiled::program::{
-    Callee, Cell, Entry, Form, Member, MemberKey, Question, Reason, Returns, Slot, Start,
+    Callee, Cell, Entry, Form, Member, MemberKey, Missing, Question, Reason, Returns, Slot, Start,
 };
 use crate::model::compiled::value::{Kind, Store, Value};
 use crate::model::compiled::worker::{Ending, Worker};
@@ -48,7 +48,13 @@ impl Link {
             let entries =
                 cell.entries.iter().map(|(key, entry)| Ok((converter.import(key.bind(py))?, *entry)));
             let entries = entries.collect::<PyResult<_>>()?;
-            let kind: Option<String> = linker.call_method1("name_kind", (&cell.handle,))?.extract()?;
+            let (kind, is_sorted, default): (Option<String>, bool, Bound<PyAny>) =
+                linker.call_method1("describe_cell", (&cell.handle,))?.extract()?;
+            let missing = match converter.import(&default)? {
+                Value::Atom(factory) => Missing::Inserts(factory),
+                Value::NONE => Missing::Raises,
+                _ => Missing::Zero,
+            };
             converter.program.cells.push(Cell {
                 form: cell.form,
                 kind: kind.map_or(Ok(Kind::Scalar), |name| parse_kind(&name))?,
@@ -58,7 +64,8 @@ impl Link {
                 variable: cell.table.unwrap_or(number as u32),
                 has_positions: cell.has_positions,
                 keeps_order: cell.keeps_order,
-                has_universe: cell.universe.is_some(),
+                is_sorted,
+                missing,
             });
         }
         Ok(Link { converter, state, slots: Vec::new(), representatives: FastMap::default() })
@@ -114,6 +121,9 @@ impl Link {
     ) -> PyResult<Option<Reason>> {
         let linker = self.converter.linker.bind(py).clone();
         match question {
+            Question::Slots => {
+                linker.call_method0("add_slots")?;
+            }
             Question::Entry => {
                 let entry =
                     linker.call_method1("prepare", (call.tree,)).and_then(|entry| import_entry(&entry));

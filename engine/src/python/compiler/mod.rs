@@ -25,5 +25,6 @@ pyo3::create_exception!(
 
 pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add("NotCompiled", module.py().get_type::<NotCompiled>())?;
+    module.add("SAMPLING_INTERVAL", crate::model::rules::SAMPLING_INTERVAL)?;
     module.add_class::<Compiler>()
 }

@@ -16,14 +16,14 @@ use crate::model::compiled::cover::cover;
 use crate::model::compiled::program::{Program, Reason};
 use crate::model::compiled::value::Value;
 use crate::model::compiled::worker::{Ending, Fallback, Reply, Worker};
-use crate::model::rules::{DirectResult, Leaf, Picks, RuleSet};
+use crate::model::rules::{DirectResult, Leaf, Picks, RuleSet, SAMPLING_INTERVAL};
 use crate::model::search::{DirectCall, DirectQuery};
 use crate::python::direct::state::DirectState;
 use crate::util::hashing::FastMap;
 
 /// After call number n of a method is compared, the next n / `SPACING` are not, up to `MAX_GAP`.
 const SPACING: u64 = 32;
-const MAX_GAP: u64 = 4096;
+const MAX_GAP: u64 = 1024;
 /// A run that has put this many questions is left to CPython. The answers are kept.
 const MAX_QUESTIONS: usize = 256;
 /// A method is tried only in one of `RETRY` calls, while it has more fallbacks than this, and four times as many
@@ -41,6 +41,8 @@ struct Method {
     /// Those without a try, since the last fallback.
     skipped: u64,
     last_fallback: Option<(Reason, u32)>,
+    /// An estimate of its inline runs, from the sampled states.
+    inline: u64,
 }
 
 impl Method {
@@ -57,6 +59,26 @@ pub struct Unconfirmed {
     facts: Vec<u64>,
 }
 
+/// How many runs are in states that need a query even with inline runs. It counts recent sampled states.
+#[derive(Default)]
+struct Novelty {
+    runs: usize,
+    new_runs: usize,
+    /// Of the current query.
+    is_sampled: bool,
+    is_new: bool,
+}
+
+impl Novelty {
+    /// After this many runs, the earlier ones count half.
+    const WINDOW: usize = 4096;
+
+    /// A state with a query is evaluated again in the next round, so its inline runs are wasted.
+    fn is_low(&self) -> bool {
+        3 * self.new_runs < self.runs
+    }
+}
+
 pub enum Answer {
     /// The results have been appended.
     Compiled,
@@ -70,6 +92,9 @@ pub struct Compiler {
     link: Option<Link>,
     rules: Arc<RwLock<RuleSet>>,
     compares_all: bool,
+    /// Whether the rules have the program between batches.
+    is_published: bool,
+    novelty: Novelty,
     worker: Worker,
     /// Those that run ahead.
     workers: Vec<Worker>,
@@ -87,6 +112,31 @@ fn find_method(program: &Program, tree: u32) -> Option<usize> {
 }
 
 impl Compiler {
+    /// Takes the program from the rules, so that it can change. Returns whether they had it.
+    pub fn withdraw(&self) -> bool {
+        self.is_published && self.rules.write().expect("rules are not poisoned").compiled.take().is_some()
+    }
+
+    pub fn publish(&self) {
+        if let Some(link) = self.link.as_ref().filter(|_| self.is_published) {
+            self.rules.write().expect("rules are not poisoned").compiled =
+                Some(Arc::clone(&link.converter.program.0));
+        }
+    }
+
+    pub fn begin_query(&mut self, query: &DirectQuery) {
+        (self.novelty.is_sampled, self.novelty.is_new) = (query.state.is_sampled(), false);
+    }
+
+    pub fn end_query(&mut self, query: &DirectQuery) {
+        let Novelty { runs, new_runs, is_sampled: true, is_new } = &mut self.novelty else { return };
+        *runs += query.run_count();
+        *new_runs += if *is_new { query.run_count() } else { 0 };
+        if *runs > Novelty::WINDOW {
+            (*runs, *new_runs) = (*runs / 2, *new_runs / 2);
+        }
+    }
+
     pub fn run_ahead(
         &mut self,
         py: Python<'_>,
@@ -115,6 +165,7 @@ impl Compiler {
             let reply = self.worker.reply(&link.converter.program, &rules, call, results);
             drop(rules);
             let Reply::Question(question) = reply else { return Ok(reply) };
+            self.novelty.is_new = true;
             if let Some(given) = link.answer(py, question, call, &self.worker)? {
                 reason = given;
                 break;
@@ -141,28 +192,38 @@ impl Compiler {
         if let Some((_, method)) = self.method(call.tree).filter(|(_, method)| method.mostly_falls_back()) {
             if method.skipped + 1 < RETRY {
                 method.skipped += 1;
+                self.novelty.is_new = true;
                 return Ok(Answer::NotCompiled);
             }
         }
         let first = results.len();
         let (reply, worker) = match ahead {
-            // A question or a fallback may be outdated.
-            Some(Ahead { reply: reply @ (Reply::Final(_) | Reply::Pending(..)), worker, results: found }) => {
+            // Any other reply may be outdated. For a pending one, that matters only to the counts of `novelty`.
+            Some(Ahead { reply, worker, results: found })
+                if matches!(
+                    (&reply, self.novelty.is_sampled),
+                    (Reply::Final(_), _) | (Reply::Pending(..), false)
+                ) =>
+            {
                 results.extend_from_slice(found);
                 (reply, Some(worker))
             }
             _ => (self.run(py, call, results)?, None),
         };
+        let is_final = matches!(reply, Reply::Final(_));
+        self.novelty.is_new |= !is_final;
         let (branches, mut facts) = match reply {
             Reply::Pending(branches, facts) => (Some(branches), facts),
             Reply::Fallback(fallback) => return Ok(self.count_fallback(call.tree, fallback)),
             _ => (None, Vec::new()),
         };
-        let known = &open(&mut self.link)?.converter.program.facts;
-        facts.retain(|fact| !known.contains(fact));
+        let program = &open(&mut self.link)?.converter.program;
+        facts.retain(|fact| !program.facts.contains(fact));
+        let stands_for_others = program.runs_inline && self.novelty.is_sampled && is_final;
         let is_new = self.compares_all || !facts.is_empty();
         let (_, method) = self.method(call.tree).expect("a tree that has run has a method");
         method.compiled += 1;
+        method.inline += if stands_for_others { SAMPLING_INTERVAL - 1 } else { 0 };
         if is_new || method.compiled > method.next_compared {
             method.compared += 1;
             method.next_compared = method.compiled + (method.compiled / SPACING).min(MAX_GAP);
@@ -224,9 +285,19 @@ impl Compiler {
 impl Compiler {
     #[new]
     fn new(linker: &Bound<PyAny>, state: &Bound<DirectState>, compares_all: bool) -> PyResult<Compiler> {
-        let (worker, workers, methods, fallbacks) = Default::default();
+        let (is_published, novelty, worker, workers, methods, fallbacks) = Default::default();
         let (link, rules) = (Link::new(linker, state.clone().unbind())?, Arc::clone(&state.borrow().rules));
-        Ok(Compiler { link: Some(link), rules, compares_all, worker, workers, methods, fallbacks })
+        Ok(Compiler {
+            link: Some(link),
+            rules,
+            compares_all,
+            is_published,
+            novelty,
+            worker,
+            workers,
+            methods,
+            fallbacks,
+        })
     }
 
     #[pyo3(signature = (slot, number, /))]
@@ -242,9 +313,13 @@ impl Compiler {
 
     #[pyo3(signature = (slot, stored, /))]
     fn find_value(&mut self, slot: u32, stored: &Bound<PyAny>) -> PyResult<Option<u32>> {
-        let link = open(&mut self.link)?;
-        let value = link.import_stored(slot, stored)?;
-        let numbers = &link.converter.program.slots[slot as usize].numbers;
+        let was_published = self.withdraw();
+        let value = open(&mut self.link).and_then(|link| link.import_stored(slot, stored));
+        if was_published {
+            self.publish();
+        }
+        let (value, program) = (value?, &open(&mut self.link)?.converter.program);
+        let numbers = &program.slots[slot as usize].numbers;
         Ok(numbers.get(&value).copied().filter(|_| value != Value::UNSET))
     }
 
@@ -253,8 +328,17 @@ impl Compiler {
         Ok(cover(&open(&mut self.link)?.converter.program, slot))
     }
 
-    fn count_calls(&self) -> Vec<(u64, u64)> {
-        self.methods.iter().map(|method| (method.compiled, method.compared)).collect()
+    fn plan_inline_runs(&mut self) -> PyResult<bool> {
+        let runs_inline = self.novelty.is_low();
+        self.withdraw();
+        open(&mut self.link)?.converter.program.runs_inline = runs_inline;
+        self.is_published |= runs_inline;
+        self.publish();
+        Ok(runs_inline)
+    }
+
+    fn count_calls(&self) -> Vec<(u64, u64, u64)> {
+        self.methods.iter().map(|method| (method.compiled, method.compared, method.inline)).collect()
     }
 
     fn count_fallbacks(&mut self) -> PyResult<BTreeMap<(u32, u32, String), u64>> {

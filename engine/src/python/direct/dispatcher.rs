@@ -72,6 +72,41 @@ pub struct Dispatcher {
 }
 
 impl Dispatcher {
+    fn answer_queries(
+        &mut self,
+        executor: &Bound<PyAny>,
+        batch: &mut DirectBatch,
+        uses_memo: bool,
+        compiler: Option<&Bound<Compiler>>,
+    ) -> PyResult<BTreeMap<u32, f64>> {
+        let (py, mut timings, mut ahead) = (executor.py(), BTreeMap::new(), VecDeque::new());
+        for (index, (query, results)) in batch.queries.iter().zip(&mut batch.results).enumerate() {
+            if let Some(compiler) = compiler.filter(|_| ahead.is_empty() && batch.threads > 1) {
+                ahead = compiler.try_borrow_mut()?.run_ahead(py, &batch.queries[index..], batch.threads)?;
+            }
+            py.check_signals()?;
+            self.begin_query(py)?;
+            results.reserve(2 * query.run_count());
+            let mut replies = ahead.pop_front().unwrap_or_default();
+            compiler.inspect(|compiler| compiler.borrow_mut().begin_query(query));
+            for call in query.calls() {
+                let started = (index % TIMING_STRIDE == 0).then(Instant::now);
+                match compiler {
+                    Some(compiler) => {
+                        self.reply_compiled(executor, compiler, (call, replies.next()), results)?
+                    }
+                    None => self.reply(executor, call, uses_memo, results)?,
+                }
+                if let Some(started) = started {
+                    *timings.entry(call.tree).or_default() += started.elapsed().as_secs_f64();
+                }
+            }
+            compiler.inspect(|compiler| compiler.borrow_mut().end_query(query));
+        }
+        self.state.try_borrow_mut(py)?.other_state = None;
+        Ok(timings)
+    }
+
     fn begin_query(&mut self, py: Python<'_>) -> PyResult<()> {
         self.round += 1;
         let state = &mut *self.state.try_borrow_mut(py)?;
@@ -343,30 +378,11 @@ impl Dispatcher {
         uses_memo: bool,
         compiler: Option<&Bound<Compiler>>,
     ) -> PyResult<BTreeMap<u32, f64>> {
-        let (py, mut timings, mut ahead) = (executor.py(), BTreeMap::new(), VecDeque::new());
-        for (index, (query, results)) in batch.queries.iter().zip(&mut batch.results).enumerate() {
-            if let Some(compiler) = compiler.filter(|_| ahead.is_empty() && batch.threads > 1) {
-                ahead = compiler.try_borrow_mut()?.run_ahead(py, &batch.queries[index..], batch.threads)?;
-            }
-            py.check_signals()?;
-            self.begin_query(py)?;
-            results.reserve(2 * query.run_count());
-            let mut replies = ahead.pop_front().unwrap_or_default();
-            for call in query.calls() {
-                let started = (index % TIMING_STRIDE == 0).then(Instant::now);
-                match compiler {
-                    Some(compiler) => {
-                        self.reply_compiled(executor, compiler, (call, replies.next()), results)?
-                    }
-                    None => self.reply(executor, call, uses_memo, results)?,
-                }
-                if let Some(started) = started {
-                    *timings.entry(call.tree).or_default() += started.elapsed().as_secs_f64();
-                }
-            }
-        }
-        self.state.try_borrow_mut(py)?.other_state = None;
-        Ok(timings)
+        let Some(compiler) = compiler else { return self.answer_queries(executor, batch, uses_memo, None) };
+        compiler.try_borrow()?.withdraw();
+        let timings = self.answer_queries(executor, batch, uses_memo, Some(compiler));
+        compiler.try_borrow()?.publish();
+        timings
     }
 
     fn __traverse__(&self, visit: PyVisit) -> Result<(), PyTraverseError> {

@@ -26,6 +26,8 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
+from itertools import repeat
+from operator import is_
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from dscheck._engine import Rules
@@ -49,6 +51,9 @@ A tracked run that gets it reads the slot's value instead, and applies the view'
 _NOT_VIEWED_KEY: Final = key(NOT_VIEWED)
 _MAX_VIEW_RESULTS: Final = 10_000
 """See `Slot.number_directly`: the limit for the number of a slot's values times that of its views."""
+_VALUE_BYTES: Final = 400
+"""A typical value with its key."""
+_POINTER_BYTES: Final = 8
 
 
 def trim_state(state: State) -> tuple[int, ...]:
@@ -185,10 +190,7 @@ class Numbering:
 
     def share(self, engine: EngineValues) -> None:
         """Let compiled runs add values."""
-        values = self._values
-        if values.engine is not None:  # another compiler has added some
-            self._numbers = {key(values[number]): number for number in range(len(values))}
-        values.__class__, values.engine = SlotValues, engine
+        self._values.__class__, self._values.engine = SlotValues, engine
 
 
 class View:
@@ -202,11 +204,12 @@ class View:
         self._rules, self.slot, self._function = rules, slot, function
         self._engine_number = rules.add_view(slot.number)
         self.results: list[int] = []
-        """The number of the function's result, for each value code of the slot."""
+        """The number of the function's result, for each value code of the slot below its `view_limit`."""
+        self._size, self._not_viewed = 0, 0
         self.outputs = Numbering()
         self.observation = Observation(
             rules.observe_view(self._engine_number),
-            lambda state: self.results[number_at(state, slot.number)],
+            lambda state: self.result(number_at(state, slot.number)),
             self,
         )
         self.extend()
@@ -214,17 +217,21 @@ class View:
     def extend(self) -> None:
         """Add a result for each new value of the slot: the function's, or NOT_VIEWED from `view_limit` on."""
         values = self.slot.values
-        to_view = values[len(self.results) : self.slot.view_limit]
-        if not to_view and (missing := len(values) - len(self.results)):  # all are beyond the limit
-            result = self.outputs.number(NOT_VIEWED, _NOT_VIEWED_KEY)
-            self.results += [result] * missing
-            self._rules.fill_view(self._engine_number, result, missing)
-            return
-        new = [self.outputs.number(self._function(value)) for value in to_view]
-        if missing := len(values) - len(self.results) - len(new):
-            new += [self.outputs.number(NOT_VIEWED)] * missing
+        new = [
+            self.outputs.number(self._function(value)) for value in values[self._size : self.slot.view_limit]
+        ]
         self.results += new
-        self._rules.extend_view(self._engine_number, new)
+        if missing := len(values) - self._size - len(new):
+            self._not_viewed = self.outputs.number(NOT_VIEWED, _NOT_VIEWED_KEY)
+        self._size = len(values)
+        if missing and not new:
+            self._rules.fill_view(self._engine_number, self._not_viewed, missing)
+        else:
+            self._rules.extend_view(self._engine_number, new + [self._not_viewed] * missing)
+
+    def result(self, number: int) -> int:
+        """Return the number of the result for a value code."""
+        return self.results[number] if number < len(self.results) else self._not_viewed
 
 
 class Slot:
@@ -279,6 +286,11 @@ class Slot:
         """Let compiled runs add values; call `grow_directly` after they have."""
         assert isinstance(self._numbering, Numbering), "direct runs write only variables"
         self._numbering.share(engine)
+
+    def estimate_bytes(self) -> int:
+        """Return about how much memory its values take in Python."""
+        in_engine = sum(map(is_, list.__iter__(self.values), repeat(self.values)))
+        return _VALUE_BYTES * (len(self.values) - in_engine) + _POINTER_BYTES * in_engine
 
     def cover_values(self) -> dict[int, Any]:
         """Return its values by number, for a check of their parts.

@@ -158,6 +158,11 @@ class System(CompiledModel):
             self.spec.stand_in_audit.run((), budget, mode)
             self.spec.dict_order_audit.run((), states, budget, mode=mode)
 
+    def estimate_value_bytes(self) -> int:
+        """Return about how much memory the values of variables take, and the results of direct runs."""
+        in_python = sum(slot.estimate_bytes() for slot in self.encoding.slots.all())
+        return in_python + self.direct.estimate_bytes() + self.rules.estimate_result_bytes()
+
     def create_copy(self) -> System:
         """Return a system for the same model and properties, without footprints."""
         return System(self.model, properties=self._properties, surroundings=self.surroundings, direct="off")

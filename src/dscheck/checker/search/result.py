@@ -138,6 +138,7 @@ class Result(SearchOutcome):
                 "python_seconds": round(self.python_seconds, 3),
                 "audited": self.audited,
                 "store_bytes": self.store_bytes,
+                "value_bytes": self.value_bytes,
                 "bytes_per_state": round(self.bytes_per_state, 2),
                 "nodes": self.nodes,
                 "cluster": None if self.cluster is None else asdict(self.cluster),

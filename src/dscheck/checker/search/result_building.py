@@ -154,6 +154,7 @@ class FinishedSearch:
             checkpoint="" if self.checkpoint is None else str(self.checkpoint.folder),
             checkpoint_error=(isinstance(report, Report) and report.journal_error) or "",
             store_bytes=report.bytes,
+            value_bytes=system.estimate_value_bytes(),
             nodes=None if isinstance(report, Report) else report.nodes,
             trace_unminimized=is_unminimized,
             symmetry=self.reduction.summarize(report),

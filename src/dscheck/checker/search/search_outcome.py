@@ -101,6 +101,8 @@ class SearchOutcome(ModelOutcome):
     """
     store_bytes: int
     """Memory for the states."""
+    value_bytes: int = 0
+    """An estimate of the memory for the values of variables, and for the results of direct runs."""
     nodes: int | None = None
     """The size of the decision diagram of all states; None for an explicit search."""
     race: str = ""
@@ -175,8 +177,8 @@ class SearchOutcome(ModelOutcome):
 
     @property
     def bytes_per_state(self) -> float:
-        """Memory for one state."""
-        return self.store_bytes / max(self.states, 1)
+        """Memory for one state, with its share of the values."""
+        return (self.store_bytes + self.value_bytes) / max(self.states, 1)
 
     @property
     def never_enabled(self) -> tuple[str, ...]:

@@ -9,6 +9,10 @@ use crate::model::search::lookups::LookupBatch;
 use crate::model::search::task::Context;
 use crate::model::search::violations;
 
+fn has_nothing_to_report(expander: &Expander) -> bool {
+    expander.violated.is_empty() && expander.goals.is_empty() && expander.counters.is_empty()
+}
+
 impl Block {
     /// Expands a state while an earlier state waits for Python, which saves evaluating the later state twice.
     /// This applies only to a state that needs no query and has nothing to report: no violation, goal or
@@ -30,9 +34,7 @@ impl Block {
         if !self.evaluate_steps(context, expander) {
             return true;
         }
-        let has_nothing_to_report =
-            expander.violated.is_empty() && expander.goals.is_empty() && expander.counters.is_empty();
-        if !has_nothing_to_report || expander.enabled.is_empty() {
+        if !has_nothing_to_report(expander) || expander.enabled.is_empty() {
             return false;
         }
         let position = (state - self.range.start) as usize;
@@ -40,6 +42,15 @@ impl Block {
             self.finished_ahead.insert(position as u32);
         }
         true
+    }
+
+    /// Finishes a state that is not to be expanded, if it has nothing to report. The caller then counts it.
+    pub(super) fn try_count_ahead(&mut self, expander: &Expander, state: u32) -> bool {
+        let is_finished = !self.is_initial && has_nothing_to_report(expander);
+        if is_finished {
+            self.finished_ahead.insert(state - self.range.start);
+        }
+        is_finished
     }
 
     /// Collects the queries of a state that will be expanded later.

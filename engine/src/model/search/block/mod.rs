@@ -126,6 +126,7 @@ impl Block {
 
 impl Task for Block {
     const NEEDS_WORDS: bool = false;
+    const IS_EXPLORING: bool = true;
 
     fn advance(&mut self, context: &Context, expander: &mut Expander) {
         self.step_counts = StepCounts::new(context.snapshot.rules.forest.trees.len());
@@ -215,11 +216,12 @@ impl Block {
             }
             if is_done && self.finding.is_none() {
                 let exceeds_bound = !expander.exceeded_bounds.is_empty();
-                // The first arm skips a merged state. The second skips a state that would only be counted: a
-                // blocked block visits that state again in its next round, and would count it twice.
+                let is_merged = context.snapshot.merged.contains(state);
+                let is_only_counted = !is_merged && (exceeds_bound || self.mode == BlockMode::Check);
+                // A blocked block must not count a state that it will visit again in its next round.
+                let must_wait = is_blocked && is_only_counted && !self.try_count_ahead(expander, state);
                 match self.mode {
-                    _ if context.snapshot.merged.contains(state) => {}
-                    _ if is_blocked && (exceeds_bound || self.mode == BlockMode::Check) => {}
+                    _ if is_merged || must_wait => {}
                     _ if exceeds_bound => self.tally.pruned += context.snapshot.orbit_size(state),
                     BlockMode::Check => self.tally.at_depth_limit += context.snapshot.orbit_size(state),
                     BlockMode::Expand | BlockMode::Inspect if is_blocked => {

@@ -175,7 +175,8 @@ impl<'h> Session<'h> {
         self.space.index_cache.prepare(&rules, &self.space.layout, &self.reached_goals, states);
         let mut expanders = std::mem::take(&mut self.expanders);
         let checks_steps = self.refinement.is_some() || !self.space.affected.step_properties.is_empty();
-        let snapshot = self.space.snapshot(&rules, &self.reached_goals, T::NEEDS_WORDS || checks_steps);
+        let mut snapshot = self.space.snapshot(&rules, &self.reached_goals, T::NEEDS_WORDS || checks_steps);
+        snapshot.is_exploring = T::IS_EXPLORING;
         for expander in &mut expanders {
             expander.add_new_trees(&snapshot);
             expander.recent_roots.clear();

@@ -110,6 +110,7 @@ pub struct Walker<'a> {
 
 impl Task for Walker<'_> {
     const NEEDS_WORDS: bool = true;
+    const IS_EXPLORING: bool = true;
 
     fn advance(&mut self, context: &Context, expander: &mut Expander) {
         let _ = self.run(context, expander); // a blocked walker stays pending

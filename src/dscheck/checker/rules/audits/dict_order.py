@@ -64,7 +64,11 @@ class _Sample:
             trees, state = describe(position - first)
             self.kept.append((trees, tuple(state)))
             if len(self.kept) == _MAX_KEPT + 2:
-                self.kept, self.stride = self.kept[::2], 2 * self.stride
+                self.thin_out(2 * self.stride)
+
+    def thin_out(self, stride: int) -> None:
+        while self.stride < stride:
+            self.kept, self.stride = self.kept[::2], 2 * self.stride
 
 
 class _Subject(NamedTuple):
@@ -106,8 +110,15 @@ class DictOrderAudit:
         self._has_met_order |= has_met_order
         self._samples[self._system.instances[tree].name, has_met_order].offer(1, lambda _: ((tree,), state))
 
-    def sample_batch(self, batch: DirectBatch) -> None:
-        self._direct_runs.offer(len(batch), batch.describe)
+    def sample_batch(self, batch: DirectBatch, weight: int) -> None:
+        """Each query stands for `weight` states. That is above 1 only once not all runs are kept anyway."""
+        self._direct_runs.thin_out(weight)
+        self._direct_runs.offer(weight * len(batch), lambda position: batch.describe(position // weight))
+
+    @property
+    def may_have_all_runs(self) -> bool:
+        """Whether it has kept every direct run so far, and so may be able to audit the whole search."""
+        return self._direct_runs.stride == 1
 
     def list_sampled_runs(self, selected: Container[int]) -> Iterator[tuple[int, State]]:
         """Yield the tree and the state of each kept run of some trees."""

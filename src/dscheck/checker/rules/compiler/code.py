@@ -18,13 +18,14 @@ class Node:
 
 class Function(NamedTuple):
     parameters: Sequence[str]
-    """Without `*args`."""
+    """Without `*args` and `**keywords`."""
     positional_only: int
     positional: int
-    has_star: bool
     defaults: dict[str, Any]
     frame_size: int
     body: Node
+    has_star: bool = False
+    has_keywords: bool = False
 
 
 def constant(value: Any) -> Node:

@@ -12,7 +12,7 @@ import itertools
 import math
 import operator
 from abc import ABCMeta
-from collections import deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterator
 from enum import Enum, EnumType
 from fractions import Fraction
@@ -55,6 +55,8 @@ BUILTINS: Final[dict[Any, str]] = {
     zip: "Zip",
     dict.fromkeys: "FromKeys",
     deque: "Deque",
+    defaultdict: "DefaultDict",
+    Counter: "Counter",
     itertools.chain: "Chain",
     itertools.chain.from_iterable: "ChainFromIterable",
     itertools.combinations: "Combinations",
@@ -126,6 +128,10 @@ def _measure(value: Any) -> int:
     return len(value)
 
 
+def _find_magnitude(value: Any) -> Any:
+    return abs(value)
+
+
 def _is_subclass(cls: type, classes: Any) -> bool:
     if type(classes) in (tuple, UnionType):
         return any(_is_subclass(cls, one) for one in getattr(classes, "__args__", classes))
@@ -153,13 +159,14 @@ KNOWN: Final[dict[str, Any]] = {
     "IsSubclass": _is_subclass,
     "Address": Node.send,
     "Len": _measure,
+    "Abs": _find_magnitude,
     "Iterate": _iterate,
 }
 """By their names in `Known` in code.rs."""
 
 _PURE_ON_ANY: Final = (Model.all, Model.pairs, vars(Node)["peers"].fget, _is_subclass, super)
 _PURE_ON_DATA: Final = (
-    *(_operate, _call_method, _iterate, _measure, format_field),
+    *(_operate, _call_method, _iterate, _measure, _find_magnitude, format_field),
     *(ascii, bin, chr, divmod, float, format, hex, int, ord, pow, repr, round, str, Fraction),
 )
 
@@ -197,4 +204,4 @@ def _is_data(value: Any) -> bool:
     if isinstance(value, Node):
         special = (name for base in cls.__mro__ if base not in Node.__mro__ for name in vars(base))
         return not any(name.startswith("__") and callable(getattr(cls, name, None)) for name in special)
-    return cls in NUMBERS_AND_TEXTS or cls in (*_PLAIN_METACLASSES, UnionType)
+    return (cls in NUMBERS_AND_TEXTS and value == value) or cls in (*_PLAIN_METACLASSES, UnionType)  # not NaN

@@ -12,10 +12,11 @@ A callback raises NotCompiled if runs that get there must fall back. The engine 
 from __future__ import annotations
 
 import inspect
-from collections.abc import Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
 from enum import Enum
 from functools import cached_property
-from itertools import starmap
+from itertools import zip_longest
 from operator import sub
 from pathlib import Path
 from sysconfig import get_path
@@ -26,7 +27,7 @@ from types import (
     MemberDescriptorType,
     ModuleType,
 )
-from typing import TYPE_CHECKING, Any, Final, NewType
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, NewType
 
 from dscheck._engine import Compiler, NotCompiled, freeze
 from dscheck.checker.notation.codec import unpack
@@ -34,6 +35,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param
 from dscheck.checker.notation.run import Disabled
 from dscheck.checker.notation.type_calls import restore_builtin
+from dscheck.checker.notation.values import in_order
 from dscheck.checker.notation.variables import Variable
 from dscheck.checker.rules.compiler import functions, objects
 from dscheck.checker.rules.compiler.code import Function, Locations
@@ -41,7 +43,7 @@ from dscheck.checker.rules.compiler.lowering import lower_function
 from dscheck.checker.rules.compiler.stored_values import CompiledValues, unpack_stored
 from dscheck.checker.rules.direct.calls import returns_bool
 from dscheck.checker.rules.instances import STEPS, begin_step
-from dscheck.checker.rules.profiler import Fallback, Profiler
+from dscheck.checker.rules.profiler import Fallback
 from dscheck.checker.rules.slot import View
 from dscheck.common.errors import ModelError, recording_raised
 from dscheck.common.user_frames import is_dscheck
@@ -52,12 +54,25 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.direct.cells import Cell
     from dscheck.checker.rules.direct.direct_run import DirectRun
     from dscheck.checker.rules.direct.results import Results
-    from dscheck.checker.rules.instances import Instance
     from dscheck.checker.rules.runs.slot_run import Effects
     from dscheck.checker.rules.slot import Slot
 
 _ABSENT: Final = object()
 _PLAIN_GETTERS: Final = (object.__getattribute__, type.__getattribute__, ModuleType.__getattribute__)
+
+
+class Counts(NamedTuple):
+    """Some runs of a method."""
+
+    tree: int
+    """One of its trees."""
+    compiled: int
+    compared: int
+    """Those of the compiled ones that CPython has repeated."""
+    inline: int
+    """An estimate of the further compiled runs, which the search has made without a query."""
+    fallbacks: tuple[Fallback, ...]
+    """All so far."""
 
 
 class Linker:
@@ -69,10 +84,10 @@ class Linker:
         """Those of the model and its nodes. During direct runs, they have others."""
         self._locations = Locations()
         self._methods: dict[str, int] = {}
-        self._instances: list[Instance] = []
+        self._trees: list[int] = []
         """The first of each method."""
-        self._counts: list[tuple[int, int]] = []
-        """For each method: its compiled runs so far, and those that CPython has repeated."""
+        self._counts: list[tuple[int, int, int]] = []
+        """The last result of `Compiler.count_calls`."""
         self._shared: list[Slot] = []
         """The slots with values that only the engine has."""
         known = objects.Objects()
@@ -90,8 +105,8 @@ class Linker:
         if not (instance.kind in ("action", "receive", "leads_to") or returns_bool(instance)):
             raise NotCompiled("this kind of method is not compiled")
         method = self._methods.setdefault(instance.name, len(self._methods))
-        if method == len(self._instances):
-            self._instances.append(instance)
+        if method == len(self._trees):
+            self._trees.append(tree)
         layout, slots = system.model.layout, system.encoding.slots
         places = [layout.up[node] for node in instance.args if isinstance(node, Node) and node in layout.up]
         read = [slots[place].number for place in places if instance.kind in STEPS]
@@ -214,8 +229,17 @@ class Linker:
 
     # -- values
 
-    def name_kind(self, cell: Cell) -> str | None:
-        return objects.KINDS.get(type(cell.empty))
+    def add_slots(self) -> None:
+        self._run.cells.add_new_slots()
+
+    def describe_cell(self, cell: Cell) -> tuple[str | None, bool, Any]:
+        """Return the kind of its container, whether its members are sorted, and its `Missing` default."""
+        empty, is_sorted = cell.empty, not cell.universe or list(cell.universe) == in_order({*cell.universe})
+        if type(empty) is Counter:
+            return "dict", is_sorted, 0
+        if type(empty) is defaultdict and isinstance(empty.default_factory, type | FunctionType):
+            return "dict", is_sorted, empty.default_factory
+        return objects.KINDS.get(type(empty)), is_sorted, None
 
     def unpack(self, slot: int, stored: Any) -> Any:
         return unpack_stored(self._run.cells.slots[slot], stored)
@@ -235,20 +259,23 @@ class Linker:
 
     # -- costs
 
-    def update_profile(self, profiler: Profiler) -> int:
-        """Add the compiled runs since the last call. Return how many of them CPython has not repeated."""
+    def take_counts(self) -> Iterator[Counts]:
+        """Yield the runs of each method since the last call."""
         before, fallbacks = self._counts, self.compiler.count_fallbacks()
         self._counts = self.compiler.count_calls()
-        for method, (instance, (compiled, _)) in enumerate(zip(self._instances, self._counts, strict=False)):
-            tally = profiler.tally_of(instance)
-            tally.compiled_runs += compiled - (before[method][0] if method < len(before) else 0)
+        for method, (now, earlier) in enumerate(zip_longest(self._counts, before, fillvalue=(0, 0, 0))):
             found = [
-                Fallback(*(self._locations.lines[location] if location else tally.definition), reason, runs)
+                Fallback(*self._locate(method, location), reason, runs)
                 for (number, location, reason), runs in fallbacks.items()
                 if number == method
             ]
-            tally.fallbacks = tuple(sorted(found, key=lambda fallback: -fallback.runs))
-        return sum(starmap(sub, self._counts)) - sum(starmap(sub, before))
+            compiled, compared, inline = map(sub, now, earlier)
+            found.sort(key=lambda fallback: -fallback.runs)
+            yield Counts(self._trees[method], compiled, compared, inline, tuple(found))
+
+    def _locate(self, method: int, location: int) -> tuple[str, int]:
+        code = self._system.instances[self._trees[method]].source.__code__
+        return self._locations.lines[location] if location else (code.co_filename, code.co_firstlineno)
 
 
 def _look_up(classes: Sequence[type], name: str) -> Any:

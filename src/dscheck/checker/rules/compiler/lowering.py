@@ -34,8 +34,6 @@ _COMPREHENSIONS: Final = {
     ast.DictComp: "DictOf",
     ast.GeneratorExp: "Generator",
 }
-_DROP_FUNCTIONS: Final = (min, max, sorted, map, filter, before)
-"""They call a function that they are given, and do not return it."""
 
 
 def lower_function(function: FunctionType, locations: Locations) -> Function:
@@ -70,19 +68,20 @@ class _Lowering:
             if isinstance(node, ast.FunctionDef)
             else [ast.copy_location(ast.Return(node.body), node)]
         )
-        if arguments.kwarg or any(isinstance(one, _UNTRANSLATED) for one in ast.walk(ast.Module(body, []))):
-            raise NotCompiled("a function has **keywords, `yield`, `global` or `nonlocal`")
+        if any(isinstance(one, _UNTRANSLATED) for one in ast.walk(ast.Module(body, []))):
+            raise NotCompiled("a function has `yield`, `global` or `nonlocal`")
         for name in parameters:
             self._check_name(name)
-        star = [arguments.vararg.arg] if arguments.vararg else []
-        self._scope = scope = Scope(enclosing, [*parameters, *star, *list_bound_names(body)])
+        rest = [argument.arg for argument in (arguments.vararg, arguments.kwarg) if argument]
+        self._scope = scope = Scope(enclosing, [*parameters, *rest, *list_bound_names(body)])
         scope.may_outlive_call = not is_dropped
         try:
             block = self._lower_block(body)
         finally:
             self._scope = enclosing
-        only = len(arguments.posonlyargs)
-        return Function(parameters, only, len(positional), bool(star), defaults, scope.frame.size, block)
+        counts = len(arguments.posonlyargs), len(positional)
+        has_rest = bool(arguments.vararg), bool(arguments.kwarg)
+        return Function(parameters, *counts, defaults, scope.frame.size, block, *has_rest)
 
     def _locate(self, node: ast.stmt | ast.expr) -> int:
         return self._locations.number(self._function.__code__.co_filename, node.lineno)
@@ -295,37 +294,37 @@ class _Lowering:
 
     def _lower_closure(self, node: ast.FunctionDef | ast.Lambda, *, is_dropped: bool = False) -> Node:
         arguments = node.args
-        positional = reversed([*arguments.posonlyargs, *arguments.args])
-        given = [*zip(positional, reversed(arguments.defaults), strict=False)]
-        given += [
-            (one, value)
-            for one, value in zip(arguments.kwonlyargs, arguments.kw_defaults, strict=True)
-            if value
-        ]
-        defaults = {argument.arg: value.value for argument, value in given if isinstance(value, ast.Constant)}
-        if len(defaults) < len(given):
-            raise NotCompiled("a local function has a default that is no literal")
-        return Node("Lambda", (), self.lower_function(node, defaults, is_dropped=is_dropped))
+        count = len(arguments.posonlyargs) + len(arguments.args)
+        defaults = enumerate(
+            [*arguments.defaults, *arguments.kw_defaults], 1 + count - len(arguments.defaults)
+        )
+        children = [part for at, value in defaults if value for part in (constant(at), self._lower(value))]
+        return Node("Lambda", children, self.lower_function(node, {}, is_dropped=is_dropped))
 
     def _lower_call(self, node: ast.Call) -> Node:
-        if any(keyword.arg is None for keyword in node.keywords):
-            raise NotCompiled("it passes **keywords")
         function = self._lower(node.func)
         known = function.argument if function.op == "Constant" else None
         if known is builtins.super and not node.args:
             return self._lower_super()
-        drops_functions = any(known is one for one in _DROP_FUNCTIONS)
+        has_star = any(isinstance(argument, ast.Starred) for argument in node.args)
+        if has_star and not all(isinstance(one.value, ast.Constant | ast.Name) for one in node.keywords):
+            raise NotCompiled(
+                "it passes *arguments before a computed keyword"
+            )  # CPython may unpack them later
+        dropped: list[ast.expr] = []  # the functions that the callee neither keeps nor returns
+        if any(known is one for one in (map, filter, before)):
+            dropped = node.args[:1]
+        elif any(known is one for one in (min, max, sorted)):
+            dropped = [one.value for one in node.keywords if one.arg == "key"]
 
         def lower(argument: ast.expr) -> Node:
-            if drops_functions and isinstance(argument, ast.Lambda):
+            if argument in dropped and isinstance(argument, ast.Lambda):
                 return self._lower_closure(argument, is_dropped=True)
             return self._lower(argument)
 
-        # Python evaluates `*args` before all keywords too.
         arguments = [lower(argument) for argument in node.args]
-        arguments += [
-            Node("Keyword", [lower(one.value)], self._check_name(one.arg or "")) for one in node.keywords
-        ]
+        for one in node.keywords:
+            arguments.append(Node("Keyword", [lower(one.value)], one.arg and self._check_name(one.arg)))
         if function.op == "Attribute":
             return Node("CallMethod", [*function.children, *arguments], function.argument)
         return Node("Call", [function, *arguments]) if known is None else call(known, *arguments)

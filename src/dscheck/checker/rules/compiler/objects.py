@@ -223,9 +223,7 @@ def lower_constructor(cls: Any) -> code.Function:
     if not is_dataclass(cls):
         defaults = dict(zip(reversed(names), reversed(cls.__new__.__defaults__ or ()), strict=False))
         body = code.Node("Record", [code.Node("Local", (), 1 + index) for index in range(len(names))], cls)
-        return code.Function(
-            names, 0, len(names), False, defaults, 1 + len(names), code.Node("Return", [body])
-        )
+        return code.Function(names, 0, len(names), defaults, 1 + len(names), code.Node("Return", [body]))
     parameters = [field.name for field in sorted(fields(cls), key=lambda field: bool(field.kw_only))]
     defaults, values = {}, []
     for field in fields(cls):
@@ -243,4 +241,4 @@ def lower_constructor(cls: Any) -> code.Function:
         finish = code.Node("Assign", [code.Node("CallMethod", [kept], "__post_init__")])
         body = code.Node("Block", [code.Node("Assign", [record, kept]), finish, code.Node("Return", [kept])])
     positional = sum(not field.kw_only for field in fields(cls))
-    return code.Function(parameters, 0, positional, False, defaults, 2 + len(names), body)
+    return code.Function(parameters, 0, positional, defaults, 2 + len(names), body)

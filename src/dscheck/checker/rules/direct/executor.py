@@ -40,6 +40,13 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
+class _DifferenceError(Exception):
+    """Ends a batch. The cause is examined afterwards, when the model has its own attributes again."""
+
+    def __init__(self, tree: int, error: BaseException | None) -> None:
+        self.tree, self.error = tree, error
+
+
 class Executor:
     """Runs the instances of one system. After an exception, such as Ctrl-C, it must not be used again."""
 
@@ -70,7 +77,10 @@ class Executor:
         An audit makes every run in CPython, and uses no cached result.
         """
         compiler = None if is_audit or self.linker is None else self.linker.compiler
-        return self._call_installed(partial(self._dispatcher.answer, self, batch, not is_audit, compiler))
+        try:
+            return self._call_installed(partial(self._dispatcher.answer, self, batch, not is_audit, compiler))
+        except _DifferenceError as difference:
+            raise self._explain(difference.tree, difference.error) from None
 
     def _call_installed(self, function: Callable[[], T]) -> T:
         """Call a function, while the model's variables are read from the cells."""
@@ -107,13 +117,16 @@ class Executor:
         # The method may be one that cannot run directly at all. From here on, it has only tracked runs.
         if is_declined and isinstance(self._error, Unsupported | NeedsTracking) and not self._compares_all:
             return
+        raise _DifferenceError(tree, self._error if is_declined else None)
+
+    def _explain(self, tree: int, error: BaseException | None) -> Exception:
         instance, surroundings = self._system.instances[tree], self._system.surroundings
         if surroundings is not None:
             surroundings.check()
             if surroundings.changed:  # compiled code has a copy of each constant
-                raise hidden_state_error(instance, "it had a different outcome", surroundings)
-        found = f"raises {self._error!r}" if is_declined else "has another result"
-        raise CompilerBug(
-            f"the compiled {instance.label()} is wrong: in CPython, it {found}. Please report this with the "
-            f"model, and meanwhile search with {format_option('compile', 'off')}"
+                return hidden_state_error(instance, "it had a different outcome", surroundings)
+        found = "has another result" if error is None else f"raises {error!r}"
+        return CompilerBug(
+            f"the compiled {instance.label()} is wrong: in CPython, it {found}. "
+            f"Until that is fixed, search with {format_option('compile', 'off')}"
         )

@@ -17,6 +17,7 @@ from functools import partial
 from time import monotonic
 from typing import TYPE_CHECKING, Final
 
+from dscheck._engine import SAMPLING_INTERVAL
 from dscheck.checker.rules.direct.policy import Direct, Policy
 from dscheck.checker.rules.divergence import hidden_state_error
 
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.audits.dict_order import DictOrderAudit
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.compiler import Compile
+    from dscheck.checker.rules.compiler.linker import Linker
     from dscheck.checker.rules.direct.executor import Executor
     from dscheck.common.limits import Budget
 
@@ -48,6 +50,8 @@ class DirectRunner:
         self._samples: list[DirectBatch] = []
         """The last query of every `_stride`-th batch, with its results."""
         self._batches, self._stride = 0, 1
+        self._linker: Linker | None = None
+        self._runs_inline = False
 
     @property
     def _is_possible(self) -> bool:
@@ -75,17 +79,36 @@ class DirectRunner:
         system.profiler.add_direct_runs(system.instances, counts, seconds, timings)
         system.python_calls += sum(counts.values())
         if executor.linker is not None:
-            system.python_calls -= executor.linker.update_profile(system.profiler)
+            self._count_compiled_runs(executor.linker)
         # A method that has been declined once gets only tracked runs from here on.
         for tree in executor.declined:
             self.policy.method_of(tree).is_eligible = False
-        self._order_audit.sample_batch(batch)
+        self._order_audit.sample_batch(batch, SAMPLING_INTERVAL if self._runs_inline else 1)
         self._sample(batch)
+        if executor.linker is not None and self._may_run_inline:
+            self._runs_inline = executor.linker.compiler.plan_inline_runs()
+
+    @property
+    def _may_run_inline(self) -> bool:
+        """An inline run is a compiled one that the search makes without a query. No audit sees it."""
+        if self.compile_mode != "on" or self._order_audit.may_have_all_runs:
+            return False
+        # If steps are checked, a search evaluates most states in several rounds.
+        return self._system.spec is None and not self._system.trees("every_step")
+
+    def _count_compiled_runs(self, linker: Linker) -> None:
+        system = self._system
+        for counts in linker.take_counts():
+            system.python_calls -= counts.compiled - counts.compared
+            self.policy.method_of(counts.tree).direct_runs += counts.inline
+            tally = system.profiler.tally_of(system.instances[counts.tree])
+            tally.direct_runs += counts.inline
+            tally.compiled_runs += counts.compiled + counts.inline
+            tally.fallbacks = counts.fallbacks
 
     def estimate_bytes(self) -> int:
         """Return the memory of the values that the compiler has."""
-        linker = self._executor and self._executor.linker
-        return linker.compiler.estimate_bytes() if linker else 0
+        return self._linker.compiler.estimate_bytes() if self._linker else 0
 
     def _take_executor(self) -> Executor | None:
         """Return the executor; None if the model cannot run directly at all.
@@ -98,10 +121,15 @@ class DirectRunner:
 
         executor, self._executor = self._executor, None
         try:
-            return executor or Executor(self._system, self.policy, self.compile_mode)
+            # The slots and the rules refer to the first compiler, so there is no second one.
+            executor = executor or Executor(
+                self._system, self.policy, "off" if self._linker else self.compile_mode
+            )
         except Unsupported:
             self._is_supported = False
             return None
+        self._linker = self._linker or executor.linker
+        return executor
 
     def _answer(self, executor: Executor, batch: DirectBatch, *, is_audit: bool) -> dict[int, float]:
         answer = partial(executor.answer, is_audit=is_audit)

@@ -191,7 +191,7 @@ def encode_observation(state: StateFormulas, observation: Observation, answer: i
     if isinstance(subject, Group):
         return _encode_group(state, subject, observation.after, answer)
     # It is a function of one slot, with a result for each value.
-    numbers = {number for number, result in enumerate(subject.results) if result == answer}
+    numbers = {number for number in range(len(subject.slot.values)) if subject.result(number) == answer}
     return state.holds(subject.slot.number, numbers)
 
 
