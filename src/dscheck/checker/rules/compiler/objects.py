@@ -39,6 +39,7 @@ KINDS: Final[dict[type, str]] = {
 NUMBERS_AND_TEXTS: Final = frozenset((NoneType, bool, int, float, Fraction, str, bytes))
 """Classes whose operations are pure, and whose values are totally ordered if they are ordered at all."""
 
+_NOT_GIVEN: Final = object()
 _MAX_ITEMS: Final = 65_536
 _MAX_INT: Final = 2**31 - 1
 _COMPARISONS: Final = ("__lt__", "__le__", "__gt__", "__ge__")
@@ -229,8 +230,8 @@ def lower_constructor(cls: Any) -> code.Function:
     for field in fields(cls):
         value = code.Node("Local", (), 1 + parameters.index(field.name))
         if field.default_factory is not MISSING:
-            defaults[field.name] = MISSING
-            is_missing = code.Node("Is", [value, code.constant(MISSING)])
+            defaults[field.name] = _NOT_GIVEN
+            is_missing = code.Node("Is", [value, code.constant(_NOT_GIVEN)])
             value = code.Node("If", [is_missing, code.call(field.default_factory), value])
         elif field.default is not MISSING:
             defaults[field.name] = field.default

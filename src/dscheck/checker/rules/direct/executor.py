@@ -115,7 +115,8 @@ class Executor:
     def report_difference(self, tree: int, is_declined: bool) -> None:
         """Raise an error for a compiled run whose result CPython has not confirmed."""
         # The method may be one that cannot run directly at all. From here on, it has only tracked runs.
-        if is_declined and isinstance(self._error, Unsupported | NeedsTracking) and not self._compares_all:
+        excused = Unsupported if self._compares_all else Unsupported | NeedsTracking
+        if is_declined and isinstance(self._error, excused):
             return
         raise _DifferenceError(tree, self._error if is_declined else None)
 

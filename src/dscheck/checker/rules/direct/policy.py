@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Final, Literal
 
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.rules.instances import CONTINUATION, STEPS, SYMMETRY_CHECK
-from dscheck.checker.rules.slot import Group
+from dscheck.checker.rules.slot import Group, Slot
 
 if TYPE_CHECKING:
     from dscheck._engine import Path
@@ -50,6 +50,11 @@ _MAX_HEAD_START: Final = 24_000
 A method whose footprints are rarely reused needs a tracked run in most states, which costs over 8. That
 exceeds the 4 that it gains, so it soon runs directly anyway. A method that costs less usually has all its
 footprints before it reaches the limit, and never needs a direct run.
+"""
+_MANY_VALUES: Final = 256
+_STATES_PER_VALUE: Final = 16
+"""There is no head start for a method that reads a variable such as a history: one with more than
+`_MANY_VALUES`, and a new one in at least every this many states.
 """
 _STATES_PER_UNIT: Final = 32
 """The allowance grows by 1 with this many states, for each of the first `_MAX_INSTANCES` instances."""
@@ -90,6 +95,11 @@ class Method:
     results: defaultdict[int, set[int]] = field(default_factory=lambda: defaultdict(set))
     last_paths: deque[Path] = field(default_factory=lambda: deque(maxlen=_SAMPLED_PATHS))
     _estimate: tuple[int, float] = (0, inf)
+
+    def count_values(self, slots: Slots) -> int:
+        """Return the most values that one of the slots in its `results` has had."""
+        subjects = map(slots.find_subject, (code for code in self.results if code >= 0))
+        return max((len(subject.values) for subject in subjects if isinstance(subject, Slot)), default=0)
 
     def estimate_footprints(self, slots: Slots) -> float:
         """Return about how many footprints it has in all; infinity if it reads something with many values.
@@ -210,7 +220,8 @@ class Policy:
         if 2 * method.direct_runs > states * len(method.trees):  # most evaluations were direct
             earned //= _SLOWDOWN
         if not method.direct_runs:
-            earned += min(_HEAD_START_PER_STATE * states, _MAX_HEAD_START)
+            if method.count_values(self._slots) <= max(_MANY_VALUES, states // _STATES_PER_VALUE):
+                earned += min(_HEAD_START_PER_STATE * states, _MAX_HEAD_START)
         elif (count := method.estimate_footprints(self._slots)) <= min(
             method.direct_runs / _DIRECT_RUNS_PER_FOOTPRINT, _FEW_FOOTPRINTS
         ):
