@@ -57,6 +57,7 @@ ON_BOTH_VERSIONS = (
     "cli/test_packages.py",
     "compatibility/test_subclasses.py",
     "differential/test_identity.py",
+    "compiler/*",
     "differential/test_loop_filters.py",
     "histories/test_recorder.py",
     "histories/test_watch*.py",

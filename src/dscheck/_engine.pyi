@@ -212,12 +212,10 @@ class DirectBatch:
 
 @type_check_only
 class DirectExecutor(Protocol):
-    """The callbacks of a `Dispatcher`, which keeps the results of the first two."""
+    """The callbacks of a `Dispatcher`, which keeps the results of the first."""
 
     def prepare(self, tree: int, /) -> DirectCall:
         """Return how to run a tree."""
-    def list_disabled(self, tree: int, offset: int, /) -> list[int]:
-        """Return the trees that are disabled whenever this one fails the guard at that bytecode offset."""
     def take_effects(self) -> tuple[list[tuple[int, int]], list[int]]:
         """End a step whose run `has_effects`, and return its writes and operators outside the cells."""
     def finish_reading(self, tree: int, result: Any, /) -> int:
@@ -259,12 +257,10 @@ class Dispatcher:
         run: object,
         raised: list[BaseException],
         disabled_class: type[BaseException],
-        failed_guard_class: type[int],
     ) -> Self:
         """A method that does more than use cells sets `run.has_effects`, and `run.clear` undoes that.
 
-        Its exceptions are logged in `raised`. A step that fails a guard raises `disabled_class`, or returns
-        the guard's bytecode offset as a `failed_guard_class`.
+        Its exceptions are logged in `raised`. A step that fails a guard raises `disabled_class`.
         """
     def answer(
         self, executor: DirectExecutor, batch: DirectBatch, uses_memo: bool, compiler: Compiler | None, /
@@ -350,13 +346,6 @@ class DirectState:
         """End a run, and undo it. Return whether it has only read the variables."""
     def take_writes(self) -> list[tuple[int, int]]:
         """End the run of a refinement mapping on this abstract state, and return its writes."""
-
-@final
-class CachedHelper:
-    """Stands for a bound method during direct runs, and reuses its results."""
-
-    def __new__(cls, state: DirectState, method: Callable[..., Any], /) -> Self: ...
-    def __call__(self, /, *args: Any, **kwargs: Any) -> Any: ...
 
 # -- the values of a model
 

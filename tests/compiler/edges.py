@@ -164,6 +164,23 @@ CASES = {
         ...     del d[k]
         ...     break
     """,
+    "defaults": """
+        c = Counter(xs); c[1], c[9], len(c), list(c.items()) ¦ c = Counter(); c[i] += 1; c[j] -= 1; dict(c)
+        c = Counter(xs); c.get(9), 9 in c, sorted(c.values()) ¦ c = Counter(xs); c[5] = 0; c == Counter(xs)
+        c = Counter(xs); c.update(ys); dict(c) ¦ c = Counter(xs); del c[2]; dict(c) ¦ dict(Counter(d))
+        c = Counter(s); sorted(c.items()) ¦ Counter(xs) == d ¦ dict(Counter(xs) | Counter(ys))
+        m = defaultdict(list); m[i].append(j); m[0]; dict(m) ¦ m = defaultdict(int); m.get(i), len(m)
+        m = defaultdict(int); m[i] += 1; m.update(d); m == d, dict(m) ¦ m = defaultdict(set); m.copy()[1]
+        isinstance(Counter(), Counter), type(defaultdict(int)) is dict ¦ deepcopy(defaultdict(int))[1]
+        self.counts[i] += 1; self.counts[j] ¦ self.defaults[i].append(j); self.defaults[0]
+        self.counts = Counter(xs) ¦ self.defaults = defaultdict(list)
+        f = lambda a, /, c=i, *rest, k=[j], **more: (a, c, rest, k, more); f(1), f(1, 2, 3, a=4, k=5, z=6)
+        f = lambda **named: named; f(**{'x': i}, y=j) ¦ f = lambda **named: named; f(**{'y': i}, y=j)
+        f = lambda **named: named; f(**d) ¦ [f() for f in [lambda x=x: x for x in xs]]
+        list(r[lo:hi:step]), len(r[lo:hi]) ¦ v in r ¦ q.rotate(n) ¦ q.extendleft(xs) ¦ xs *= j
+        (1, 0) in d.items(), [1, 0] in d.items() ¦ i in iter(xs) ¦ sorted(d, key=d.get), sum(xs, start=i)
+        [*map(xs.count, ys)] ¦ dict(zip(xs, ys)) ¦ xs[Level.LOW], list(range(Level.HIGH)), abs(-0.5 * i)
+    """,
     "iteration": """
         min(xs), max(xs) ¦ min(xs, default=9), max(xs, default=None) ¦ min(i, j), max(i, j) ¦ max(i, j, 1)
         min(ps), max(ps) ¦ min(ps, key=lambda p: p[0]), max(ps, key=lambda p: p[0]) ¦ max(i, j, key=abs)

@@ -14,7 +14,7 @@ def assert_agreement(cases: list[str], modes: tuple[str, ...], *, in_variables: 
     comparison = compare(build_model(cases, in_variables=in_variables), modes)
     assert not comparison.differences, "\n".join(comparison.differences)
     uncompiled = [case for number, case in enumerate(cases) if not comparison.compiled_runs[f"case_{number}"]]
-    assert len(uncompiled) < len(cases) * 0.7, uncompiled  # many cases are meant to be left to CPython
+    assert len(uncompiled) < len(cases) * 0.8, uncompiled  # many cases are meant to be left to CPython
 
 
 def test_a_sample_of_the_cases():

@@ -1,11 +1,10 @@
-"""Direct runs reuse the result of a helper only where Python would give the same."""
+"""In direct runs, a helper gives what it gives in Python."""
 
 from __future__ import annotations
 
 import pytest
 
-from dscheck import explore
-from plain_python.comparison import Comparison, load_model
+from plain_python.comparison import Comparison
 
 SOURCE = """
 from dataclasses import dataclass
@@ -93,13 +92,6 @@ BODIES = {
 def test_a_helper_gives_what_it_gives_in_python(name):
     source = SOURCE.replace("BODY", BODIES[name])
     assert Comparison(source, depends_only_on_contents=True).compare("direct") == []
-
-
-def test_a_method_is_not_run_again_for_the_same_result_of_its_helper(capsys):
-    source = SOURCE.replace("BODY", "require(self.total() > 5 or bool(print('ran')))")
-    with load_model(source) as model:
-        result = explore(model(), direct="on", audit="none")
-    assert (result.states, capsys.readouterr().out.count("ran")) == (15, 4)
 
 
 @pytest.mark.parametrize(("limit", "verdict"), [(5, "violated"), (6, "holds")])

@@ -45,7 +45,6 @@ from dscheck import (
 )
 from dscheck.checker.rules import slot
 from dscheck.checker.rules.direct import policy
-from dscheck.checker.rules.direct.returned_guards import FailedGuard, return_from_guards
 from dscheck.checker.search.reduction import symmetry
 from dscheck.common.cluster import Cluster
 from search.test_checkpoint import search_with_checkpoint, truncate_journal
@@ -341,38 +340,6 @@ def test_a_failed_guard_disables_only_instances_that_would_fail_it(step: Callabl
     assert explore(model(), direct="on").levels == (1, 2)
 
 
-GUARDED = """
-import math
-from dscheck import require
-
-def make(limit):
-    class Guarded:
-        __floor = 0
-
-        def step(self, x):
-            if x:
-                require(self.__floor < math.ceil(x) < limit)
-            return "done"
-
-    return Guarded
-"""
-
-
-def test_a_guard_returns_only_while_the_file_has_the_code_of_its_action(tmp_path: Path) -> None:
-    file = tmp_path / "guarded.py"
-    file.write_text(GUARDED, "utf-8")
-    namespace: dict[str, Any] = {}
-    exec(compile(GUARDED, file, "exec", dont_inherit=True), namespace)
-    guarded = namespace["make"](3)
-    step = return_from_guards(guarded.step)
-    assert [type(step(guarded(), x)) for x in (-1, 0, 2, 3)] == [FailedGuard, str, str, FailedGuard]
-    file.write_text(GUARDED.replace("< limit", "<= limit"), "utf-8")
-    assert return_from_guards(guarded.step) is guarded.step
-    file.write_text(GUARDED, "utf-8")
-    namespace["require"] = print
-    assert return_from_guards(guarded.step) is guarded.step
-
-
 def test_a_library_may_read_the_arguments_of_its_caller(monkeypatch: pytest.MonkeyPatch) -> None:
     library = ModuleType("expressions")
     library.__file__ = "site-packages/expressions.py"
@@ -388,19 +355,6 @@ def test_a_library_may_read_the_arguments_of_its_caller(monkeypatch: pytest.Monk
             self.value = a, b
 
     assert explore(Guarded(), direct="on").levels == (1, 2)
-
-
-def test_a_guard_fails_once_for_all_arguments_that_it_does_not_use(
-    capsys: pytest.CaptureFixture[str],
-) -> None:
-    class Full(Pool):
-        def accept(self, w: Worker) -> None:
-            print("run")
-            require(self.total() < 0)
-            w.jobs += 1
-
-    explore(Full(), direct="on", audit="none")
-    assert capsys.readouterr().out.split() == ["run"]
 
 
 @pytest.mark.slow

@@ -128,13 +128,8 @@ impl Machine<'_> {
             }
             (Deepcopy, &[value], []) => self.copy_deeply(value, false, &mut Vec::new(), 0),
             (Before, &[function], []) => self.evaluate_before(function),
-            (Send, &[_, _, message], []) => {
-                self.freeze(message, Some(0), 0)?;
-                let addressed = self.call_known(Known::Address, arguments)?;
-                self.note_effect();
-                self.run.sent.push(addressed);
-                Ok(Value::NONE)
-            }
+            (Send, &[sender, receiver, message], []) => self.send(&[sender, receiver, message]),
+            (InFlight, ..) => self.list_in_flight(arguments, keywords),
             _ => self.call_iterator(builtin, arguments, keywords),
         }
     }
@@ -412,15 +407,20 @@ impl Machine<'_> {
         Ok(copy)
     }
 
+    /// What has read one state of a step lazily must not be used in the other.
+    fn switch_state(&mut self) {
+        self.run.changes += 1;
+        self.outdate_network();
+        self.states.switch();
+    }
+
     fn evaluate_before(&mut self, function: Value) -> Step {
         if !self.states.has_other || self.states.is_earlier {
             return self.raise();
         }
-        self.run.changes += 1; // an iterator that has read one state must not be used in the other
-        self.states.switch();
+        self.switch_state();
         let result = self.call(function, &[], &[])?;
-        self.states.switch();
-        self.run.changes += 1;
+        self.switch_state();
         self.copy_deeply(result, true, &mut Vec::new(), 0)
     }
 }

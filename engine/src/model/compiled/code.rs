@@ -121,7 +121,7 @@ named! {
     Builtin {
         Abs, All, Any, Before, Bool, Chain, ChainFromIterable, Choose, Combinations, Copy, Counter, Deepcopy,
         DefaultDict, Deque,
-        Dict, Enumerate, Filter, FromKeys, FrozenSet, GetAttr, Identity, Int, IsInstance, Iter, Len, List,
+        Dict, Enumerate, Filter, FromKeys, FrozenSet, GetAttr, Identity, InFlight, Int, IsInstance, Iter, Len, List,
         Map, Max, Min, Next, Pairwise, Permutations, Product, Range, Replace, ReplaceInTuple, Require, Reversed, Send, Set,
         Sorted, Sum, Tuple, Type, Zip,
     }
@@ -143,6 +143,10 @@ named! {
         Iterate,
         /// (sender, receiver, message): the message as `send` puts it into the network.
         Address,
+        /// The arguments of `in_flight`.
+        Filter,
+        /// (result of `Filter`, slot, number of its value): the matching messages there.
+        Matches,
     }
 }
 

@@ -5,7 +5,7 @@
 use super::code::{Known, Op};
 use super::heap::Order;
 use super::machine::{Machine, Step};
-use super::program::Missing;
+use super::program::{Equality, Missing};
 use super::value::{Kind, Value};
 
 /// CPython searches a larger set or dict faster.
@@ -43,6 +43,7 @@ impl Machine<'_> {
             Kind::Dict => self.items(value).len() / 2,
             Kind::Keys | Kind::Values | Kind::Items => self.items(self.items(value)[0]).len() / 2,
             Kind::Range => self.span(value).count,
+            Kind::InFlight => self.check_network_view(value).map(|()| self.items(value).len())?,
             kind if kind.is_sequence() || kind.is_set() => self.items(value).len(),
             _ => {
                 let length = self.call_known(Known::Len, &[value])?;
@@ -117,7 +118,11 @@ impl Machine<'_> {
                 let distance = i64::from(number) - span.start;
                 Ok(distance % span.step == 0 && (0..span.count as i64).contains(&(distance / span.step)))
             }
-            (Kind::Range, None) if wanted == Value::NONE => Ok(false),
+            // CPython compares any other value with each item.
+            (Kind::Range, None) => match wanted {
+                Value::Atom(id) if self.program.atom(id).equality != Equality::Identity => self.raise(),
+                _ => Ok(false),
+            },
             (Kind::Items, _) if self.kind(wanted) == Kind::Tuple && self.items(wanted).len() == 2 => {
                 let found = self.look_up(self.items(holder)[0], self.items(wanted)[0])?;
                 found.map_or(Ok(false), |value| self.is_equal(value, self.items(wanted)[1]))
@@ -212,10 +217,12 @@ impl Machine<'_> {
     /// Applies the start, stop and step of a slice to a list or tuple.
     fn select(&mut self, holder: Value, [start, stop, step]: [Value; 3]) -> Step<Span> {
         let step = if step == Value::NONE { 1 } else { self.expect_int(step)? };
-        if step == 0 || !(self.kind(holder).is_tuple() || self.kind(holder) == Kind::List) {
+        if step == 0
+            || !(self.kind(holder).is_tuple() || matches!(self.kind(holder), Kind::List | Kind::Range))
+        {
             return self.raise();
         }
-        let count = self.items(holder).len() as i64;
+        let count = self.length(holder)? as i64;
         let (lowest, highest) = if step > 0 { (0, count) } else { (-1, count - 1) };
         let mut clamp = |bound: Value, default: i64| match bound {
             Value::NONE => Ok(default),
@@ -229,7 +236,17 @@ impl Machine<'_> {
         if self.kind(holder) == Kind::Scalar {
             return self.operate(Op::Slice, &[holder, bounds[0], bounds[1], bounds[2]]);
         }
-        let (span, mut items) = (self.select(holder, bounds)?, self.heap.take_vec());
+        let span = self.select(holder, bounds)?;
+        if self.kind(holder) == Kind::Range {
+            // The result has the same items as CPython's, but perhaps another stop.
+            let whole = self.span(holder);
+            let (start, step) = (whole.start + whole.step * span.start, whole.step * span.step);
+            let bounds = [start, start + step * span.count as i64, step]
+                .map(|bound| i32::try_from(bound).map(Value::Int));
+            let [Ok(start), Ok(stop), Ok(step)] = bounds else { return self.raise() };
+            return Ok(self.heap.add_slice(Kind::Range, &[start, stop, step]));
+        }
+        let mut items = self.heap.take_vec();
         items.extend((0..span.count).map(|position| self.items(holder)[span.at(position) as usize]));
         Ok(self.heap.add(if self.kind(holder) == Kind::List { Kind::List } else { Kind::Tuple }, items))
     }

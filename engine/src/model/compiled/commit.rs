@@ -5,8 +5,11 @@ use smallvec::SmallVec;
 use super::machine::{Machine, Step};
 use super::program::Form;
 use super::state::{extend_path, root_path};
-use super::value::{Kind, MAX_DEPTH, Summary, Value};
+use super::value::{Kind, MAX_DEPTH, Summary, Value, build_chain};
 use crate::util::hashing::hash;
+
+/// The most items of a list variable. Its links are traversed recursively.
+const MAX_STORED_ITEMS: usize = 4096;
 
 /// A change of a slot.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -96,8 +99,11 @@ impl Machine<'_> {
         }
         self.hold(object, path);
         if cell.form == Form::Sequence {
-            let mut items = self.freeze_items(object, Some(path), 1)?;
-            let value = self.find_or_draft(Kind::Tuple, &mut items);
+            let items = self.freeze_items(object, Some(path), 1)?;
+            if items.len() > MAX_STORED_ITEMS {
+                return self.fall_back("a collection is very large");
+            }
+            let value = build_chain(&items, |kind, link| self.find_or_draft(kind, link));
             self.heap.recycle(items);
             self.write(cell.slot, value, writes);
             return Ok(());
@@ -193,7 +199,7 @@ impl Machine<'_> {
 
     fn freeze_local(&mut self, object: Value, path: Option<u64>, depth: u32) -> Step {
         let (kind, depth) = (self.kind(object), self.descend(depth)?);
-        if !(kind.is_data() || (kind == Kind::Range && path.is_none())) {
+        if !kind.is_data() {
             return self.fall_back("it stores or passes on a range, function, view or iterator");
         }
         self.expect_plain(object)?;

@@ -21,8 +21,7 @@ struct Parts<'a> {
 
 impl Parts<'_> {
     /// Returns whether a composite value has a new class or length, or a new scalar at some path.
-    fn add_items(&mut self, path: u64, kind: Kind, id: u32) -> bool {
-        let items = self.program.store.items(id);
+    fn add_items(&mut self, path: u64, kind: Kind, items: &[Value]) -> bool {
         let mut is_new = self.lengths.insert((path, kind, items.len()));
         for (position, &item) in items.iter().enumerate() {
             let is_key = kind == Kind::Dict && position % 2 == 0;
@@ -34,22 +33,23 @@ impl Parts<'_> {
     fn add(&mut self, path: u64, value: Value) -> bool {
         let is_new = self.values.insert((path, value));
         match value {
-            Value::Stored(id) if is_new => self.add_items(path, self.program.store.kind(id), id),
+            Value::Stored(id) if is_new => {
+                self.add_items(path, self.program.store.kind(id), self.program.store.items(id))
+            }
             _ => is_new,
         }
     }
 }
 
 /// Returns the numbers of the selected values, in ascending order.
-pub fn cover(program: &Program, slot: usize) -> Vec<u32> {
-    let (slot, mut parts) =
-        (&program.slots[slot], Parts { program, values: FastSet::default(), lengths: FastSet::default() });
-    let is_list = slot.cell.is_some_and(|cell| program.cells[cell as usize].form == Form::Sequence);
+pub fn cover(program: &Program, slot: u32) -> Vec<u32> {
+    let mut parts = Parts { program, values: FastSet::default(), lengths: FastSet::default() };
+    let is_list = program.form(slot) == Some(Form::Sequence);
     let mut is_new = |value| match value {
-        Value::Stored(id) => {
-            parts.add_items(0, if is_list { Kind::List } else { program.store.kind(id) }, id)
-        }
+        Value::Stored(_) if is_list => parts.add_items(0, Kind::List, &program.list_parts(value)),
+        Value::Stored(id) => parts.add_items(0, program.store.kind(id), program.store.items(id)),
         _ => true,
     };
-    (0..).zip(&slot.values).filter(|&(_, &value)| is_new(value)).map(|(number, _)| number).collect()
+    let values = (0..).zip(&program.slots[slot as usize].values);
+    values.filter(|&(_, &value)| is_new(value)).map(|(number, _)| number).collect()
 }

@@ -14,7 +14,8 @@ impl Machine<'_> {
         let listing = match (builtin, arguments, keywords) {
             (Iter, &[iterable], []) => self.list_any(iterable)?,
             (Reversed, &[source], [])
-                if !self.kind(source).is_set() && self.kind(source) != Kind::Iterator =>
+                if !self.kind(source).is_set()
+                    && !matches!(self.kind(source), Kind::Iterator | Kind::InFlight) =>
             {
                 ordered(self.list(source)?.into_iter().rev().collect())
             }

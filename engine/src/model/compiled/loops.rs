@@ -83,7 +83,7 @@ impl Machine<'_> {
     }
 
     fn is_unordered(&self, value: Value, kind: Kind) -> bool {
-        (kind.is_set() || kind == Kind::Iterator)
+        (kind.is_set() || matches!(kind, Kind::Iterator | Kind::InFlight))
             && self.items(value).len() > 1
             && self.object(value).is_none_or(|object| object.order == Order::Unknown)
     }
@@ -103,6 +103,7 @@ impl Machine<'_> {
     fn open_other(&mut self, mut cursor: Cursor, is_unordered: Option<&mut bool>) -> Step<Cursor> {
         match cursor.kind {
             Kind::Keys | Kind::Values | Kind::Items => cursor.source = self.items(cursor.source)[0],
+            Kind::InFlight => self.check_network_view(cursor.source)?,
             Kind::Dict | Kind::Deque | Kind::Set | Kind::FrozenSet | Kind::Iterator => {}
             _ => {
                 let items = self.call_known(Known::Iterate, &[cursor.source])?;

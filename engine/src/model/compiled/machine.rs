@@ -91,6 +91,10 @@ pub struct Registers {
     /// The thawed containers that have changed, each with its former items.
     pub changed: Vec<(u32, Vec<Value>)>,
     pub sent: Vec<Value>,
+    /// Whether the run has taken a message from the network.
+    pub has_taken: bool,
+    /// The results of `in_flight` that are still valid, by their index on the heap.
+    pub network_views: Vec<u32>,
     pub facts: Vec<u64>,
     pub stop: Stop,
     pub question: Option<Question>,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use smallvec::SmallVec;
 
 use super::code::{Builtin, Function, Known, Name, Op};
-use super::value::{Kind, Store, Summary, Value};
+use super::value::{Kind, Store, Summary, Value, build_chain};
 use crate::model::rules::Outcome;
 use crate::util::hashing::{FastMap, FastSet, hash};
 
@@ -89,9 +89,10 @@ pub enum Member {
     Property(Value),
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
 pub enum Form {
     /// One slot, with any value.
+    #[default]
     Value,
     /// One slot, with the items of a list or deque.
     Sequence,
@@ -115,6 +116,7 @@ pub enum Missing {
 }
 
 /// A variable, or an entry of a table.
+#[derive(Default)]
 pub struct Cell {
     pub form: Form,
     /// That of its object, unless the form is `Value`.
@@ -187,6 +189,7 @@ pub struct Program {
     pub callouts: FastMap<Value, Result<Value, Reason>>,
     /// The effects on the network, by a tuple of the taken message and the sent ones.
     pub messages: FastMap<Value, Outcome>,
+    /// The last one stands for the network. It has the form of a dict, and no object.
     pub cells: Vec<Cell>,
     pub slots: Vec<Slot>,
     /// By tree.
@@ -268,6 +271,21 @@ impl Program {
             whole.depth = whole.depth.max(part.depth.saturating_add(1));
         }
         Value::Stored(self.store.intern(kind, items, whole))
+    }
+
+    pub fn form(&self, slot: u32) -> Option<Form> {
+        self.slots[slot as usize].cell.map(|cell| self.cells[cell as usize].form)
+    }
+
+    /// Returns the value of a slot that has several parts: the items of a list, or those of a dict's entry.
+    pub fn join_parts(&mut self, parts: &[Value]) -> Value {
+        build_chain(parts, |kind, link| self.intern(kind, link))
+    }
+
+    pub fn list_parts(&self, value: Value) -> Vec<Value> {
+        let mut parts = Vec::new();
+        self.store.list_chain(value, &mut parts);
+        parts
     }
 
     /// Adds a value that may be a worker's draft.

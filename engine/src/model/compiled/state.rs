@@ -131,7 +131,7 @@ impl States {
     }
 
     #[inline]
-    fn note_read(&mut self, cell: u32) {
+    pub fn note_read(&mut self, cell: u32) {
         if std::mem::replace(&mut self.current.cells[cell as usize].read_in, self.call) != self.call {
             self.reads.push(if self.is_earlier { Read::EarlierCell(cell) } else { Read::Cell(cell) });
         }
@@ -159,7 +159,6 @@ impl States {
             Read::Cell(cell) => self.current.version(program, cell, &mut self.versions),
             Read::EarlierCell(cell) => self.other.version(program, cell, &mut self.versions),
             Read::Slot(slot) => self.current.numbers[slot as usize],
-            Read::Call(_) => unreachable!("compiled helpers are not cached"),
         }
     }
 
@@ -292,7 +291,7 @@ impl Machine<'_> {
             }
             _ => {
                 let stored = self.slot_value(cell.slot)?;
-                items.extend_from_slice(self.items(stored));
+                program.store.list_chain(stored, &mut items);
             }
         }
         if matches!(cell.form, Form::Dict | Form::Sequence) {

@@ -6,6 +6,7 @@ use crate::util::hashing::{FastMap, FxHasher, hash};
 
 /// Values that are nested more deeply are left to CPython. The limit also ends the traversal of a cycle.
 pub const MAX_DEPTH: u32 = 24;
+const LINK_ITEMS: usize = 4;
 
 /// Every variant has 32 bits of data, so that a value is passed in two registers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -93,6 +94,11 @@ pub enum Kind {
     Dict,
     Set,
     FrozenSet,
+    /// The value of a list variable: a `Chain` with its earlier items, and then up to `LINK_ITEMS` more. So lists
+    /// with the same beginning share their memory. A short list is a `Tuple`, and so is the first link.
+    Chain,
+    /// The messages in the network that match a filter.
+    InFlight,
     /// Start, stop and step.
     Range,
     /// A function and its first argument. For the method of a container, the function is its name.
@@ -147,6 +153,20 @@ impl Kind {
     }
 }
 
+/// Builds the value of a list variable, given the function that interns one link.
+pub fn build_chain(items: &[Value], mut intern: impl FnMut(Kind, &mut [Value]) -> Value) -> Value {
+    let (first, rest) = items.split_at(items.len().min(LINK_ITEMS));
+    let mut link = [Value::UNSET; 1 + LINK_ITEMS];
+    link[..first.len()].copy_from_slice(first);
+    let mut chain = intern(Kind::Tuple, &mut link[..first.len()]);
+    for chunk in rest.chunks(LINK_ITEMS) {
+        link[0] = chain;
+        link[1..=chunk.len()].copy_from_slice(chunk);
+        chain = intern(Kind::Chain, &mut link[..=chunk.len()]);
+    }
+    chain
+}
+
 /// What is known of a stored value with all its parts.
 #[derive(Clone, Copy, Default)]
 pub struct Summary {
@@ -192,6 +212,17 @@ impl Store {
     pub fn items(&self, id: u32) -> &[Value] {
         let start = id.checked_sub(1).map_or(0, |previous| self.objects[previous as usize].end);
         &self.items[start as usize..self.objects[id as usize].end as usize]
+    }
+
+    /// Appends the items of a stored chain or tuple.
+    pub fn list_chain(&self, mut chain: Value, items: &mut Vec<Value>) {
+        let first = items.len();
+        while let Value::Stored(id) = std::mem::take(&mut chain) {
+            let is_linked = self.kind(id) == Kind::Chain;
+            items.extend(self.items(id)[usize::from(is_linked)..].iter().rev());
+            chain = if is_linked { self.items(id)[0] } else { Value::UNSET };
+        }
+        items[first..].reverse();
     }
 
     /// Returns the number of an object, or else the free digest for it.

@@ -226,7 +226,9 @@ impl Machine<'_> {
         (run.pinned, run.call_depth, run.location, run.coverage) = (0, 0, 0, 0);
         (run.number, run.first_object) = (run.number + 1, self.heap.objects.len() - self.states.thawed_count);
         run.stack.clear();
+        run.has_taken = start.taken != Value::NONE;
         run.sent.clear();
+        run.network_views.clear();
         run.changed.clear();
         run.choices.arities.clear();
         run.orders.arities.clear();

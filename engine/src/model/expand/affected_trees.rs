@@ -38,7 +38,7 @@ impl AffectedTrees {
             self.observers = observers;
             self.trees.clear();
         }
-        for outcome in &rules.outcomes[self.trees.len()..] {
+        for outcome in rules.outcomes[self.trees.len()..].iter().take_while(|_| !self.mappings.is_empty()) {
             let written = outcome.writes.iter().map(|&(slot, _)| slot);
             let updated = outcome.blind_updates.iter().map(|&id| rules.blind_updates[id as usize].slot);
             let affected =
@@ -53,6 +53,6 @@ impl AffectedTrees {
     /// Returns the mapping trees whose result an outcome may change.
     #[inline]
     pub fn affected_by(&self, outcome: u32) -> &[u32] {
-        &self.trees[outcome as usize]
+        if self.mappings.is_empty() { &[] } else { &self.trees[outcome as usize] }
     }
 }

@@ -1,10 +1,9 @@
 //! Reuses the reply of a method in states that agree in all that it has read.
 //!
-//! Each method with its arguments has a decision tree over the versions of whole variables, and over the
-//! results of its calls of helpers:
+//! Each method with its arguments has a decision tree over the versions of whole variables:
 //!
 //! ```text
-//! total()? ── 7 ── requests? ── 12 ── the reply
+//! queue? ── 7 ── requests? ── 12 ── the reply
 //! ```
 //!
 //! That is coarser than a footprint, but costs almost nothing to record. It is only a cache: it is cleared
@@ -27,61 +26,13 @@ pub enum Read {
     /// A cell in the state before the step, which a step property has read.
     EarlierCell(u32),
     Slot(u32),
-    /// The result of a helper, by the number of the call in `Helpers`.
-    Call(u32),
 }
 
 #[derive(Clone, Copy)]
-pub enum MemoNode<End> {
+pub enum MemoNode {
     /// The next thing to read, and the id of this node.
     Branch(Read, u32),
-    End(End),
-}
-
-/// The edges of some decision trees. The caller stores their roots.
-pub struct Edges<End> {
-    /// By the id of a branch and the version that it has read.
-    children: FastMap<(u32, u32), MemoNode<End>>,
-    branches: u32,
-}
-
-impl<End> Default for Edges<End> {
-    fn default() -> Self {
-        Edges { children: FastMap::default(), branches: 0 }
-    }
-}
-
-impl<End: Copy> Edges<End> {
-    pub fn len(&self) -> usize {
-        self.children.len()
-    }
-
-    pub fn follow(&self, branch: u32, version: u32) -> Option<MemoNode<End>> {
-        self.children.get(&(branch, version)).copied()
-    }
-
-    /// Adds a path of reads with their versions. It replaces a subtree that reads something else next, as
-    /// after a helper has stopped being cached.
-    pub fn add(&mut self, root: &mut Option<MemoNode<End>>, path: &[(Read, u32)], end: End) {
-        let (mut edge, mut known) = (None, *root);
-        let mut attach = |children: &mut FastMap<_, _>, edge, node| match edge {
-            Some(edge) => drop(children.insert(edge, node)),
-            None => *root = Some(node),
-        };
-        for &(read, version) in path {
-            (edge, known) = match known {
-                Some(MemoNode::Branch(expected, id)) if expected == read => {
-                    (Some((id, version)), self.follow(id, version))
-                }
-                _ => {
-                    self.branches += 1;
-                    attach(&mut self.children, edge, MemoNode::Branch(read, self.branches));
-                    (Some((self.branches, version)), None)
-                }
-            };
-        }
-        attach(&mut self.children, edge, MemoNode::End(end));
-    }
+    End(Reply),
 }
 
 #[derive(Clone, Copy)]
@@ -94,7 +45,7 @@ pub enum Reply {
 
 #[derive(Default)]
 struct Tree {
-    root: Option<MemoNode<Reply>>,
+    root: Option<MemoNode>,
     hits: u32,
     misses: u32,
     /// The number of further calls that do without the memo.
@@ -105,7 +56,9 @@ struct Tree {
 #[derive(Default)]
 pub struct Memo {
     trees: Vec<Tree>,
-    edges: Edges<Reply>,
+    /// By the id of a branch and the version that it has read.
+    edges: FastMap<(u32, u32), MemoNode>,
+    branch_count: u32,
     results: Vec<(Picks, Leaf)>,
 }
 
@@ -115,12 +68,12 @@ impl Memo {
     }
 
     /// Returns the root of a tree, unless it pauses.
-    pub fn root(&self, tree: u32) -> Option<MemoNode<Reply>> {
+    pub fn root(&self, tree: u32) -> Option<MemoNode> {
         self.trees.get(tree as usize).filter(|tree| tree.pause == 0)?.root
     }
 
-    pub fn follow(&self, branch: u32, version: u32) -> Option<MemoNode<Reply>> {
-        self.edges.follow(branch, version)
+    pub fn follow(&self, branch: u32, version: u32) -> Option<MemoNode> {
+        self.edges.get(&(branch, version)).copied()
     }
 
     /// Appends the results of a reply that was found in a tree.
@@ -160,6 +113,24 @@ impl Memo {
                 Reply::Range(start, self.results.len() as u32)
             }
         };
-        self.edges.add(&mut tree.root, reads, reply);
+        // A subtree that reads something else next is replaced. A method that is not deterministic causes that.
+        let (mut edge, mut known) = (None, tree.root);
+        let mut attach = |edges: &mut FastMap<_, _>, edge, node| match edge {
+            Some(edge) => drop(edges.insert(edge, node)),
+            None => tree.root = Some(node),
+        };
+        for &(read, version) in reads {
+            (edge, known) = match known {
+                Some(MemoNode::Branch(expected, id)) if expected == read => {
+                    (Some((id, version)), self.edges.get(&(id, version)).copied())
+                }
+                _ => {
+                    self.branch_count += 1;
+                    attach(&mut self.edges, edge, MemoNode::Branch(read, self.branch_count));
+                    (Some((self.branch_count, version)), None)
+                }
+            };
+        }
+        attach(&mut self.edges, edge, MemoNode::End(reply));
     }
 }

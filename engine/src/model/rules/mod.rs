@@ -36,7 +36,7 @@ pub use forest::{
     WalkEnd,
 };
 pub use independence::{Independence, SleepSet, StepId, UNKNOWN_STEP};
-pub use memo::{Edges, Memo, MemoNode, Read, Reply};
+pub use memo::{Memo, MemoNode, Read, Reply};
 pub use observation::{BlindUpdate, Group, Observation, View};
 
 use std::collections::HashMap;

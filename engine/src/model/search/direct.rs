@@ -113,7 +113,9 @@ impl DirectQueries {
         }
     }
 
+    /// No query may be added afterwards.
     fn deduplicate(&mut self) {
+        self.positions = FastMap::default();
         for query in &mut self.queries {
             query.trees.sort_unstable();
             query.trees.dedup();

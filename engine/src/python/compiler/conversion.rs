@@ -195,7 +195,10 @@ impl Converter {
         if let Some(object) = self.exported.get(&id) {
             return Ok(object.bind(py).clone());
         }
-        let (kind, items) = (self.program.store.kind(id), self.program.store.items(id).to_vec());
+        let (kind, items) = match self.program.store.kind(id) {
+            Kind::Chain => (Kind::Tuple, self.program.list_parts(value)),
+            kind => (kind, self.program.store.items(id).to_vec()),
+        };
         let items = items.into_iter().map(|item| self.export(py, item)).collect::<PyResult<Vec<_>>>()?;
         let object = match kind {
             Kind::Tuple => PyTuple::new(py, items)?.into_any(),

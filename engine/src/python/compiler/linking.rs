@@ -68,6 +68,8 @@ impl Link {
                 missing,
             });
         }
+        let network = converter.program.cells.len() as u32;
+        converter.program.cells.push(Cell { form: Form::Dict, variable: network, ..Cell::default() });
         Ok(Link { converter, state, slots: Vec::new(), representatives: FastMap::default() })
     }
 
@@ -80,15 +82,17 @@ impl Link {
         for slot in &state.slots[self.slots.len()..] {
             let member =
                 slot.member.as_ref().map(|member| self.converter.import(member.bind(py))).transpose()?;
+            let is_network = self
+                .converter
+                .linker
+                .call_method1(py, "is_of_network", (self.slots.len(),))?
+                .is_truthy(py)?;
             let program = &mut self.converter.program;
+            let cell = slot.cell.or(is_network.then_some(program.cells.len() as u32 - 1));
             if let Some((cell, member)) = slot.cell.zip(member) {
                 program.cells[cell as usize].members.insert(member, self.slots.len() as u32);
             }
-            program.slots.push(Slot {
-                cell: slot.cell,
-                member: member.unwrap_or_default(),
-                ..Slot::default()
-            });
+            program.slots.push(Slot { cell, member: member.unwrap_or_default(), ..Slot::default() });
             self.slots.push(PythonSlot { values: slot.values.clone_ref(py), is_shared: false });
         }
         self.converter
@@ -204,7 +208,15 @@ impl Link {
     pub fn import_stored(&mut self, slot: u32, stored: &Bound<PyAny>) -> PyResult<Value> {
         let py = stored.py();
         let object = self.converter.linker.bind(py).call_method1(intern!(py, "unpack"), (slot, stored))?;
-        if object.is(py.NotImplemented()) { Ok(Value::UNSET) } else { self.converter.import(&object) }
+        if object.is(py.NotImplemented()) {
+            return Ok(Value::UNSET);
+        }
+        if self.converter.program.form(slot) != Some(Form::Sequence) {
+            return self.converter.import(&object);
+        }
+        let items =
+            object.try_iter()?.map(|item| self.converter.import(&item?)).collect::<PyResult<Vec<_>>>()?;
+        Ok(self.converter.program.join_parts(&items))
     }
 
     /// Adds the values that Python has numbered since the last call.
@@ -254,18 +266,16 @@ impl Link {
         if let Some(number) = program.find_number(slot, value) {
             return Ok(number);
         }
-        let (Value::Stored(id), Some(cell), true) =
-            (value, program.slots[slot as usize].cell, program.loses_order(slot, value))
-        else {
+        if !program.loses_order(slot, value) {
             return self.number(py, slot, value);
-        };
+        }
         // The items of a sequence, and the value of an entry, are stored one by one.
-        let chosen = if program.cells[cell as usize].form == Form::Value {
+        let chosen = if program.form(slot) == Some(Form::Value) {
             self.represent(py, value)?
         } else {
-            let items = program.store.items(id).to_vec().into_iter().map(|item| self.represent(py, item));
-            let mut items = items.collect::<PyResult<Vec<_>>>()?;
-            self.converter.program.intern(Kind::Tuple, &mut items)
+            let parts = program.list_parts(value).into_iter().map(|part| self.represent(py, part));
+            let parts = parts.collect::<PyResult<Vec<_>>>()?;
+            self.converter.program.join_parts(&parts)
         };
         let number = self.number(py, slot, chosen)?;
         self.converter.program.slots[slot as usize].represented.insert(value, number);
@@ -301,7 +311,10 @@ impl Link {
             let number = if value == Value::UNSET { 0 } else { self.number_written(py, write.slot, value)? };
             outcome.writes.extend((number != write.before).then_some((write.slot, number)));
         }
-        Ok(Leaf::Outcome(self.state.try_borrow_mut(py)?.intern_outcome(outcome)))
+        outcome.writes.sort_unstable();
+        let state = self.state.try_borrow(py)?;
+        let number = state.rules.write().expect("rules are not poisoned").intern_outcome(outcome);
+        Ok(Leaf::Outcome(number))
     }
 
     pub fn traverse(&self, visit: &PyVisit) -> Result<(), PyTraverseError> {

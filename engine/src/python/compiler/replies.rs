@@ -324,7 +324,7 @@ impl Compiler {
     }
 
     #[pyo3(signature = (slot, /))]
-    fn cover_values(&mut self, slot: usize) -> PyResult<Vec<u32>> {
+    fn cover_values(&mut self, slot: u32) -> PyResult<Vec<u32>> {
         Ok(cover(&open(&mut self.link)?.converter.program, slot))
     }
 

@@ -12,15 +12,11 @@
 //! ```
 //!
 //! The executor is the Python object that drives the loop, and handles messages, counters and errors.
-//!
-//! If `vote(s1, s2)` fails a guard that does not depend on its second argument, so would `vote(s1, s3)`. The
-//! loop then skips that tree; see `share_guard`.
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
-use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError};
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyList, PyTuple};
 use pyo3::{PyTraverseError, PyVisit, intern};
@@ -47,8 +43,6 @@ struct Call {
     is_step: bool,
     /// For a predicate that returns a bool: the leaf of `True`.
     if_true: Option<i64>,
-    /// By the bytecode offset of a failed guard: the trees that fail it too.
-    shared_guards: FastMap<u32, Vec<u32>>,
 }
 
 #[pyclass(module = "dscheck._engine")]
@@ -60,15 +54,9 @@ pub struct Dispatcher {
     raised: Py<PyList>,
     /// The exception of a failed guard.
     disabled_class: Py<PyAny>,
-    /// Some actions do not raise it, but return the guard's bytecode offset as an instance of this class.
-    failed_guard_class: Py<PyAny>,
     /// By tree.
     calls: FastMap<u32, Call>,
     memo: Memo,
-    /// Counts the states in which it has run trees.
-    round: u64,
-    /// For each tree, the last round in which a shared guard has disabled it.
-    disabled_in: Vec<u64>,
 }
 
 impl Dispatcher {
@@ -108,9 +96,8 @@ impl Dispatcher {
     }
 
     fn begin_query(&mut self, py: Python<'_>) -> PyResult<()> {
-        self.round += 1;
         let state = &mut *self.state.try_borrow_mut(py)?;
-        if self.memo.len() + state.helpers.len() + state.versions.len() > MAX_ENTRIES {
+        if self.memo.len() + state.versions.len() > MAX_ENTRIES {
             self.memo = Memo::default();
             state.forget_versions();
         }
@@ -119,13 +106,10 @@ impl Dispatcher {
     }
 
     /// Loads the state of a call. A step property runs in the state after the step.
-    fn enter(&self, py: Python<'_>, call: DirectCall, uses_memo: bool) -> PyResult<()> {
+    fn enter(&self, py: Python<'_>, call: DirectCall) -> PyResult<()> {
         let state = &mut *self.state.try_borrow_mut(py)?;
         state.load(py, call.step.map_or(call.state, |(_, after)| after))?;
         state.other_state = call.step.map(|_| call.state.clone());
-        // A step property reads two states, which cached helpers cannot.
-        let caches_helpers = uses_memo && call.step.is_none();
-        state.helpers.run = caches_helpers.then(|| (self.run.clone_ref(py), self.raised.clone_ref(py)));
         Ok(())
     }
 
@@ -153,50 +137,16 @@ impl Dispatcher {
     }
 
     fn find_reply(&self, py: Python<'_>, tree: u32) -> PyResult<Option<Reply>> {
-        let Some(mut node) = self.memo.root(tree) else { return Ok(None) };
-        let mut state = self.state.try_borrow_mut(py)?;
-        loop {
-            let (version, id) = match node {
-                MemoNode::End(reply) => return Ok(Some(reply)),
-                MemoNode::Branch(Read::Cell(cell), id) => (Some(state.version(cell)), id),
-                MemoNode::Branch(Read::EarlierCell(cell), id) => (Some(state.earlier_version(py, cell)?), id),
-                MemoNode::Branch(Read::Slot(slot), id) => (Some(state.numbers[slot as usize]), id),
-                MemoNode::Branch(Read::Call(call), id) => {
-                    if state.find_last_result(call).is_none() {
-                        drop(state);
-                        self.repeat_call(py, call)?;
-                        state = self.state.try_borrow_mut(py)?;
-                    }
-                    (state.find_last_result(call), id)
-                }
+        let (mut node, mut state) = (self.memo.root(tree), self.state.try_borrow_mut(py)?);
+        while let Some(MemoNode::Branch(read, id)) = node {
+            let version = match read {
+                Read::Cell(cell) => state.version(cell),
+                Read::EarlierCell(cell) => state.earlier_version(py, cell)?,
+                Read::Slot(slot) => state.numbers[slot as usize],
             };
-            let Some(next) = version.and_then(|version| self.memo.follow(id, version)) else {
-                return Ok(None);
-            };
-            node = next;
+            node = self.memo.follow(id, version);
         }
-    }
-
-    /// Calls a helper, and undoes whatever it does. If it raises, so will the method that calls it.
-    fn repeat_call(&self, py: Python<'_>, call: u32) -> PyResult<()> {
-        let is_fatal = |error: &PyErr| {
-            error.is_instance_of::<PyKeyboardInterrupt>(py) || error.is_instance_of::<PyMemoryError>(py)
-        };
-        DirectState::repeat_call(self.state.bind(py), call).err().filter(is_fatal).map_or(Ok(()), Err)?;
-        if !self.raised.bind(py).is_empty() {
-            self.raised.bind(py).del_slice(0, usize::MAX)?;
-        }
-        self.discard(py).map(drop)
-    }
-
-    /// Undoes a run. Returns whether it has made a choice.
-    fn discard(&self, py: Python<'_>) -> PyResult<bool> {
-        if self.has_effects(py)? {
-            self.run.call_method0(py, intern!(py, "clear"))?;
-        }
-        let mut state = self.state.try_borrow_mut(py)?;
-        state.discard(py)?;
-        Ok(!state.arities.is_empty())
+        Ok(if let Some(MemoNode::End(reply)) = node { Some(reply) } else { None })
     }
 
     /// Appends the reply of a call in CPython.
@@ -209,11 +159,7 @@ impl Dispatcher {
     ) -> PyResult<()> {
         let (py, tree, first) = (executor.py(), call.tree, results.len());
         let result = |leaf| call.result(Picks::new(), leaf);
-        if self.disabled_in.get(tree as usize) == Some(&self.round) {
-            results.push(result(Leaf::Disabled));
-            return Ok(());
-        }
-        self.enter(py, call, uses_memo)?;
+        self.enter(py, call)?;
         if let Some(reply) = if uses_memo { self.find_reply(py, tree)? } else { None } {
             self.memo.reuse(tree, call.step.map(|(outcome, _)| outcome), reply, results);
             return Ok(());
@@ -222,7 +168,7 @@ impl Dispatcher {
         if let Entry::Vacant(new) = self.calls.entry(tree) {
             let (function, arguments, is_step, if_true) =
                 executor.call_method1("prepare", (tree,))?.extract()?;
-            new.insert(Call { function, arguments, is_step, if_true, shared_guards: FastMap::default() });
+            new.insert(Call { function, arguments, is_step, if_true });
         }
         let ran = if self.calls[&tree].is_step {
             self.run_step(executor, tree, results)
@@ -237,8 +183,8 @@ impl Dispatcher {
             results.push(result(Leaf::Disabled));
         }
         let reads = &self.state.try_borrow(py)?.reads;
-        if uses_memo && !reads.scope.has_other_reads && self.memo.wants(tree) {
-            self.memo.add(tree, reads.list(), &results[first..]);
+        if uses_memo && !reads.has_other_reads && self.memo.wants(tree) {
+            self.memo.add(tree, &reads.all, &results[first..]);
         }
         Ok(())
     }
@@ -295,25 +241,22 @@ impl Dispatcher {
 
     fn run_branch(&mut self, executor: &Bound<PyAny>, tree: u32) -> PyResult<Leaf> {
         let (py, raised) = (executor.py(), self.raised.bind(executor.py()).clone());
-        let guard = match self.call(py, tree) {
+        match self.call(py, tree) {
             Ok(result) if result.is_none() && raised.is_empty() => return self.take_outcome(executor),
-            Ok(result) if result.get_type_ptr().cast() == self.failed_guard_class.as_ptr() => Some(result),
             Ok(_) => return needs_tracking(),
+            // `raised` has the guard's own exception, unless the function keeps a list of its own.
             Err(error) if error.get_type(py).is(&self.disabled_class) => {
-                // `raised` has the guard's own exception, unless the function keeps a list of its own.
                 raised.del_slice(raised.len().saturating_sub(1), raised.len())?;
-                error.traceback(py).map(|traceback| traceback.getattr(intern!(py, "tb_lasti"))).transpose()?
             }
             Err(error) => return Err(error),
-        };
+        }
         if !raised.is_empty() {
             return needs_tracking(); // the method has caught a failed guard or a ModelError
         }
-        let has_chosen = self.discard(py)?;
-        if let Some(offset) = guard.filter(|_| !has_chosen) {
-            self.share_guard(executor, tree, offset.extract()?)?;
+        if self.has_effects(py)? {
+            self.run.call_method0(py, intern!(py, "clear"))?;
         }
-        Ok(Leaf::Disabled)
+        self.state.try_borrow_mut(py)?.discard(py).map(|_| Leaf::Disabled)
     }
 
     fn take_outcome(&self, executor: &Bound<PyAny>) -> PyResult<Leaf> {
@@ -326,24 +269,6 @@ impl Dispatcher {
         writes.extend(DirectState::commit(self.state.bind(py), true)?);
         Ok(Leaf::Outcome(self.state.try_borrow_mut(py)?.intern_outcome(Outcome { writes, blind_updates })))
     }
-
-    /// Disables, for the current state, the other trees that would fail the guard at this bytecode offset.
-    fn share_guard(&mut self, executor: &Bound<PyAny>, tree: u32, offset: u32) -> PyResult<()> {
-        let call = self.calls.get_mut(&tree).expect("the tree has run");
-        let others = match call.shared_guards.entry(offset) {
-            Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(new) => {
-                new.insert(executor.call_method1("list_disabled", (tree, offset))?.extract()?)
-            }
-        };
-        for other in others.iter().map(|&other| other as usize) {
-            if other >= self.disabled_in.len() {
-                self.disabled_in.resize(other + 1, 0);
-            }
-            self.disabled_in[other] = self.round;
-        }
-        Ok(())
-    }
 }
 
 #[pymethods]
@@ -354,20 +279,8 @@ impl Dispatcher {
         run: Py<PyAny>,
         raised: Py<PyList>,
         disabled_class: Py<PyAny>,
-        failed_guard_class: Py<PyAny>,
     ) -> Dispatcher {
-        let (calls, memo, disabled_in) = Default::default();
-        Dispatcher {
-            state,
-            run,
-            raised,
-            disabled_class,
-            failed_guard_class,
-            calls,
-            memo,
-            round: 0,
-            disabled_in,
-        }
+        Dispatcher { state, run, raised, disabled_class, calls: FastMap::default(), memo: Memo::default() }
     }
 
     #[pyo3(signature = (executor, batch, uses_memo, compiler, /))]

@@ -14,7 +14,6 @@
 //! * `dispatcher` passes them to the compiler, and calls the methods of the rest, once for each combination of
 //!   their choices.
 //! * `reads` records what a method has read, so that a `Memo` can reuse its result in other states.
-//! * `helpers` does the same for the methods that it calls.
 //! * `slots` numbers the values that are written.
 //!
 //! The *version* of a cell is the value code in its slot or, if it has several slots, a number for their
@@ -24,7 +23,6 @@ mod access;
 mod batch;
 mod commit;
 mod dispatcher;
-mod helpers;
 mod objects;
 mod reads;
 mod slots;
@@ -42,7 +40,6 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<DirectBatch>()?;
     module.add_class::<state::DirectState>()?;
     module.add_class::<dispatcher::Dispatcher>()?;
-    module.add_class::<helpers::CachedHelper>()?;
     module.add("VariableBase", access::create(module.py())?)?;
     module.add_function(wrap_pyfunction!(access::call_with_states, module)?)
 }

@@ -76,21 +76,6 @@ impl DirectState {
         Ok(object)
     }
 
-    /// Returns whether a variable is as it was when the run began.
-    pub fn is_unchanged(&self, py: Python<'_>, number: u32) -> PyResult<bool> {
-        let thawed = &self.objects.thawed;
-        let variable = &thawed[number as usize];
-        if variable.is_assigned || !variable.is_read {
-            return Ok(!variable.is_assigned);
-        }
-        for cell in self.cells[number as usize].entries.iter().map(|(_, entry)| *entry).chain([number]) {
-            if !thawed[cell as usize].snapshots.is_unchanged(py)? {
-                return Ok(false);
-            }
-        }
-        Ok(true)
-    }
-
     pub fn value<'py>(&self, py: Python<'py>, slot: u32) -> PyResult<Bound<'py, PyAny>> {
         self.slots[slot as usize].values.bind(py).as_any().get_item(self.numbers[slot as usize])
     }

@@ -11,7 +11,6 @@ use smallvec::SmallVec;
 
 use super::NeedsTracking;
 use super::commit::Buffers;
-use super::helpers::Helpers;
 use super::objects::{Objects, Thawed};
 use super::reads::Reads;
 use super::slots::{Part, Parts, Slot};
@@ -78,7 +77,6 @@ pub struct DirectState {
     /// Empty, but with allocated memory.
     pub spare: Thawed,
     pub reads: Reads,
-    pub helpers: Helpers,
     /// For each choice of the current run, the index of the option to take; later ones take the first.
     pub picks: Vec<u32>,
     /// The number of options of each choice so far.
@@ -143,7 +141,6 @@ impl DirectState {
     /// Frees the numbers of versions. No run may be in progress.
     pub fn forget_versions(&mut self) {
         self.versions = FastMap::default();
-        self.helpers.clear();
         self.cells.iter_mut().for_each(|cell| cell.version = None);
         let thawed = self.objects.thawed.iter_mut().chain(&mut self.other_objects.thawed);
         thawed.for_each(|thawed| thawed.version = None);
@@ -156,7 +153,7 @@ impl DirectState {
             self.reads.push_once(Read::EarlierCell(number), version);
         } else if self.reads.is_new(number) {
             let version = self.version(number);
-            self.reads.push(Read::Cell(number), version);
+            self.reads.all.push((Read::Cell(number), version));
         }
     }
 
@@ -226,7 +223,6 @@ impl DirectState {
             buffers: Buffers::default(),
             spare: Thawed::default(),
             reads: Reads::default(),
-            helpers: Helpers::default(),
             picks: Vec::new(),
             arities: Vec::new(),
             disabled_class,
@@ -345,13 +341,13 @@ impl DirectState {
 
     #[pyo3(signature = (slot, /))]
     fn read_slot<'py>(&mut self, py: Python<'py>, slot: u32) -> PyResult<Bound<'py, PyAny>> {
-        self.reads.scope.has_other_reads |= self.is_earlier;
+        self.reads.has_other_reads |= self.is_earlier;
         self.reads.push_once(Read::Slot(slot), self.numbers[slot as usize]);
         self.value(py, slot)
     }
 
     fn note_other_read(&mut self) {
-        self.reads.scope.has_other_reads = true;
+        self.reads.has_other_reads = true;
     }
 
     /// Returns the option that the next pick selects.
@@ -399,7 +395,6 @@ impl DirectState {
             thawed.snapshots.traverse(&visit)?;
         }
         self.slots.iter().try_for_each(|slot| slot.traverse(&visit))?;
-        self.helpers.traverse(&visit)?;
         self.parts.traverse(&visit)
     }
 
@@ -407,6 +402,6 @@ impl DirectState {
         self.by_variable.clear();
         self.slots.clear();
         self.cells.clear();
-        (self.objects, self.other_objects, self.helpers) = Default::default();
+        (self.objects, self.other_objects) = Default::default();
     }
 }

@@ -259,58 +259,6 @@ def _list_syntax(code: CodeType) -> list[ast.AST] | None:
     return [] if code.co_qualname.startswith("__create_fn__.") else list_syntax(code)
 
 
-# -- what direct runs may skip
-
-
-def returns_value(code: CodeType) -> bool:
-    """Return whether a function is known to have a `return` with something other than the constant None.
-
-    >>> def stop(self): self.is_running = False
-    >>> [returns_value(function.__code__) for function in (stop, lambda: 0, lambda x: x)]
-    [False, True, True]
-    """
-    if not is_bytecode_known():
-        return False
-    for before, this in pairwise(_list_instructions(code)):
-        if this.opname == "RETURN_CONST" and this.argval is not None:
-            return True
-        is_none = before.opname in ("LOAD_CONST", "LOAD_COMMON_CONSTANT") and before.argrepr == "None"
-        if this.opname == "RETURN_VALUE" and not is_none:
-            return True
-    return False
-
-
-def locate_strings(code: CodeType) -> dict[str, int] | None:
-    """Return the offset at which a function last loads each of its string literals; None if not known."""
-    if not is_bytecode_known():
-        return None
-    return {
-        one.argval: one.offset
-        for one in _list_instructions(code)
-        if one.opcode in dis.hasconst and type(one.argval) is str
-    }
-
-
-def list_unused_locals(code: CodeType, offset: int) -> set[str]:
-    """Return local variables that a function cannot have used if it stops at this offset."""
-    if not is_bytecode_known():
-        return set()
-    instructions = _list_instructions(code)
-    if any(one.opname == "PUSH_EXC_INFO" for one in instructions):
-        return set()  # it has `try` or `with`, whose control flow the jumps do not show
-    last = offset
-    # If the offset is in a loop, the instructions up to the loop's backward jump may have run too.
-    for one in instructions:
-        if one.opcode in dis.hasjrel and one.argval <= last < one.offset:
-            last = one.offset
-    unused = set(code.co_varnames)
-    for one in instructions:
-        if one.offset <= last and one.opcode in (*dis.haslocal, *dis.hasfree) and one.opname != "MAKE_CELL":
-            # Since Python 3.13, one instruction can load two variables.
-            unused.difference_update(one.argval if isinstance(one.argval, tuple) else [one.argval])
-    return unused
-
-
 # -- comparisons of code
 
 

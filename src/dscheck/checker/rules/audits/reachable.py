@@ -24,12 +24,10 @@ needs its own.
 from __future__ import annotations
 
 import gc
-import re
 import sys
 from collections import deque
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
-from dataclasses import is_dataclass
 from enum import Enum
 from functools import _lru_cache_wrapper, cached_property, partial
 from inspect import unwrap
@@ -41,11 +39,10 @@ from typing import Any
 from dscheck.checker.notation.bytecode import list_bound_names, may_use_is
 from dscheck.checker.notation.code_names import (
     CallGraph,
-    drop_free_prefix,
     find_setup_methods,
     used_names,
 )
-from dscheck.checker.notation.codec import is_constant, unpack
+from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.find_globals import find_named_objects, find_package
 from dscheck.checker.notation.introspection import inspect_type
 from dscheck.checker.notation.items import Items
@@ -74,8 +71,6 @@ _GENERATED = ("_abc_impl", "_fields", "_field_defaults", "_make", "_replace", "_
 """The attributes that `abc` and `namedtuple` add to a class."""
 _DATA_MODULES = ("collections", "queue")
 """The modules of the standard library whose objects are data, unlike loggers, files and threads."""
-_FRAME_ACCESSORS = ("locals", "vars", "eval", "exec", "f_locals", "_getframe", "currentframe", "inspect")
-"""Names through which a function may read local variables without naming them."""
 _COPYING_MODULES = ("copy", "pickle", "_pickle", "marshal", "shelve")
 """The standard modules whose results show which containers are one object."""
 _STATE_ACCESSORS = ("up", "in_flight", "getattr", "attrgetter", "choose", "send", "reply", "broadcast")
@@ -93,10 +88,6 @@ class Reachable:
         condition does not count."""
         self.uses_identity_in_library = False
         """Whether it reaches a library that may treat a container differently if it occurs twice."""
-        self.may_inspect_frames = False
-        """Whether a function may read local variables without naming them, as `locals` does. If so, the
-        checker must not recompile actions for speed, or conclude from their bytecode which arguments they
-        have used. The flag is also set if the walk cannot see all the code."""
         owners = (model, *model.layout.nodes)
         classes = dict.fromkeys(base for owner in owners for base in type(owner).__mro__)
         self._modules = {cls.__module__ for cls in classes if cls not in (*Model.__mro__, *Node.__mro__)}
@@ -105,11 +96,6 @@ class Reachable:
         """Nor do the packages whose objects are in the state."""
         self._state_names = {*_STATE_ACCESSORS, *(name for cls in classes for name in variables_of(cls))}
         self._calls = CallGraph()
-        self._codes: list[CodeType] = []
-        self._changeable: list[str] = []
-        """The paths of the objects that code can change without an assignment to a class or module."""
-        self._shared_attributes: set[str] = set()
-        """The names of the data in classes and modules."""
         self._setup_only = find_setup_methods(type(model))
         """These are walked only if another function names them too."""
         self._seen: dict[int, Any] = {}
@@ -122,7 +108,6 @@ class Reachable:
         owned += [(cls.__name__, cls) for cls in classes]
         self._walk_owned(owned, model.params.values())
         self._walk(self._shared, is_owned=False)
-        self.may_inspect_frames |= len(self._seen) >= _MAX_OBJECTS  # the walk is incomplete
 
     @property
     def may_notice_sharing(self) -> bool:
@@ -131,19 +116,6 @@ class Reachable:
     def may_read(self, code: CodeType) -> bool:
         """Return whether a function names a part of the state, itself or through other functions."""
         return not self._state_names.isdisjoint(self._calls.reach(used_names(code)))
-
-    def may_use_mutable(self, function: FunctionType) -> bool:
-        """Return whether a function names an object that code can change, itself or through others."""
-        reached = self._calls.reach([function.__name__, *used_names(function.__code__)])
-        return not self._mutable_names.isdisjoint(map(drop_free_prefix, reached))
-
-    @cached_property
-    def _mutable_names(self) -> set[str]:
-        names = set(re.findall(r"\w+", " ".join(self._changeable)))
-        for code in self._codes:
-            names |= list_bound_names(code, "global")
-            names |= list_bound_names(code, "attribute") & self._shared_attributes
-        return names
 
     def _is_library(self, module: Any) -> bool:
         if not isinstance(module, str) or module in self._modules or find_package(module) in self._packages:
@@ -181,8 +153,6 @@ class Reachable:
     def _note_library(self, value: Any) -> None:
         module = _find_module(value)
         is_installed = "-packages" in (getattr(sys.modules.get(module), "__file__", None) or "")
-        is_accessor = type(value) is BuiltinFunctionType and value.__name__ in _FRAME_ACCESSORS
-        self.may_inspect_frames |= is_installed or is_accessor or module == "inspect"
         self.uses_identity_in_library |= is_installed or module in _COPYING_MODULES
 
     def _visit_callable(self, name: str, value: Any) -> list[_Named] | None:
@@ -218,7 +188,6 @@ class Reachable:
         names, imported = used_names(code), list_bound_names(code, "module")
         self._note_abilities(code, names, imported)
         self._calls.add(function, name, names)
-        self._codes.append(code)
         for method in sorted(names & self._setup_only.keys()):  # also used outside of setup
             yield from ((method, member) for member in self._setup_only[method])
         for default in (*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()):
@@ -245,15 +214,11 @@ class Reachable:
                 values[free] = cell.cell_contents
                 if free in rebound:
                     self.mutables.append(snapshots.watch_cell(free, cell))
-                    self._changeable.append(free)
         return values
 
     def _note_abilities(self, code: CodeType, names: set[str], imported: set[str]) -> None:
         self.may_compare_identity |= may_use_is(code) or not names.isdisjoint(("id", "is_", "is_not"))
         self.uses_identity_in_library |= not imported.isdisjoint(_COPYING_MODULES)
-        self.may_inspect_frames |= not names.isdisjoint(_FRAME_ACCESSORS)
-        # A module that is not loaded yet cannot be examined.
-        self.may_inspect_frames |= any(module not in sys.modules for module in imported)
         self.may_be_nondeterministic |= any(
             randomness.names_source_in_module(module, names) for module in imported
         )
@@ -269,7 +234,6 @@ class Reachable:
             yield "numpy.random", module.mtrand._rand
         elif not self._is_library(module.__name__):
             used = sorted(names & vars(module).keys())
-            self._shared_attributes.update(used)
             self._watch_globals(vars(module), [name for name in used if not callable(vars(module)[name])])
             yield from ((f"{module.__name__}.{name}", vars(module)[name]) for name in used)
 
@@ -289,8 +253,6 @@ class Reachable:
             return
         if issubclass(cls, list | deque | set | dict):
             self.mutables.append(snapshots.watch_container(name, value, is_owned))
-            if not is_constant(value):
-                self._changeable.append(name)
         if issubclass(cls, dict):
             yield from (
                 (f"{name}[...]", part) for part in dict.values(value) if type(part) not in _IMMUTABLE_LEAVES
@@ -300,7 +262,6 @@ class Reachable:
             yield from ((f"{name}[...]", part) for part in parts if type(part) not in _IMMUTABLE_LEAVES)
         elif mutable := snapshots.watch_opaque(name, value, is_owned):
             self.mutables.append(mutable)
-            self._changeable.append(name)
             # A built-in iterator may be over a mutable container, or call a function.
             if cls.__module__ in ("builtins", "itertools") and cls.__name__ != "generator":
                 yield from ((name, part) for part in gc.get_referents(value))
@@ -324,8 +285,6 @@ class Reachable:
         is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
         mutable = snapshots.watch_attributes(name, value, is_owned, only_grows=is_owner or is_frozen)
         self.mutables.append(mutable)
-        if not mutable.only_grows:
-            self._changeable.append(name)
         parts = mutable.read().items()
         yield from ((f"{name}.{key}", part) for key, part in parts if not (is_owner and key in _INTERNAL))
 
@@ -346,7 +305,6 @@ class Reachable:
             # Methods, properties and variables have `__get__`; the other members are data. A class without
             # data has no value to replace, so it is only checked for added attributes.
             data = [name for name, member in members.items() if not hasattr(type(member), "__get__")]
-            self._shared_attributes.update(() if is_dataclass(cls) else data)
             has_data = any(name not in _SETTINGS for name in data)
             self.mutables.append(
                 snapshots.watch_attributes(cls.__name__, cls, is_owned, only_grows=not has_data)

@@ -110,8 +110,6 @@ class Surroundings:
         self.may_be_nondeterministic = reachable.may_be_nondeterministic
         self.may_compare_identity = reachable.may_compare_identity
         self.may_notice_sharing = reachable.may_notice_sharing
-        self.may_inspect_frames = reachable.may_inspect_frames
-        self.may_use_mutable = reachable.may_use_mutable
         self.cached: dict[int, str] = {}
         """The memoised functions that might read a variable: a text for errors, by the id of their code.
 

@@ -22,6 +22,7 @@ from typing import Any, Final
 from dscheck._engine import NotCompiled
 from dscheck.checker.notation.actions import choose, require
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.network import InFlight
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.properties import before
 from dscheck.checker.rules.compiler.objects import NUMBERS_AND_TEXTS, is_plain_enum
@@ -70,6 +71,7 @@ BUILTINS: Final[dict[Any, str]] = {
     choose: "Choose",
     before: "Before",
     Node.send: "Send",
+    Model.in_flight: "InFlight",
 }
 """With their names in `Builtin` in code.rs."""
 
@@ -158,13 +160,15 @@ KNOWN: Final[dict[str, Any]] = {
     "CallMethod": _call_method,
     "IsSubclass": _is_subclass,
     "Address": Node.send,
+    "Filter": Model.in_flight,
+    "Matches": InFlight.select,
     "Len": _measure,
     "Abs": _find_magnitude,
     "Iterate": _iterate,
 }
 """By their names in `Known` in code.rs."""
 
-_PURE_ON_ANY: Final = (Model.all, Model.pairs, vars(Node)["peers"].fget, _is_subclass, super)
+_PURE_ON_ANY: Final = (Model.all, Model.pairs, Model.in_flight, vars(Node)["peers"].fget, _is_subclass, super)
 _PURE_ON_DATA: Final = (
     *(_operate, _call_method, _iterate, _measure, _find_magnitude, format_field),
     *(ascii, bin, chr, divmod, float, format, hex, int, ord, pow, repr, round, str, Fraction),

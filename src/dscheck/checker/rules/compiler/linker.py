@@ -31,6 +31,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, NewType
 
 from dscheck._engine import Compiler, NotCompiled, freeze
 from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.network import InFlight
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param
 from dscheck.checker.notation.run import Disabled
@@ -43,6 +44,7 @@ from dscheck.checker.rules.compiler.lowering import lower_function
 from dscheck.checker.rules.compiler.stored_values import CompiledValues, unpack_stored
 from dscheck.checker.rules.direct.calls import returns_bool
 from dscheck.checker.rules.instances import STEPS, begin_step
+from dscheck.checker.rules.networks import Queue
 from dscheck.checker.rules.profiler import Fallback
 from dscheck.checker.rules.slot import View
 from dscheck.common.errors import ModelError, recording_raised
@@ -152,6 +154,8 @@ class Linker:
         function, named, *arguments = packed
         if function is Node.send:
             return self._address(*arguments)
+        if function is InFlight.select:
+            return self._select(*arguments)
         keywords = dict(zip(named[::2], named[1::2], strict=True)) if named else {}
         with recording_raised([]):
             return functions.call_pure(function, arguments, keywords)
@@ -217,6 +221,15 @@ class Linker:
             raise NotCompiled("it sends an invalid message") from None
         finally:
             self._run.clear()
+
+    def is_of_network(self, slot: int) -> bool:
+        return self._system.encoding.network.has(self._run.cells.slots[slot].place)
+
+    def _select(self, in_flight: InFlight, slot: int, number: int) -> tuple[Message, ...]:
+        """The slot holds the queue of a channel, or counts the copies of the message that is its key."""
+        held = self._run.cells.slots[slot]
+        messages: Any = queue if isinstance(queue := held.values[number], Queue) else [held.place.key]
+        return in_flight.select(messages)
 
     def encode_messages(self, messages: tuple[Any, ...]) -> Effects:
         """Return the effects of taking the first message, unless that is None, and of sending the rest."""

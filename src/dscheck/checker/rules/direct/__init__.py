@@ -1,8 +1,9 @@
 """Direct execution: runs a method on one state without recording its reads.
 
 Recording a footprint is slow, and saves time only if it applies to other states. If it rarely does, the
-method runs directly in the states that its footprints do not cover: on built-in objects, and only once for
-all states that agree in the whole variables that it reads, and in the results of its helpers.
+method runs directly in the states that its footprints do not cover, and only once for all states that agree
+in the whole variables that it reads. Most such runs are compiled (../compiler/). This package makes the
+others in CPython, on built-in objects.
 
     runner.py            the search's callbacks, `plan` and `run`
     policy.py            decides which methods run directly
@@ -11,9 +12,6 @@ all states that agree in the whole variables that it reads, and in the results o
     results.py           turns a finished run into its leaf or its effects
     cells.py             describes the variables to the engine, which thaws and freezes them
     direct_run.py        adds messages, counters and client operations
-    helpers.py           selects the methods whose results are cached
-    returned_guards.py   makes a failed guard cheaper
-    shared_guards.py     avoids repeating a failed guard with other arguments
     hooks.py             lets `dscheck mutate` wrap the steps
 
 A *round* is the set of runs that the engine needs at one time, in one or more batches. A *cell* is a whole

@@ -16,7 +16,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from itertools import repeat
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from dscheck._engine import CachedHelper, Packed, call_with_states, encode_key
+from dscheck._engine import Packed, call_with_states, encode_key
 from dscheck.checker.notation.held_objects import Bindings
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
@@ -24,7 +24,6 @@ from dscheck.checker.notation.precision import label_variable
 from dscheck.checker.notation.run import Place, Run, running
 from dscheck.checker.notation.values import key
 from dscheck.checker.rules.direct.cells import Cells, Unsupported
-from dscheck.checker.rules.direct.helpers import list_helpers
 from dscheck.checker.rules.runs.step_run import detach
 from dscheck.checker.rules.runs.tracked_run import TrackedRun
 
@@ -82,16 +81,6 @@ class DirectRun(Run):
             for cells in self.all_cells
             for owner, writers in cells.writers.items()
         }
-        # A helper that assigns an abstract variable would seem to have no effect.
-        if surroundings is not None and abstract is None:
-            self._cache_helpers(surroundings)
-
-    def _cache_helpers(self, surroundings: Surroundings) -> None:
-        names = {cls: list(list_helpers(cls, surroundings)) for cls in set(map(type, self._attributes))}
-        for owner, attributes in self._attributes.items():
-            for name in names[type(owner)]:
-                if name not in attributes:
-                    attributes[name] = CachedHelper(self._state, getattr(owner, name))
 
     def _list_attributes(self, owner: Any, writers: dict[str, Any]) -> dict[str, Any]:
         attributes = {**vars(owner), "_plain_writers": writers}

@@ -21,12 +21,11 @@ from dscheck._engine import Dispatcher, NeedsTracking
 from dscheck.checker.notation.run import Disabled
 from dscheck.checker.rules.compiler import Compile, CompilerBug
 from dscheck.checker.rules.compiler.linker import Linker
-from dscheck.checker.rules.direct.calls import Calls
+from dscheck.checker.rules.direct.calls import prepare_call
 from dscheck.checker.rules.direct.cells import Unsupported
 from dscheck.checker.rules.direct.direct_run import DirectRun
 from dscheck.checker.rules.direct.hooks import has_wrapper
 from dscheck.checker.rules.direct.results import Results
-from dscheck.checker.rules.direct.returned_guards import FailedGuard
 from dscheck.checker.rules.divergence import hidden_state_error
 from dscheck.common.errors import recording_raised
 from dscheck.common.limits import raise_if_out_of_memory
@@ -58,10 +57,9 @@ class Executor:
         self._run = run = DirectRun(system.encoding, abstract, system.surroundings)
         self._raised: list[BaseException] = []
         """Each failed guard and `ModelError` of the current run, even if the method has caught it."""
-        self._dispatcher = Dispatcher(run.cells.state, run, self._raised, Disabled, FailedGuard)
+        self._dispatcher = Dispatcher(run.cells.state, run, self._raised, Disabled)
         # The dispatcher's callbacks, besides `decline`. Methods that forward would cost a call in each run.
-        calls, results = Calls(system, policy, run), Results(system, policy, run)
-        self.prepare, self.list_disabled = calls.prepare, calls.list_disabled
+        results, self.prepare = Results(system, policy, run), partial(prepare_call, system, run)
         self.take_effects, self.finish_reading = results.take_effects, results.finish_reading
         self._error: BaseException | None = None
         """That of the last declined run."""

@@ -35,9 +35,6 @@ def has_wrapper() -> bool:
 
 
 def wrap_step(model: Model, step: Step) -> Step:
-    """Return the function to call for a direct run of a model's step.
-
-    If that is not `step` itself, tracebacks start in the wrapper's frame, and not in the action's.
-    """
+    """Return the function to call for a direct run of a model's step."""
     wrapper = _wrapper.get()
     return step if wrapper is None else wrapper(model, step)
