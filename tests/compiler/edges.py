@@ -172,8 +172,8 @@ CASES = {
         m = defaultdict(list); m[i].append(j); m[0]; dict(m) ¦ m = defaultdict(int); m.get(i), len(m)
         m = defaultdict(int); m[i] += 1; m.update(d); m == d, dict(m) ¦ m = defaultdict(set); m.copy()[1]
         isinstance(Counter(), Counter), type(defaultdict(int)) is dict ¦ deepcopy(defaultdict(int))[1]
-        self.counts[i] += 1; self.counts[j] ¦ self.defaults[i].append(j); self.defaults[0]
-        self.counts = Counter(xs) ¦ self.defaults = defaultdict(list)
+        self.counts[j] += 1; self.counts[n] ¦ self.defaults[j].append(i); self.defaults[0]
+        self.counts = Counter(ys) ¦ self.defaults = defaultdict(list)
         f = lambda a, /, c=i, *rest, k=[j], **more: (a, c, rest, k, more); f(1), f(1, 2, 3, a=4, k=5, z=6)
         f = lambda **named: named; f(**{'x': i}, y=j) ¦ f = lambda **named: named; f(**{'y': i}, y=j)
         f = lambda **named: named; f(**d) ¦ [f() for f in [lambda x=x: x for x in xs]]

@@ -69,6 +69,6 @@ def test_text_has_the_verdict_first_and_then_the_reason() -> None:
 def test_time_in_python_is_reported_if_it_dominates() -> None:
     result = explore(Ladder())
     slow = replace(result, shows_states=True, seconds=2.8, python_seconds=2.7)
-    assert f"2.8 s, {result.python_calls} Python calls and 2.7 s in Python" in str(slow)
+    assert f"2.8 s, {result.python_calls} Python calls and 2.7 s in methods" in str(slow)
     for cheap in (replace(slow, python_seconds=1.3), replace(slow, seconds=0.5, python_seconds=0.4)):
         assert "in Python" not in str(cheap)

@@ -196,7 +196,7 @@ impl Rules {
         operators
             .iter()
             .try_for_each(|&operator| check_id("operator", operator, rules.blind_updates.len()))?;
-        Ok(rules.intern_outcome(Outcome { writes, blind_updates: operators }))
+        Ok(rules.intern_outcome(Outcome { writes: writes.into(), blind_updates: operators }))
     }
 
     /// Adds an empty tree for a method of one of these kinds:

@@ -57,7 +57,7 @@ impl StepEffects {
         self.by_outcome.resize(rules.outcomes.len(), UNCACHED_EFFECT);
         for &outcome in &rules.step_outcomes.order[self.numbered..] {
             let mut effect = rules.outcomes[outcome as usize].clone();
-            effect.writes.retain(|&(slot, _)| self.bits.contains(slot));
+            effect.writes.retain(|(slot, _)| self.bits.contains(*slot));
             effect
                 .blind_updates
                 .retain(|&update_id| self.bits.contains(rules.blind_updates[update_id as usize].slot));

@@ -44,6 +44,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, Hash};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 
 use crate::model::compiled::program::Program;
 use crate::model::symmetry::Symmetry;
@@ -63,7 +64,7 @@ pub struct Slot {
 #[derive(Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Outcome {
     /// (slot, value) pairs.
-    pub writes: Vec<(u32, u32)>,
+    pub writes: SmallVec<[(u32, u32); 2]>,
     /// Indices in `RuleSet::blind_updates`.
     pub blind_updates: Vec<u32>,
 }

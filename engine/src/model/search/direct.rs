@@ -67,10 +67,8 @@ pub struct Plan {
 /// The direct part of a round's queries.
 #[derive(Default)]
 pub struct DirectQueries {
-    /// One for each state, in order of first request.
+    /// In order of first request. Until `deduplicate`, a state may have several.
     queries: Vec<DirectQuery>,
-    /// The index of each state in `queries`.
-    positions: FastMap<StateKey, usize>,
     /// The number of requested runs, including duplicates.
     pub run_count: usize,
     /// The new set of direct trees, if it changes in this round.
@@ -82,21 +80,12 @@ impl DirectQueries {
         self.queries.is_empty() && self.new_trees.is_none()
     }
 
-    fn query_for(&mut self, state: StateKey) -> &mut DirectQuery {
-        // Consecutive requests often concern one state, which then needs no lookup.
-        if self.queries.last().is_some_and(|last| last.state == state) {
-            return self.queries.last_mut().expect("there is a last query");
-        }
-        let position = *self.positions.entry(state.clone()).or_insert(self.queries.len());
-        if position == self.queries.len() {
-            self.queries.push(DirectQuery { state, ..DirectQuery::default() });
-        }
-        &mut self.queries[position]
-    }
-
     pub fn add(&mut self, tree: u32, request: DirectRequest) {
         self.run_count += 1;
-        let query = self.query_for(request.state);
+        if self.queries.last().is_none_or(|last| last.state != request.state) {
+            self.queries.push(DirectQuery { state: request.state, ..DirectQuery::default() });
+        }
+        let query = self.queries.last_mut().expect("the state has a query");
         match request.step {
             None => query.trees.push(tree),
             Some((outcome, after)) => query.steps.push((outcome, tree, after)),
@@ -104,18 +93,25 @@ impl DirectQueries {
     }
 
     /// Appends the queries of a later task.
-    pub fn merge(&mut self, later: DirectQueries) {
+    pub fn merge(&mut self, mut later: DirectQueries) {
         self.run_count += later.run_count;
-        for mut added in later.queries {
-            let query = self.query_for(added.state);
-            query.trees.append(&mut added.trees);
-            query.steps.append(&mut added.steps);
-        }
+        self.queries.append(&mut later.queries);
     }
 
-    /// No query may be added afterwards.
     fn deduplicate(&mut self) {
-        self.positions = FastMap::default();
+        let mut firsts: FastMap<&StateKey, usize> = FastMap::default();
+        let mut repeated = Vec::new();
+        for (position, query) in self.queries.iter().enumerate() {
+            let first = *firsts.entry(&query.state).or_insert(position);
+            repeated.extend((first < position).then_some((first, position)));
+        }
+        drop(firsts);
+        for (first, position) in repeated {
+            let mut later = std::mem::take(&mut self.queries[position]);
+            self.queries[first].trees.append(&mut later.trees);
+            self.queries[first].steps.append(&mut later.steps);
+        }
+        self.queries.retain(|query| query.run_count() > 0);
         for query in &mut self.queries {
             query.trees.sort_unstable();
             query.trees.dedup();

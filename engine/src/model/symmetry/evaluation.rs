@@ -87,7 +87,7 @@ impl RuleSet {
         observe: &mut dyn FnMut(Observation) -> u32,
     ) -> Result<Change, MissingUpdate> {
         let outcome = &self.outcomes[outcome as usize];
-        let mut after = outcome.writes.clone();
+        let mut after = outcome.writes.to_vec();
         for &update_id in &outcome.blind_updates {
             let update = &self.blind_updates[update_id as usize];
             let written = after.iter().position(|&(slot, _)| slot == update.slot);

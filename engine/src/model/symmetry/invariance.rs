@@ -269,7 +269,7 @@ impl<'a> SymmetryCheck<'a> {
                 }
                 self.assumed_fixed.push(slot);
             }
-            let mut change = outcome.writes.clone();
+            let mut change = outcome.writes.to_vec();
             if let Some(permutation) = permutation {
                 change = self.permute_change(change, permutation);
             }

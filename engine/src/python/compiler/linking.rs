@@ -294,7 +294,7 @@ impl Link {
             .program
             .messages
             .entry(messages)
-            .or_insert(Outcome { writes, blind_updates })
+            .or_insert(Outcome { writes: Vec::into(writes), blind_updates })
             .clone())
     }
 

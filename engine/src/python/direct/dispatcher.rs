@@ -267,7 +267,9 @@ impl Dispatcher {
             Default::default()
         };
         writes.extend(DirectState::commit(self.state.bind(py), true)?);
-        Ok(Leaf::Outcome(self.state.try_borrow_mut(py)?.intern_outcome(Outcome { writes, blind_updates })))
+        Ok(Leaf::Outcome(
+            self.state.try_borrow_mut(py)?.intern_outcome(Outcome { writes: writes.into(), blind_updates }),
+        ))
     }
 }
 

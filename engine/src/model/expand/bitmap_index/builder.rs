@@ -338,7 +338,7 @@ mod tests {
         let group = rules.add_group();
         [7, 3, 30, 4].into_iter().for_each(|slot| rules.extend_group(group, slot));
         for slot in 0..2 {
-            rules.intern_outcome(Outcome { writes: vec![(slot, 0)], blind_updates: Vec::new() });
+            rules.intern_outcome(Outcome { writes: vec![(slot, 0)].into(), blind_updates: Vec::new() });
         }
         for number in 0..trees {
             let tree = rules.forest.add_tree(if number % 4 == 0 { TreeKind::Always } else { TreeKind::Step });

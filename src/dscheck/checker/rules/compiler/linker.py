@@ -30,7 +30,7 @@ from types import (
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, NewType
 
 from dscheck._engine import Compiler, NotCompiled, freeze
-from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.codec import is_packed, unpack
 from dscheck.checker.notation.network import InFlight
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param
@@ -213,6 +213,8 @@ class Linker:
     # -- messages
 
     def _address(self, sender: Node, to: Node, message: Message) -> Message:
+        if is_packed(message):  # it would record which of them are one object, which `message` has lost
+            raise NotCompiled("it sends a message with containers")
         try:
             with recording_raised([]):
                 Node.send(sender, to, message)

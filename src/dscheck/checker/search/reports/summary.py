@@ -112,7 +112,7 @@ def _format_cost(result: SearchOutcome, verbose: bool) -> Iterator[tuple[str, st
     if verbose:
         cost += f", {plural(result.python_calls, 'Python call')}"
         if is_slow:
-            cost += f" and {format_duration(result.python_seconds)} in Python"
+            cost += f" and {format_duration(result.python_seconds)} in methods"
         if result.nodes is not None:
             cost += f", a diagram of {plural(result.nodes, 'node')} for all states"
         elif result.walks is None:  # walks store no states
