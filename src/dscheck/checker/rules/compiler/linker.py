@@ -136,7 +136,7 @@ class Linker:
         """Return the translation of a function, the name of a built-in one, or None for a callout."""
         if isinstance(function, type | FunctionType | BuiltinFunctionType) and function in functions.BUILTINS:
             return functions.BUILTINS[function]
-        if type(function) is NewType:  # type: ignore[comparison-overlap]
+        if type(function) is NewType:
             return "Identity"
         if functions.is_pure(function):
             return None

@@ -63,7 +63,7 @@ class _Lowering:
         arguments, enclosing = node.args, self._scope
         positional = [argument.arg for argument in (*arguments.posonlyargs, *arguments.args)]
         parameters = [*positional, *(argument.arg for argument in arguments.kwonlyargs)]
-        body = (
+        body: list[ast.stmt] = (
             node.body
             if isinstance(node, ast.FunctionDef)
             else [ast.copy_location(ast.Return(node.body), node)]

@@ -203,7 +203,7 @@ def _has_only(record: Any, names: tuple[str, ...]) -> bool:
     return not is_sealed and tuple(name for name in vars(record) if name not in caches) == names
 
 
-def build(kind: str | type, items: list[Any]) -> Any:
+def build(kind: Any, items: list[Any]) -> Any:
     """Return the object for a composite value, without running a record's constructor."""
     if isinstance(kind, str):
         builders: dict[str, Callable[..., Any]] = {"range": range, "method": MethodType, "iterator": iter}
