@@ -2,7 +2,8 @@
 //!
 //! It does the work that Python would be too slow for, and does it on integers: Python numbers the values of
 //! a model or a history, and translates the results back. The engine contains no protocol logic. When it
-//! needs a behaviour that it has not cached yet, it calls Python. It prints only when an allocation fails.
+//! needs a behaviour that it has not cached yet, it calls Python, or interprets a method that Python has
+//! translated. It prints only when an allocation fails.
 //!
 //! * `model`: model checking;
 //! * `history`: reading and checking recorded histories;

@@ -368,7 +368,6 @@ def test_concurrent_searches_of_one_class_all_give_the_warning(tmp_path):
 
 @pytest.mark.slow
 def test_a_proof_gives_the_warning(tmp_path):
-    pytest.importorskip("z3")
     proof = prove(write_model(tmp_path, PICK))
     assert (proof.verdict, list_dependences(tmp_path, proof)) == (Verdict.HOLDS, [("use", PICK)])
 

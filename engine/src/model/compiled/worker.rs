@@ -1,7 +1,6 @@
 //! `Worker`: one thread's runs of compiled trees, with its cache of their results.
 
 use super::commit::{Fact, Writes};
-
 use super::loops::DEPENDS_ON_ORDER;
 use super::machine::{Machine, Memory, Step, Stop};
 use super::program::{Entry, Program, Question, Reason, Returns, Start};

@@ -195,12 +195,13 @@ def _is_generated(method: Any) -> bool:
 
 
 def _has_only(record: Any, names: tuple[str, ...]) -> bool:
-    """Return whether a record has all its fields, in their order, and no other attribute."""
+    """Return whether a record has all its fields and no other attribute; a mutable one in their order."""
     if not hasattr(record, "__dict__"):
         return all(hasattr(record, name) for name in names)
-    caches = inspect_type(type(record)).caches
+    cls: Any = record.__class__
+    found = tuple(name for name in vars(record) if name not in inspect_type(cls).caches)
     is_sealed = vars(record).get("_packed") is not None
-    return not is_sealed and tuple(name for name in vars(record) if name not in caches) == names
+    return not is_sealed and ({*found} == {*names} if cls.__dataclass_params__.frozen else found == names)
 
 
 def build(kind: Any, items: list[Any]) -> Any:
@@ -208,10 +209,11 @@ def build(kind: Any, items: list[Any]) -> Any:
     if isinstance(kind, str):
         builders: dict[str, Callable[..., Any]] = {"range": range, "method": MethodType, "iterator": iter}
         return deque(items) if kind == "deque" else builders[kind](*items)
+    names = list_fields(kind) or ()
     if issubclass(kind, tuple):
         return tuple.__new__(kind, items)
     record: Any = object.__new__(kind)
-    for name, item in zip(list_fields(kind) or (), items, strict=True):
+    for name, item in zip(names, items, strict=True):
         object.__setattr__(record, name, item)
     return record
 
