@@ -22,8 +22,8 @@ pub fn find_named<T: Copy>(all: &[(T, &str)], name: &str) -> Option<T> {
 }
 
 named! {
-    /// The comments give a node's argument in parentheses, and then its children. The operators are named as in
-    /// Python's `ast`, and have their operands as children.
+    /// The comments give a node's argument in parentheses, and then its children. The operators are named as
+    /// in Python's `ast`, and have their operands as children.
     Op {
         /// (value)
         Constant,
@@ -120,10 +120,9 @@ named! {
 named! {
     Builtin {
         Abs, All, Any, Before, Bool, Chain, ChainFromIterable, Choose, Combinations, Copy, Counter, Deepcopy,
-        DefaultDict, Deque,
-        Dict, Enumerate, Filter, FromKeys, FrozenSet, GetAttr, Identity, InFlight, Int, IsInstance, Iter, Len, List,
-        Map, Max, Min, Next, Pairwise, Permutations, Product, Range, Replace, ReplaceInTuple, Require, Reversed, Send, Set,
-        Sorted, Sum, Tuple, Type, Zip,
+        DefaultDict, Deque, Dict, Enumerate, Filter, FromKeys, FrozenSet, GetAttr, Identity, InFlight, Int,
+        IsInstance, Iter, Len, List, Map, Max, Min, Next, Pairwise, Permutations, Product, Range, Replace,
+        ReplaceInTuple, Require, Reversed, Send, Set, Sorted, Sum, Tuple, Type, Zip,
     }
 }
 

@@ -1,15 +1,16 @@
 //! Iteration: cursors, comprehensions and iterators.
 //!
-//! The order of an unordered set is not known, so a result must be the same for all orders. There are two ways
-//! to show that:
+//! The order of an unordered set is not known, so a result must be the same for all orders. There are two
+//! ways to show that:
 //!
 //! ```text
-//! all(s.up for s in quorum)    it has no effects, and `all` ignores the order: every member is evaluated once
+//! all(s.up for s in quorum)    it has no effects, and `all` ignores the order: one evaluation suffices
 //! for s in quorum: ...         the order is a decision, and the run is repeated with each permutation
 //! ```
 //!
-//! An iterator, such as a generator or `zip(...)`, has its items computed in advance. That is right if this has
-//! no effects, and if nothing that it has read changes before the items are used. Its `Watch` checks that.
+//! An iterator, such as a generator or `zip(...)`, has its items computed in advance. That is right if this
+//! has no effects, and if nothing that it has read changes before the items are used. Its `Watch` checks
+//! that.
 
 use super::code::{Known, Node, Op};
 use super::collections::Span;

@@ -18,7 +18,8 @@
 //! * `state` thaws variables into objects on the `heap`, and `commit` freezes them into writes.
 //! * `cover` selects some values of a slot that stand for all in a check of their parts.
 //! * `evaluate`, `calls` and `loops` interpret the syntax.
-//! * `compare`, `operators`, `collections`, `builtins`, `iterators`, `methods` and `network` are the operations on data.
+//! * `compare`, `operators`, `collections`, `builtins`, `iterators`, `methods` and `network` are the
+//!   operations on data.
 //!
 //! An *atom* is a Python object that the interpreter only refers to, such as a node, a class or a float. A
 //! *callout* is a call of a pure Python function, whose result is cached by its arguments.

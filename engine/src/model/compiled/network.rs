@@ -19,7 +19,8 @@ impl Machine<'_> {
         Ok(Value::NONE)
     }
 
-    /// In CPython, the result of `in_flight` is a view. Here it is a list, which must not be used after a change.
+    /// In CPython, the result of `in_flight` is a view. Here it is a list, which must not be used after a
+    /// change.
     pub fn outdate_network(&mut self) {
         for view in self.run.network_views.drain(..) {
             self.heap.objects[view as usize].version = 1;

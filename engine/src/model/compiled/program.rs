@@ -20,7 +20,8 @@ pub enum Question {
     SlotValues(u32),
     Member(MemberKey),
     Callee(u32),
-    /// A tuple of the function, `None` or a tuple of alternating keywords and values, and the other arguments.
+    /// A tuple of the function, `None` or a tuple of alternating keywords and values, and the other
+    /// arguments.
     Callout(Value),
 }
 

@@ -94,8 +94,8 @@ pub enum Kind {
     Dict,
     Set,
     FrozenSet,
-    /// The value of a list variable: a `Chain` with its earlier items, and then up to `LINK_ITEMS` more. So lists
-    /// with the same beginning share their memory. A short list is a `Tuple`, and so is the first link.
+    /// The value of a list variable: a `Chain` with its earlier items, and then up to `LINK_ITEMS` more. So
+    /// lists with the same beginning share their memory. A short list is a `Tuple`, and so is the first link.
     Chain,
     /// The messages in the network that match a filter.
     InFlight,

@@ -3,12 +3,12 @@
 //! When the walk of a tree ends at a gap:
 //!
 //! 1. If the tree has a direct result for this state, that result is used.
-//! 2. Otherwise, if Python has chosen direct runs for the tree, this thread may make a compiled one. That is an
-//!    *inline* run. If it gives anything new, such as a value, a `Miss` requests a direct run.
+//! 2. Otherwise, if Python has chosen direct runs for the tree, this thread may make a compiled one. That is
+//!    an *inline* run. If it gives anything new, such as a value, a `Miss` requests a direct run.
 //! 3. Otherwise a `Miss` requests a tracked run.
 //!
-//! The result of an inline run is not stored. The program only grows, so the run can be repeated when a trace or
-//! the state graph needs the steps again, whatever Python has chosen by then.
+//! The result of an inline run is not stored. The program only grows, so the run can be repeated when a trace
+//! or the state graph needs the steps again, whatever Python has chosen by then.
 
 use super::{Branch, Expander, Miss, Phase, Snapshot, walk};
 use crate::model::compiled::worker::Reply;
@@ -43,7 +43,8 @@ impl Expander {
         self.direct_results.get_or_init(|| snapshot.rules.direct.load(state_key(snapshot, &self.words)))
     }
 
-    /// Takes a tree's result from its direct or inline runs in the current state. Returns false if there are none.
+    /// Takes a tree's result from its direct or inline runs in the current state. Returns false if there are
+    /// none.
     fn use_direct_results(&mut self, snapshot: &Snapshot, tree: u32) -> bool {
         self.direct_results(snapshot);
         let (stored, (worker, inline)) =

@@ -1,7 +1,7 @@
 //! Completes a program on demand: answers the questions of runs, and numbers what they write.
 //!
-//! A new value of a slot is stored only in the program. Python's list of the slot's values gets a placeholder,
-//! and converts the value if something reads it; see `SlotValues` in slot.py.
+//! A new value of a slot is stored only in the program. Python's list of the slot's values gets a
+//! placeholder, and converts the value if something reads it; see `SlotValues` in slot.py.
 
 use pyo3::prelude::*;
 use pyo3::types::{PyList, PyString};

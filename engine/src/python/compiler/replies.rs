@@ -1,4 +1,5 @@
-//! `Compiler`: gives the reply of a call from its compiled method, and selects the calls that CPython repeats.
+//! `Compiler`: gives the reply of a call from its compiled method, and selects the calls that CPython
+//! repeats.
 //!
 //! These are the first calls of each method, a sample of the later ones, and each call with a new fact. The
 //! selection depends on counts alone, so it is the same for any number of threads.
@@ -26,8 +27,8 @@ const SPACING: u64 = 32;
 const MAX_GAP: u64 = 1024;
 /// A run that has put this many questions is left to CPython. The answers are kept.
 const MAX_QUESTIONS: usize = 256;
-/// A method is tried only in one of `RETRY` calls, while it has more fallbacks than this, and four times as many
-/// as compiled calls.
+/// A method is tried only in one of `RETRY` calls, while it has more fallbacks than this, and four times as
+/// many as compiled calls.
 const MANY_FALLBACKS: u64 = 256;
 const RETRY: u64 = 32;
 
@@ -198,7 +199,8 @@ impl Compiler {
         }
         let first = results.len();
         let (reply, worker) = match ahead {
-            // Any other reply may be outdated. For a pending one, that matters only to the counts of `novelty`.
+            // Any other reply may be outdated. For a pending one, that matters only to the counts of
+            // `novelty`.
             Some(Ahead { reply, worker, results: found })
                 if matches!(
                     (&reply, self.novelty.is_sampled),
@@ -263,7 +265,8 @@ impl Compiler {
         Ok(())
     }
 
-    /// Returns whether a compiled reply has the results of CPython, which has none if it has declined the run.
+    /// Returns whether a compiled reply has the results of CPython, which has none if it has declined the
+    /// run.
     pub fn confirm(
         &mut self,
         py: Python<'_>,

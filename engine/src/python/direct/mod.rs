@@ -11,8 +11,8 @@
 //!
 //! * `state` has the cells and slots.
 //! * `batch` has the runs that a search asks for.
-//! * `dispatcher` passes them to the compiler, and calls the methods of the rest, once for each combination of
-//!   their choices.
+//! * `dispatcher` passes them to the compiler, and calls the methods of the rest, once for each combination
+//!   of their choices.
 //! * `reads` records what a method has read, so that a `Memo` can reuse its result in other states.
 //! * `slots` numbers the values that are written.
 //!
