@@ -18,6 +18,7 @@ from dscheck import (
     action,
     always,
     bound,
+    choose,
     eventually,
     explore,
     param,
@@ -30,6 +31,7 @@ from dscheck.checker.rules.compiler import CompilerBug, lowering
 from dscheck.checker.rules.direct import policy
 from dscheck.checker.rules.slot import SlotValues
 from dscheck.checker.rules.system import System
+from dscheck.checker.search.diagnostics.profile import format_summary_rows
 from plain_python.comparison import load_model
 from search.test_checkpoint import search_with_checkpoint, truncate_journal
 
@@ -103,6 +105,44 @@ def test_a_method_that_is_never_compiled_counts_all_its_runs():
 
     (cost,) = (cost for cost in search(Closing(limit=5, most=0)).profile if cost.name == "accept")
     assert [fallback.runs for fallback in cost.fallbacks] == [cost.direct_runs]
+
+
+@pytest.mark.parametrize(("choices", "is_compiled"), [(1, True), (30, False)])
+def test_the_orders_of_a_set_are_not_tried_for_each_of_many_choices(choices, is_compiled):
+    class Listing(Model):
+        x: int = var(0)
+
+        @action
+        def step(self):
+            choose(range(choices))
+            self.x = (self.x + len(list({1, 2, 3, 4}))) % 40
+
+        @always
+        def is_small(self):
+            return self.x < 40
+
+    costs = [cost for cost in search(Listing()).profile if cost.name == "step"]
+    assert costs[0].compiled_runs == 10 * is_compiled
+    # The line to change is that of the fallback, and not the one that reads most.
+    assert ("list({1, 2, 3, 4})" in dict(format_summary_rows(costs, 1.0))["change"]) != is_compiled
+
+
+def test_sets_in_a_set_have_the_canonical_order():
+    class Groups(Model):
+        first: tuple = var(())
+
+        @action
+        def step(self):
+            # The smaller set comes first, although its member is the largest.
+            group = choose({frozenset({1, 2}), frozenset({3}), frozenset({0, 4, 5})})
+            self.first = tuple(sorted(group))
+
+        @always
+        def is_short(self):
+            return len(self.first) < 4
+
+    (cost,) = (cost for cost in search(Groups(), compile="check").profile if cost.name == "step")
+    assert cost.compiled_runs == 4
 
 
 def test_a_file_that_has_been_edited_is_not_compiled():
@@ -189,7 +229,8 @@ def test_a_changed_global_is_the_fault_of_the_model(monkeypatch):
         search(Changing())
 
 
-def test_a_container_that_a_late_run_shares_is_noticed():
+@pytest.mark.parametrize("is_new", [False, True])
+def test_a_container_that_a_late_run_shares_is_noticed(is_new):
     class Sharing(Model):
         x: int = var(0)
         first: list[list[int]] = var([[]])
@@ -199,6 +240,8 @@ def test_a_container_that_a_late_run_shares_is_noticed():
         def step(self):
             require(self.x < 205)
             self.x += 1
+            if is_new:
+                self.first = [[]]
             # One statement, so that the run that shares covers no new one.
             self.second = [self.first[0] if self.x == 203 else [*self.second[0]], *self.second[1:]]
 

@@ -127,7 +127,7 @@ impl Machine<'_> {
         let mut present = SmallVec::<[u32; 32]>::new();
         for (position, member) in items.chunks_exact(if cell.form == Form::Set { 1 } else { 2 }).enumerate() {
             let Some(&slot) = cell.members.get(&member[0]) else {
-                return self.fall_back("it adds a member or key that no state has had");
+                return self.fall_back("it adds a member or key for the first time, which is harmless");
             };
             present.push(slot);
             if let [_, value] = *member {

@@ -21,7 +21,7 @@ use super::value::{Kind, Value};
 /// The most members of a set whose orders are all tried.
 const MAX_PERMUTED: usize = 4;
 
-pub const DEPENDS_ON_ORDER: &str = "its result may depend on the order of a set";
+pub const DEPENDS_ON_ORDER: &str = "its result may depend on the order of a set; try sorted()";
 
 pub struct Cursor {
     source: Value,
@@ -77,6 +77,7 @@ impl Machine<'_> {
             return self.fall_back(DEPENDS_ON_ORDER);
         }
         for first in (0..items.len().saturating_sub(1)).filter(|_| is_unordered) {
+            self.run.ordered_at = self.run.location;
             let picked = first + self.run.orders.pick(items.len() - first);
             items.swap(first, picked);
         }

@@ -73,6 +73,10 @@ pub struct Registers {
     /// The number of objects that earlier runs have left on the heap, besides the thawed ones.
     pub first_object: usize,
     pub location: u32,
+    /// The location of the last decision on the order of a set.
+    pub ordered_at: u32,
+    /// The runs that the current call has repeated with other orders.
+    pub repeats: usize,
     /// A bit for each statement that has run, by its location modulo 64.
     pub coverage: u64,
     /// Those of `choose`.

@@ -8,8 +8,10 @@ use super::value::{Kind, Store, Value};
 use crate::model::rules::{DirectResult, Leaf, Memo, MemoNode, Outcome, Picks, Read, RuleSet};
 use crate::model::search::DirectCall;
 
-/// The most combinations of orders of sets that are tried for one combination of choices.
-const MAX_ORDERS: usize = 48;
+/// How many runs a call may repeat with other orders of sets: this many, and `REPEATS_PER_BRANCH` for each
+/// combination of choices. With more, CPython would be faster.
+const FIRST_REPEATS: usize = 48;
+const REPEATS_PER_BRANCH: usize = 2;
 /// A call with more combinations of choices is left to CPython, which can be interrupted.
 const MAX_BRANCHES: usize = 100_000;
 /// The result of a call with fewer steps is not cached, since a lookup would take as long.
@@ -29,6 +31,8 @@ pub enum Ending {
 pub struct Fallback {
     pub reason: Reason,
     pub location: u32,
+    /// The runs that the call has repeated with other orders of sets.
+    pub repeats: usize,
 }
 
 pub enum Reply {
@@ -72,7 +76,7 @@ impl Worker {
     ) -> Reply {
         let entry = match program.entries.get(call.tree as usize) {
             Some(Some(Ok(entry))) => entry,
-            Some(&Some(Err(reason))) => return Reply::Fallback(Fallback { reason, location: 0 }),
+            Some(&Some(Err(reason))) => return Reply::Fallback(Fallback { reason, location: 0, repeats: 0 }),
             _ => return Reply::Question(Question::Entry),
         };
         let (states, first, step) =
@@ -102,7 +106,7 @@ impl Worker {
         let (mut machine, branches) = (Machine::new(program, &mut self.memory), &mut self.branches);
         branches.clear();
         machine.run.facts.clear();
-        machine.run.steps = 0;
+        (machine.run.steps, machine.run.repeats) = (0, 0);
         if let Some(start) = start {
             if machine.run_branches(entry, start, branches).is_err() {
                 return machine.explain();
@@ -162,7 +166,7 @@ impl Machine<'_> {
             _ => {
                 let reason = self.run.reason.filter(|_| self.run.stop == Stop::Fallback);
                 let reason = reason.unwrap_or(Reason::Fixed(DEPENDS_ON_ORDER));
-                Reply::Fallback(Fallback { reason, location: self.run.location })
+                Reply::Fallback(Fallback { reason, location: self.run.location, repeats: self.run.repeats })
             }
         }
     }
@@ -176,11 +180,12 @@ impl Machine<'_> {
     ) -> Step<()> {
         self.run.choices.picks.clear();
         self.run.tries_all_orders = false;
-        for _ in 0..MAX_BRANCHES {
-            let ending = match self.run_in_all_orders(entry, start) {
+        for branch in 0..MAX_BRANCHES {
+            let max_repeats = FIRST_REPEATS + REPEATS_PER_BRANCH * branch;
+            let ending = match self.run_in_all_orders(entry, start, max_repeats) {
                 Err(_) if self.run.stop == Stop::NeedsOrders => {
                     self.run.tries_all_orders = true;
-                    self.run_in_all_orders(entry, start)?
+                    self.run_in_all_orders(entry, start, max_repeats)?
                 }
                 ending => ending?,
             };
@@ -197,23 +202,24 @@ impl Machine<'_> {
     }
 
     /// Runs a method with the current choices, once for each order of its unordered sets.
-    fn run_in_all_orders(&mut self, entry: &Entry, start: &Start) -> Step<Ending> {
+    fn run_in_all_orders(&mut self, entry: &Entry, start: &Start, max_repeats: usize) -> Step<Ending> {
         self.run.orders.picks.clear();
         let first = self.run_once(entry, start)?;
         if self.run.orders.arities.is_empty() {
             return Ok(first);
         }
         let arities = self.run.choices.arities.clone();
-        for _ in 0..MAX_ORDERS {
-            if !self.run.orders.advance() {
-                return Ok(first);
-            }
-            if self.run_once(entry, start)? != first || self.run.choices.arities != arities {
-                break;
+        while self.run.orders.advance() {
+            self.run.repeats += 1;
+            if self.run.repeats > max_repeats
+                || self.run_once(entry, start)? != first
+                || self.run.choices.arities != arities
+            {
+                self.run.location = self.run.ordered_at;
+                return self.fall_back(DEPENDS_ON_ORDER);
             }
         }
-        self.run.location = 0;
-        self.fall_back(DEPENDS_ON_ORDER)
+        Ok(first)
     }
 
     fn run_once(&mut self, entry: &Entry, start: &Start) -> Step<Ending> {

@@ -248,7 +248,7 @@ class _Lowering:
     def _read_name(self, name: str) -> Node:
         if local := self._scope.read(self._check_name(name)):
             return local
-        function = self._function
+        function: Any = self._function
         try:
             if name in self._closure:
                 return constant(self._closure[name].cell_contents)

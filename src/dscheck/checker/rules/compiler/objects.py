@@ -222,7 +222,9 @@ def lower_constructor(cls: Any) -> code.Function:
     """Return the function that a call of a record's class amounts to."""
     names = list_fields(cls)
     if names is None:
-        raise NotCompiled(f"{cls.__name__} is no plain dataclass or NamedTuple")
+        if is_dataclass(cls) or hasattr(cls, "_fields"):
+            raise NotCompiled(f"{cls.__name__} has a special method or an option that is not compiled")
+        raise NotCompiled(f"it calls {cls.__name__}, which is not compiled")
     if not is_dataclass(cls):
         defaults = dict(zip(reversed(names), reversed(cls.__new__.__defaults__ or ()), strict=False))
         body = code.Node("Record", [code.Node("Local", (), 1 + index) for index in range(len(names))], cls)

@@ -35,13 +35,13 @@ def is_mostly_python(python_seconds: float, seconds: float) -> bool:
 def format_slowest(costs: Sequence[MethodCost], python_seconds: float) -> str:
     """Name the methods with a large share of the time in Python; `costs` are sorted, largest first.
 
-    The first also gets its line that reads the most: `assign 71% at queue.py:40, is_fair 22%`.
+    The first also gets its line to change: `assign 71% at queue.py:40, is_fair 22%`.
     """
     phrases: list[str] = []
     for cost in costs[:_MAX_NAMED]:
         share = min(cost.seconds / python_seconds, 1.0)
         if not phrases:
-            location = f" at {_format_location(cost)}" if cost.file else ""
+            location = f" at {_format_location(_find_cause(cost))}" if cost.file else ""
             phrases.append(f"{cost.name} {share:.0%}{location}")
         elif share >= _MIN_SHARE:
             phrases.append(f"{cost.name} {share:.0%}")
@@ -51,7 +51,7 @@ def format_slowest(costs: Sequence[MethodCost], python_seconds: float) -> str:
 def format_summary_rows(costs: Sequence[MethodCost], python_seconds: float) -> Iterator[tuple[str, str]]:
     if costs:
         yield "slowest", format_slowest(costs, python_seconds)
-        if source := _read_source(costs[0]):
+        if source := _read_source(_find_cause(costs[0])):
             yield "change", source
 
 
@@ -84,10 +84,15 @@ def tabulate_fallbacks(costs: Sequence[MethodCost]) -> Iterator[Table]:
         yield Table(["method", "runs in Python", "line", "reason"], rows, right_aligned=range(1, 2))
 
 
+def _find_cause(cost: MethodCost) -> MethodCost | Fallback:
+    """Return what has the line that causes most of a method's runs in Python."""
+    return next((one for one in cost.fallbacks if one.runs > cost.tracked_runs), cost)
+
+
 def _format_location(cost: MethodCost | Fallback) -> str:
     return escape_unprintable(f"{PurePath(cost.file).name}:{cost.line}")
 
 
-def _read_source(cost: MethodCost) -> str:
+def _read_source(cost: MethodCost | Fallback) -> str:
     text = escape_unprintable(linecache.getline(cost.file, cost.line).strip())
     return text if len(text) <= _MAX_SOURCE_LENGTH else f"{text[: _MAX_SOURCE_LENGTH - 3]}..."
