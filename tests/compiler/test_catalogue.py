@@ -5,12 +5,15 @@ from __future__ import annotations
 from importlib import import_module
 
 import pytest
-from benchmarks.naive.suite import CASES as NAIVE
-from benchmarks.specifications.suite import CASES as PORTS
 
 from differential.test_catalogue import FIRST_SIZES
 from dscheck import Model, explore
 from sampling import scale_count
+from source_tree import ROOT
+
+
+def list_models(benchmark: str) -> list[str]:
+    return sorted(file.stem for file in (ROOT / "benchmarks" / benchmark / "models").glob("[a-z]*.py"))
 
 
 def compare_each_run(model: Model) -> int:
@@ -28,9 +31,10 @@ def test_the_catalogue_and_its_mutants(model):
 
 @pytest.mark.slow
 @pytest.mark.sampled(ci=8)
-@pytest.mark.parametrize("name", NAIVE)
-def test_the_naive_models(name):
-    case = NAIVE[name]
+@pytest.mark.parametrize("name", list_models("naive"))
+def test_the_naive_models(name, monkeypatch):
+    monkeypatch.syspath_prepend(ROOT)
+    case = import_module("benchmarks.naive.suite").CASES[name]
     assert compare_each_run(
         getattr(import_module(f"benchmarks.naive.models.{name}"), case.model)(**case.small)
     )
@@ -38,8 +42,10 @@ def test_the_naive_models(name):
 
 @pytest.mark.slow
 @pytest.mark.sampled(ci=6)
-@pytest.mark.parametrize("case", PORTS, ids=lambda case: case.name)
-def test_the_ported_specifications(case):
+@pytest.mark.parametrize("name", list_models("specifications"))
+def test_the_ported_specifications(name, monkeypatch):
+    monkeypatch.syspath_prepend(ROOT)
+    (case,) = (case for case in import_module("benchmarks.specifications.suite").CASES if case.name == name)
     module = import_module(f"benchmarks.specifications.models.{case.name}")
     classes = (one for one in vars(module).values() if isinstance(one, type) and issubclass(one, Model))
     *_, model = (one for one in classes if one.__module__ == module.__name__)
