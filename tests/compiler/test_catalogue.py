@@ -16,17 +16,18 @@ def list_models(benchmark: str) -> list[str]:
     return sorted(file.stem for file in (ROOT / "benchmarks" / benchmark / "models").glob("[a-z]*.py"))
 
 
-def compare_each_run(model: Model) -> int:
-    """Return the number of compiled runs. A difference raises CompilerBug."""
+def assert_each_run_agrees(model: Model) -> None:
+    """A difference raises CompilerBug."""
     options = {"direct": "on", "compile": "check", "audit": "none", "symmetry": "off"}
-    return sum(cost.compiled_runs for cost in explore(model, states=scale_count(1_000), **options).profile)
+    result = explore(model, states=scale_count(1_000), **options)
+    assert any(cost.compiled_runs for cost in result.profile) == (result.transitions > 0)
 
 
 @pytest.mark.slow
 @pytest.mark.sampled(ci=40)
 @pytest.mark.parametrize("model", FIRST_SIZES, ids=lambda model: model.__name__)
 def test_the_catalogue_and_its_mutants(model):
-    assert compare_each_run(model(**FIRST_SIZES[model]))
+    assert_each_run_agrees(model(**FIRST_SIZES[model]))
 
 
 @pytest.mark.slow
@@ -35,7 +36,7 @@ def test_the_catalogue_and_its_mutants(model):
 def test_the_naive_models(name, monkeypatch):
     monkeypatch.syspath_prepend(ROOT)
     case = import_module("benchmarks.naive.suite").CASES[name]
-    assert compare_each_run(
+    assert_each_run_agrees(
         getattr(import_module(f"benchmarks.naive.models.{name}"), case.model)(**case.small)
     )
 
@@ -49,4 +50,4 @@ def test_the_ported_specifications(name, monkeypatch):
     module = import_module(f"benchmarks.specifications.models.{case.name}")
     classes = (one for one in vars(module).values() if isinstance(one, type) and issubclass(one, Model))
     *_, model = (one for one in classes if one.__module__ == module.__name__)
-    assert compare_each_run(model(**case.small.params))
+    assert_each_run_agrees(model(**case.small.params))
