@@ -144,7 +144,7 @@ COMMANDS = {
         (1, "explore lamps.py:Unfair"),
         (1, "explore lamps.py:Lamps --deadlock"),
         (3, "explore lamps.py:Lamps --walks 2"),
-        (4, "explore lamps.py:Raises"),
+        (4, "explore lamps.py:Raises --direct on --symmetry off --profile"),
     ],
     "sweep": [(1, "sweep lamps.py:Dim --top 1 --workers 1 --into swept")],
     "proof": [(0, "prove lamps.py:Lamps"), (1, "prove lamps.py:Dim"), (3, "prove pair.py")],

@@ -55,10 +55,6 @@ def used_names(code: CodeType) -> set[str]:
     return names | {_FREE_PREFIX + name for name in code.co_freevars}
 
 
-def drop_free_prefix(name: str) -> str:
-    return name.removeprefix(_FREE_PREFIX)
-
-
 def may_inspect_proxy(code: CodeType) -> bool:
     """Return whether a function might treat a proxy differently from a built-in container, without an error.
 
