@@ -68,6 +68,7 @@ VALUES = {
     "seed": ["5"],
     "accept_walks": [],
     "direct": ["on"],
+    "compile": ["off"],
     "workers": ["3"],
     "checkpoint_interval": ["1s"],
 }

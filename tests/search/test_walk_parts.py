@@ -80,7 +80,10 @@ def test_the_account_counts_all_parts() -> None:
     result = explore(Digits(), walks=100, workers=2, **OPTIONS)
     assert (result.transitions, result.actions) == (600, {"append": 600})
     assert {one.unit: one.count for one in result.account.exercised}["transition"] == 600
-    assert sum(cost.direct_runs + cost.tracked_runs for cost in result.profile) == result.python_calls
+    plain = explore(Digits(), walks=100, workers=2, compile="off", **OPTIONS)
+    assert sum(cost.direct_runs + cost.tracked_runs for cost in plain.profile) == plain.python_calls
+    direct_runs = sum(cost.direct_runs for cost in plain.profile)
+    assert sum(cost.compiled_runs for cost in result.profile) == direct_runs > 0
 
 
 def test_walks_that_revisit_their_states_stay_in_one_part() -> None:
