@@ -1,9 +1,11 @@
 //! The built-in functions, and those of `copy` and dscheck.
 
+use smallvec::SmallVec;
+
 use super::calls::Keyword;
 use super::code::{Builtin, Known, Name, Op};
 use super::heap::Object;
-use super::loops::{DEPENDS_ON_ORDER, Listing, ordered};
+use super::loops::{Listing, ordered};
 use super::machine::{Machine, Step, Stop};
 use super::program::Missing;
 use super::value::{Kind, Value};
@@ -12,10 +14,7 @@ impl Builtin {
     /// Whether it takes all items of its first argument before it returns.
     pub fn consumes_iterables(self) -> bool {
         use Builtin::*;
-        matches!(
-            self,
-            Sum | Min | Max | Sorted | List | Tuple | Set | FrozenSet | Deque | Dict | Counter | Choose
-        )
+        matches!(self, Sum | Min | Max | Sorted | List | Tuple | Set | FrozenSet | Deque | Dict | Counter)
     }
 }
 
@@ -73,16 +72,7 @@ impl Machine<'_> {
                 let mut cursor = self.open(iterator, None)?;
                 self.next(&mut cursor)?.or(default.first().copied()).map_or_else(|| self.raise(), Ok)
             }
-            (Choose, &[options], []) if self.kind(options).is_set() => {
-                let mut members = self.copy_items(options);
-                self.sort_members(&mut members, 0)?;
-                self.choose(members)
-            }
-            (Choose, &[options], [])
-                if self.kind(options) == Kind::Scalar && !matches!(options, Value::Atom(_)) =>
-            {
-                self.raise()
-            }
+            (Choose, &[options], []) => self.list_options(options).and_then(|options| self.choose(options)),
             (Set, &[iterable], []) => self.collect(Kind::Set, iterable),
             (FrozenSet, &[iterable], []) => self.collect(Kind::FrozenSet, iterable),
             (Dict, &[pairs], []) if self.kind(pairs) != Kind::Dict => {
@@ -95,11 +85,12 @@ impl Machine<'_> {
             (Counter, [], []) => Ok(self.create_with_default(Missing::Zero)),
             (Counter, &[counted], []) if self.kind(counted) == Kind::Dict => self.raise(),
             (Dict, [] | [_], _) => {
-                let dict = self.heap.add(Kind::Dict, Vec::new());
+                let dict = self.heap.add_slice(Kind::Dict, &[]);
                 self.call_method(dict, Name::Update, arguments, keywords).map(|_| dict)
             }
             (List | Tuple | Set | FrozenSet | Deque, [], []) => {
-                self.consume(builtin, ordered(Vec::new()), &[], &[])
+                let items = self.heap.take_vec();
+                self.consume(builtin, ordered(items), &[], &[])
             }
             (Min | Max, [_, _, ..], _) if keywords.iter().all(|(name, _)| *name == Name::Key.text()) => {
                 let mut items = self.heap.take_vec();
@@ -126,7 +117,7 @@ impl Machine<'_> {
                 let items = self.copy_items(value);
                 Ok(self.heap.add(self.kind(value), items))
             }
-            (Deepcopy, &[value], []) => self.copy_deeply(value, false, &mut Vec::new(), 0),
+            (Deepcopy, &[value], []) => self.copy_deeply(value, false, &mut SmallVec::new(), 0),
             (Before, &[function], []) => self.evaluate_before(function),
             (Send, &[sender, receiver, message], []) => self.send(&[sender, receiver, message]),
             (InFlight, ..) => self.list_in_flight(arguments, keywords),
@@ -150,10 +141,6 @@ impl Machine<'_> {
             (Builtin::FrozenSet, [], []) => self.create(Kind::FrozenSet, listing),
             (Builtin::Dict, [], []) => self.create_from_pairs(listing),
             (Builtin::Counter, [], []) => self.count(listing),
-            (Builtin::Choose, [], []) if listing.is_unordered && listing.items.len() > 1 => {
-                self.fall_back(DEPENDS_ON_ORDER)
-            }
-            (Builtin::Choose, [], []) => self.choose(listing.items),
             (Builtin::Sum, [], &[(name, start)]) if name == Name::Start.text() => self.sum(listing, start),
             (Builtin::Sum, [] | [_], []) => {
                 self.sum(listing, others.first().copied().unwrap_or(Value::Int(0)))
@@ -182,16 +169,18 @@ impl Machine<'_> {
     }
 
     fn create_with_default(&mut self, missing: Missing) -> Value {
-        self.heap.add_object(Object { kind: Kind::Dict, missing, ..Object::default() })
+        let items = self.heap.take_vec();
+        self.heap.add_object(Object { kind: Kind::Dict, missing, items, ..Object::default() })
     }
 
     fn count(&mut self, listing: Listing) -> Step {
         let (items, counter) = (self.arrange(listing)?, self.create_with_default(Missing::Zero));
-        for item in items {
+        for &item in &items {
             let count = self.get_item(counter, item)?;
             let count = self.apply(Op::Add, count, Value::Int(1))?;
             self.set_item(counter, item, count)?;
         }
+        self.heap.recycle(items);
         Ok(counter)
     }
 
@@ -225,7 +214,7 @@ impl Machine<'_> {
     }
 
     /// Pairs each item with its key.
-    fn list_keys(&mut self, items: &[Value], key: Value) -> Step<Vec<(Value, Value)>> {
+    fn list_keys(&mut self, items: &[Value], key: Value) -> Step<SmallVec<[(Value, Value); 8]>> {
         if matches!(key, Value::UNSET | Value::NONE) {
             return Ok(items.iter().map(|&item| (item, item)).collect());
         }
@@ -310,46 +299,22 @@ impl Machine<'_> {
         if classes == Value::Atom(class) {
             return Ok(true);
         }
-        match self.run.subclasses.get(&(class, classes)) {
-            Some(&result) => Ok(result),
+        let known = self.run.subclasses.get(class as usize);
+        match known.and_then(|known| known.iter().find(|(other, _)| *other == classes)) {
+            Some(&(_, result)) => Ok(result),
             None => self.is_subclass(class, classes),
         }
     }
 
     #[inline(never)]
     fn is_subclass(&mut self, class: u32, classes: Value) -> Step<bool> {
-        let classes = self.freeze(classes, None, 0)?;
         let result = self.call_known(Known::IsSubclass, &[Value::Atom(class), classes])? == Value::TRUE;
-        self.run.subclasses.insert((class, classes), result);
+        if !matches!(classes, Value::Local(_)) {
+            let known = &mut self.run.subclasses;
+            known.resize_with(known.len().max(class as usize + 1), Vec::new);
+            known[class as usize].push((classes, result));
+        }
         Ok(result)
-    }
-
-    #[inline]
-    pub fn require(&mut self, condition: Value) -> Step {
-        if !self.is_true(condition)? {
-            return self.stop(Stop::Disabled);
-        }
-        // CPython rejects some guards that are always true; see conditions.py.
-        let is_bool = |item: &Value| item.as_bool().is_some();
-        let is_suspect = match (condition, self.kind(condition)) {
-            (Value::Int(number), _) => number == -1 || number == -2,
-            (Value::Atom(id), _) => self.program.atom(id).is_callable,
-            (_, Kind::Tuple | Kind::List) => is_bool(&self.items(condition)[0]),
-            (_, Kind::Set | Kind::FrozenSet) => self.items(condition).iter().any(is_bool),
-            (_, kind) => matches!(kind, Kind::Method | Kind::Closure | Kind::Iterator),
-        };
-        if is_suspect { self.fall_back("a guard may be always true") } else { Ok(Value::NONE) }
-    }
-
-    fn choose(&mut self, options: Vec<Value>) -> Step {
-        if options.is_empty() {
-            return self.stop(Stop::Disabled);
-        }
-        self.note_effect();
-        // With another order of a set, an earlier choice may have had other options.
-        let picked = options.get(self.run.choices.pick(options.len())).copied();
-        self.heap.recycle(options);
-        picked.map_or_else(|| self.fall_back(DEPENDS_ON_ORDER), Ok)
     }
 
     /// Implements `dataclasses.replace`, which calls the class with all fields.
@@ -358,7 +323,9 @@ impl Machine<'_> {
             return self.raise();
         };
         let fields = self.replace_fields(record, class, changes)?;
-        let keywords: Vec<_> = self.program.atom(class).fields.iter().copied().zip(fields).collect();
+        let names = self.program.atom(class).fields.iter().copied();
+        let keywords: SmallVec<[Keyword; 8]> = names.zip(fields.iter().copied()).collect();
+        self.heap.recycle(fields);
         self.call(Value::Atom(class), &[], &keywords)
     }
 
@@ -376,7 +343,7 @@ impl Machine<'_> {
         &mut self,
         value: Value,
         keeps_nodes: bool,
-        copies: &mut Vec<(Value, Value)>,
+        copies: &mut SmallVec<[(Value, Value); 8]>,
         depth: u32,
     ) -> Step {
         let kind = self.kind(value);
@@ -421,6 +388,6 @@ impl Machine<'_> {
         self.switch_state();
         let result = self.call(function, &[], &[])?;
         self.switch_state();
-        self.copy_deeply(result, true, &mut Vec::new(), 0)
+        self.copy_deeply(result, true, &mut SmallVec::new(), 0)
     }
 }

@@ -2,7 +2,7 @@
 
 use smallvec::SmallVec;
 
-use super::code::{Builtin, Known, Name, Node, Op};
+use super::code::{Builtin, Function, Known, Name, Node, Op};
 use super::evaluate::Flow;
 use super::loops::Goal;
 use super::machine::{Machine, Step};
@@ -17,7 +17,11 @@ type Arguments = SmallVec<[Value; 8]>;
 pub type Keyword = (Value, Value);
 type Keywords = SmallVec<[Keyword; 4]>;
 
-impl Machine<'_> {
+fn is_plain(argument: &Node) -> bool {
+    !matches!(argument.op, Op::Star | Op::Keyword)
+}
+
+impl<'a> Machine<'a> {
     #[inline]
     fn find_callee(&mut self, atom: u32) -> Step<Callee> {
         self.ask(self.program.atom(atom).callee.as_ref(), Question::Callee(atom))
@@ -58,29 +62,96 @@ impl Machine<'_> {
         if keywords.iter().enumerate().any(is_repeated) { self.raise() } else { Ok(()) }
     }
 
+    #[inline(never)]
     pub fn evaluate_call(&mut self, node: &Node) -> Step {
-        let (function, nodes) = (self.evaluate(&node.children[0])?, &node.children[1..]);
+        let [function, nodes @ ..] = &*node.children else { unreachable!("a call has a function") };
+        let function = self.evaluate(function)?;
         if let Value::Atom(atom) = function {
-            if let Callee::Builtin(builtin) = self.find_callee(atom)? {
-                if let Some(result) = self.call_on_syntax(builtin, nodes)? {
-                    return Ok(result);
+            match (self.find_callee(atom)?, nodes) {
+                (Callee::Builtin(Builtin::Require), [condition]) if is_plain(condition) => {
+                    return self.evaluate_guard(condition);
                 }
+                (Callee::Builtin(builtin), _) => return self.evaluate_builtin(builtin, nodes),
+                _ => {}
             }
+        }
+        self.call_with_nodes(function, Value::UNSET, nodes)
+    }
+
+    #[inline(never)]
+    fn evaluate_builtin(&mut self, builtin: Builtin, nodes: &[Node]) -> Step {
+        if let Some(result) = self.call_on_syntax(builtin, nodes)? {
+            return Ok(result);
         }
         let (mut arguments, mut keywords) = (Arguments::new(), Keywords::new());
         self.evaluate_arguments(nodes, &mut arguments, &mut keywords)?;
+        self.call_builtin(builtin, &arguments, &keywords)
+    }
+
+    /// Evaluates the arguments of a call, and makes it. `owner` comes before them, unless it is unset.
+    fn call_with_nodes(&mut self, function: Value, owner: Value, nodes: &[Node]) -> Step {
+        let first = 1 + usize::from(owner != Value::UNSET);
+        let Some(callee) =
+            self.find_simple(function, first - 1 + nodes.len()).filter(|_| nodes.iter().all(is_plain))
+        else {
+            return self.call_with_any_nodes(function, owner, nodes);
+        };
+        let frame = self.push_frame(callee)?;
+        if first == 2 {
+            self.run.stack[frame + 1] = owner;
+        }
+        for (position, node) in (frame + first..).zip(nodes) {
+            self.run.stack[position] = self.evaluate(node)?;
+        }
+        self.enter(callee, frame)
+    }
+
+    #[inline(never)]
+    fn call_with_any_nodes(&mut self, function: Value, owner: Value, nodes: &[Node]) -> Step {
+        let (mut arguments, mut keywords) = (Arguments::new(), Keywords::new());
+        arguments.extend((owner != Value::UNSET).then_some(owner));
+        self.evaluate_arguments(nodes, &mut arguments, &mut keywords)?;
         self.call(function, &arguments, &keywords)
+    }
+
+    /// Returns a translated function, if this many positional arguments are exactly its parameters.
+    #[inline(always)]
+    fn find_simple(&self, function: Value, count: usize) -> Option<&'a Function> {
+        let Value::Atom(atom) = function else { return None };
+        let Some(Ok(Callee::Function(number))) = self.program.atom(atom).callee else { return None };
+        let function = &self.program.functions[number as usize];
+        let is_exact = function.positional == count && function.parameters.len() == count;
+        (is_exact && !function.has_star && !function.has_keywords).then_some(function)
+    }
+
+    #[inline(always)]
+    fn push_frame(&mut self, function: &Function) -> Step<usize> {
+        if self.run.call_depth == MAX_CALL_DEPTH {
+            return self.fall_back("its recursion is deep");
+        }
+        self.count_step()?;
+        let frame = self.run.stack.len();
+        self.run.stack.resize(frame + function.frame_size, Value::UNSET);
+        Ok(frame)
+    }
+
+    /// Executes a function whose frame has its arguments.
+    #[inline(always)]
+    fn enter(&mut self, function: &Function, frame: usize) -> Step {
+        let caller = (std::mem::replace(&mut self.run.frame, frame), self.run.location);
+        self.run.call_depth += 1;
+        let flow = self.execute(&function.body)?;
+        self.run.call_depth -= 1;
+        (self.run.frame, self.run.location) = caller;
+        self.run.stack.truncate(frame.max(self.run.pinned));
+        Ok(if flow == Flow::Return { self.run.returned } else { Value::NONE })
     }
 
     /// Makes the frequent calls of built-in functions, and those that evaluate a comprehension themselves.
     #[inline]
     fn call_on_syntax(&mut self, builtin: Builtin, nodes: &[Node]) -> Step<Option<Value>> {
-        let is_plain = |node: &Node| !matches!(node.op, Op::Star | Op::Keyword);
         let result = match (builtin, nodes) {
-            (Builtin::Require, [condition]) if is_plain(condition) => {
-                let condition = self.evaluate(condition)?;
-                self.require(condition)?
-            }
+            (Builtin::Choose, [options]) if is_plain(options) => self.evaluate_choice(options)?,
             (Builtin::Any | Builtin::All, [node @ Node { op: Op::Generator, .. }]) => {
                 let found = self.comprehend(node, Goal::First(Some(builtin == Builtin::Any)))?.items;
                 let result = found.is_empty() == (builtin == Builtin::All);
@@ -92,7 +163,9 @@ impl Machine<'_> {
             {
                 let default = rest.first().map(|node| self.evaluate(node)).transpose()?;
                 let found = self.comprehend(node, Goal::First(None))?;
-                let first = self.arrange(found)?.first().copied();
+                let found = self.arrange(found)?;
+                let first = found.first().copied();
+                self.heap.recycle(found);
                 first.or(default).map_or_else(|| self.raise(), Ok)?
             }
             (Builtin::Len, [node @ Node { op: Op::ListOf, .. }]) => {
@@ -112,27 +185,32 @@ impl Machine<'_> {
         Ok(Some(result))
     }
 
+    #[inline(never)]
     pub fn evaluate_method_call(&mut self, node: &Node) -> Step {
-        let (owner, name) = (self.evaluate(&node.children[0])?, node.number() as u32);
-        let (nodes, kind) = (&node.children[1..], self.kind(owner));
-        let (mut arguments, mut keywords) = (Arguments::new(), Keywords::new());
+        let [owner, nodes @ ..] = &*node.children else { unreachable!("a method has an owner") };
+        let owner = self.evaluate(owner)?;
         let has_members = match owner {
             Value::Atom(id) => {
                 self.program.atom(id).equality != Equality::Callout || self.program.atom(id).is_unique
             }
-            _ => kind.class().is_some(),
+            _ => self.kind(owner).class().is_some(),
         };
-        if has_members {
-            let function = match self.find_attribute(owner, name)? {
-                Member::Method(function) => {
-                    arguments.push(owner);
-                    function
-                }
-                member => self.get_member(owner, member)?,
-            };
-            self.evaluate_arguments(nodes, &mut arguments, &mut keywords)?;
-            return self.call(function, &arguments, &keywords);
+        if !has_members {
+            return self.evaluate_builtin_method(owner, node);
         }
+        match self.find_attribute(owner, node.number() as u32)? {
+            Member::Method(function) => self.call_with_nodes(function, owner, nodes),
+            member => {
+                let function = self.get_member(owner, member)?;
+                self.call_with_nodes(function, Value::UNSET, nodes)
+            }
+        }
+    }
+
+    #[inline(never)]
+    fn evaluate_builtin_method(&mut self, owner: Value, node: &Node) -> Step {
+        let (name, nodes, kind) = (node.number() as u32, &node.children[1..], self.kind(owner));
+        let (mut arguments, mut keywords) = (Arguments::new(), Keywords::new());
         if kind == Kind::Scalar {
             arguments.extend([node.argument, owner]);
         }
@@ -147,6 +225,19 @@ impl Machine<'_> {
     }
 
     pub fn call(&mut self, function: Value, arguments: &[Value], keywords: &[Keyword]) -> Step {
+        let Some(callee) = self.find_simple(function, arguments.len()).filter(|_| keywords.is_empty()) else {
+            return self.call_any(function, arguments, keywords);
+        };
+        let frame = self.push_frame(callee)?;
+        self.run.stack[frame + 1..]
+            .iter_mut()
+            .zip(arguments)
+            .for_each(|(local, &argument)| *local = argument);
+        self.enter(callee, frame)
+    }
+
+    #[inline(never)]
+    fn call_any(&mut self, function: Value, arguments: &[Value], keywords: &[Keyword]) -> Step {
         match (function, self.kind(function), self.items(function)) {
             (Value::Atom(atom), ..) => match self.find_callee(atom)? {
                 Callee::Function(number) => {
@@ -177,13 +268,9 @@ impl Machine<'_> {
         arguments: &[Value],
         keywords: &[Keyword],
     ) -> Step {
-        let (function, frame) = (&self.program.functions[number], self.run.stack.len());
+        let function = &self.program.functions[number];
         let (given, rest) = arguments.split_at(arguments.len().min(function.positional));
-        if self.run.call_depth == MAX_CALL_DEPTH {
-            return self.fall_back("its recursion is deep");
-        }
-        self.count_step()?;
-        self.run.stack.resize(frame + function.frame_size, Value::UNSET);
+        let frame = self.push_frame(function)?;
         self.run.stack[frame] = self.items(closure).get(1).copied().unwrap_or_default();
         self.run.stack[frame + 1..][..given.len()].copy_from_slice(given);
         if function.has_star {
@@ -217,13 +304,7 @@ impl Machine<'_> {
                 _ => {}
             }
         }
-        let caller = (std::mem::replace(&mut self.run.frame, frame), self.run.location);
-        self.run.call_depth += 1;
-        let flow = self.execute(&function.body)?;
-        self.run.call_depth -= 1;
-        (self.run.frame, self.run.location) = caller;
-        self.run.stack.truncate(frame.max(self.run.pinned));
-        Ok(if flow == Flow::Return { self.run.returned } else { Value::NONE })
+        self.enter(function, frame)
     }
 
     pub fn call_known(&mut self, known: Known, arguments: &[Value]) -> Step {
@@ -250,6 +331,6 @@ impl Machine<'_> {
         }
         let call = self.find_or_draft(Kind::Tuple, &mut call);
         let result = self.ask(self.program.callouts.get(&call), Question::Callout(call))?;
-        Ok(self.thaw(result, None))
+        Ok(self.copy_constant(result))
     }
 }

@@ -9,7 +9,7 @@ use super::program::{Equality, Missing};
 use super::value::{Kind, Value};
 
 /// CPython searches a larger set or dict faster.
-const MAX_MEMBERS: usize = 512;
+pub const MAX_MEMBERS: usize = 512;
 
 /// The positions that a slice or a range selects.
 #[derive(Clone, Copy)]
@@ -53,7 +53,33 @@ impl Machine<'_> {
     }
 
     /// Returns the position of a member or key among the items, of which every `stride`th is one.
+    #[inline]
     pub fn find_at(
+        &mut self,
+        holder: Value,
+        wanted: Value,
+        stride: usize,
+        depth: u32,
+    ) -> Step<Option<usize>> {
+        // Among values of these kinds, only the same one is equal.
+        let is_simple = |value| match value {
+            Value::Atom(id) => self.program.atom(id).equality == Equality::Identity,
+            _ => matches!(value, Value::Text(_) | Value::Int(_)),
+        };
+        let items = self.items(holder);
+        if is_simple(wanted) && items.len() <= MAX_MEMBERS {
+            let mut position = 0;
+            while items.get(position).is_some_and(|&member| member != wanted && is_simple(member)) {
+                position += stride;
+            }
+            if items.get(position).is_none_or(|&member| member == wanted) {
+                return Ok((position < items.len()).then_some(position));
+            }
+        }
+        self.find_by_hash(holder, wanted, stride, depth)
+    }
+
+    fn find_by_hash(
         &mut self,
         holder: Value,
         wanted: Value,
@@ -83,6 +109,7 @@ impl Machine<'_> {
     }
 
     /// Searches a set. Which of two equal members a result has is not imitated, so they must be the same.
+    #[inline]
     pub fn find_member(&mut self, set: Value, wanted: Value) -> Step<Option<usize>> {
         self.run.is_loosely_equal = false;
         let found = self.find_at(set, wanted, 1, 0)?;

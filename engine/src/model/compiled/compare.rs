@@ -72,13 +72,25 @@ impl Machine<'_> {
         self.is_equal_at(left, right, 0)
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn is_equal_at(&mut self, left: Value, right: Value, depth: u32) -> Step<bool> {
         match (left, right) {
             (Value::Int(left), Value::Int(right)) => Ok(left == right),
             (Value::Text(left), Value::Text(right)) => Ok(left == right),
             (Value::Special(left), Value::Special(right)) => Ok(left == right),
+            _ => self.are_others_equal(left, right, depth),
+        }
+    }
+
+    #[inline(never)]
+    fn are_others_equal(&mut self, left: Value, right: Value, depth: u32) -> Step<bool> {
+        match (left, right) {
             (Value::Stored(left), Value::Stored(right)) if self.have_other_hashes(left, right) => Ok(false),
+            (Value::Atom(_), Value::Atom(_))
+                if [left, right].map(|atom| self.equality(atom)) == [Equality::Identity; 2] =>
+            {
+                Ok(left == right)
+            }
             _ => self.are_objects_equal(left, right, depth),
         }
     }
@@ -93,6 +105,7 @@ impl Machine<'_> {
         if let Value::Atom(id) = value { self.program.atom(id).equality } else { Equality::Identity }
     }
 
+    #[inline(never)]
     fn are_objects_equal(&mut self, left: Value, right: Value, depth: u32) -> Step<bool> {
         let is_equal = match (self.equality(left), self.equality(right)) {
             (Equality::Identity, Equality::Identity) => match (self.kind(left), self.kind(right)) {

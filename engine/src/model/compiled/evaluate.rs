@@ -1,6 +1,7 @@
 //! Interprets expressions and statements.
 
 use super::code::{Name, Node, Op};
+use super::collections::MAX_MEMBERS;
 use super::compare::holds;
 use super::loops::{Goal, Listing};
 use super::machine::{Machine, Step};
@@ -23,9 +24,29 @@ impl Machine<'_> {
         match node.op {
             Op::Constant => Ok(node.argument),
             Op::Local => self.read_local(self.run.frame + node.number()),
-            Op::Attribute => self.evaluate_attribute(node),
-            Op::Call => self.evaluate_call(node),
             _ => self.evaluate_other(node),
+        }
+    }
+
+    /// This and the other dispatchers only jump, so that they need no stack frame.
+    #[inline(never)]
+    fn evaluate_other(&mut self, node: &Node) -> Step {
+        match node.op {
+            Op::Attribute => self.evaluate_attribute(node),
+            Op::Item => self.evaluate_item(node),
+            Op::Call => self.evaluate_call(node),
+            Op::CallMethod => self.evaluate_method_call(node),
+            Op::Not | Op::Eq | Op::NotEq | Op::Is | Op::IsNot | Op::In | Op::NotIn => {
+                self.evaluate_test(node)
+            }
+            Op::Lt | Op::LtE | Op::Gt | Op::GtE | Op::IsInstance => self.evaluate_test(node),
+            Op::And | Op::Or | Op::If => self.evaluate_selected(node),
+            Op::Add | Op::Sub | Op::Mult | Op::Div | Op::FloorDiv | Op::Mod | Op::Pow => {
+                self.evaluate_operator(node)
+            }
+            Op::LShift | Op::RShift | Op::BitOr | Op::BitXor | Op::BitAnd => self.evaluate_operator(node),
+            Op::Bind | Op::Walrus => self.evaluate_binding(node),
+            _ => self.evaluate_rare(node),
         }
     }
 
@@ -37,13 +58,34 @@ impl Machine<'_> {
         }
     }
 
+    #[inline(never)]
     fn evaluate_attribute(&mut self, node: &Node) -> Step {
-        let owner = self.evaluate(&node.children[0])?;
-        let name = node.number() as u32;
-        match self.kind(owner).class().and_then(|class| self.find_field(class, name)) {
-            Some(position) => Ok(self.items(owner)[position]),
+        let (owner, name) = (self.evaluate(&node.children[0])?, node.number() as u32);
+        if let Value::Atom(atom) = owner {
+            return match self.program.find_member(MemberKey { owner: atom, name, is_of_record: false }) {
+                Some(&Ok(Member::Constant(value))) => Ok(value),
+                Some(&Ok(Member::Cell(cell))) => self.read_variable(cell),
+                _ => self.get_attribute(owner, name),
+            };
+        }
+        let (kind, items) = self.kind_and_items(owner);
+        match kind.class().and_then(|class| self.find_field(class, name)) {
+            Some(position) => Ok(items[position]),
             None => self.get_attribute(owner, name),
         }
+    }
+
+    #[inline(never)]
+    fn evaluate_item(&mut self, node: &Node) -> Step {
+        let (holder, index) = self.evaluate_pair(node)?;
+        let found = match (self.kind_and_items(holder), index) {
+            ((Kind::List | Kind::Tuple, items), Value::Int(position)) => items.get(position as usize),
+            ((Kind::Dict, items), Value::Int(_) | Value::Text(_)) => {
+                items.chunks_exact(2).take(MAX_MEMBERS).find(|pair| pair[0] == index).map(|pair| &pair[1])
+            }
+            _ => None,
+        };
+        if let Some(&item) = found { Ok(item) } else { self.get_item(holder, index) }
     }
 
     #[inline(always)]
@@ -52,93 +94,90 @@ impl Machine<'_> {
         Ok((self.evaluate(left)?, self.evaluate(right)?))
     }
 
-    /// Returns the truth of an expression.
-    pub fn test(&mut self, node: &Node) -> Step<bool> {
-        match node.op {
-            Op::IsInstance => {
-                let (value, classes) = self.evaluate_pair(node)?;
-                self.is_instance(value, classes)
-            }
-            Op::Not => Ok(!self.test(&node.children[0])?),
-            Op::And | Op::Or => {
-                let decisive = node.op == Op::Or;
-                for operand in &node.children {
-                    if self.test(operand)? == decisive {
-                        return Ok(decisive);
-                    }
-                }
-                Ok(!decisive)
-            }
-            Op::Eq | Op::NotEq => {
-                let (left, right) = self.evaluate_pair(node)?;
-                Ok(self.is_equal(left, right)? == (node.op == Op::Eq))
-            }
-            Op::Is | Op::IsNot => {
-                let (left, right) = self.evaluate_pair(node)?;
-                Ok(self.is_identical(left, right)? == (node.op == Op::Is))
-            }
-            Op::In | Op::NotIn => {
-                let (item, holder) = self.evaluate_pair(node)?;
-                Ok(self.contains(holder, item)? == (node.op == Op::In))
-            }
-            Op::Lt | Op::LtE | Op::Gt | Op::GtE => match self.evaluate_pair(node)? {
-                (Value::Int(left), Value::Int(right)) => Ok(holds(node.op, left.cmp(&right))),
-                (left, right) => self.is_in_order(node.op, left, right),
-            },
-            _ => {
-                let value = self.evaluate(node)?;
-                self.is_true(value)
-            }
-        }
+    #[inline(never)]
+    fn evaluate_test(&mut self, node: &Node) -> Step {
+        self.test(node).map(Value::from)
     }
 
-    fn evaluate_other(&mut self, node: &Node) -> Step {
-        let children = &*node.children;
-        match node.op {
-            Op::Not | Op::Eq | Op::NotEq | Op::Is | Op::IsNot | Op::In | Op::NotIn => {
-                self.test(node).map(Value::from)
-            }
-            Op::Lt | Op::LtE | Op::Gt | Op::GtE | Op::IsInstance => self.test(node).map(Value::from),
-            Op::And | Op::Or => {
-                let (last, others) = children.split_last().expect("it has operands");
-                for operand in others {
-                    let value = self.evaluate(operand)?;
-                    if self.is_true(value)? == (node.op == Op::Or) {
-                        return Ok(value);
-                    }
-                }
-                self.evaluate(last)
-            }
-            Op::If => {
-                let branch = if self.test(&children[0])? { &children[1] } else { &children[2] };
-                self.evaluate(branch)
-            }
-            Op::CallMethod => self.evaluate_method_call(node),
-            Op::Item => {
-                let (holder, index) = self.evaluate_pair(node)?;
-                self.get_item(holder, index)
-            }
-            Op::Add | Op::Sub | Op::Mult | Op::Div | Op::FloorDiv | Op::Mod | Op::Pow => {
-                self.evaluate_operator(node)
-            }
-            Op::LShift | Op::RShift | Op::BitOr | Op::BitXor | Op::BitAnd => self.evaluate_operator(node),
-            Op::Bind | Op::Walrus => {
-                let value = self.evaluate(&children[0])?;
-                self.run.stack[self.run.frame + node.number()] = value;
-                if node.op == Op::Walrus {
-                    self.run.oldest_change = 0;
-                    self.run.rebindings += 1;
-                }
-                Ok(value)
-            }
-            _ => self.evaluate_rare(node),
+    /// Evaluates `and`, `or` or a conditional expression, whose result is one of its operands.
+    #[inline(never)]
+    fn evaluate_selected(&mut self, node: &Node) -> Step {
+        let (last, others) = node.children.split_last().expect("it has operands");
+        if let (Op::If, [condition, then]) = (node.op, others) {
+            let branch = if self.test(condition)? { then } else { last };
+            return self.evaluate(branch);
         }
+        for operand in others {
+            let value = self.evaluate(operand)?;
+            if self.is_true(value)? == (node.op == Op::Or) {
+                return Ok(value);
+            }
+        }
+        self.evaluate(last)
     }
 
-    #[inline]
+    #[inline(never)]
     fn evaluate_operator(&mut self, node: &Node) -> Step {
         let (left, right) = self.evaluate_pair(node)?;
         self.apply(node.op, left, right)
+    }
+
+    #[inline(never)]
+    fn evaluate_binding(&mut self, node: &Node) -> Step {
+        let value = self.evaluate(&node.children[0])?;
+        self.run.stack[self.run.frame + node.number()] = value;
+        if node.op == Op::Walrus {
+            self.run.oldest_change = 0;
+            self.run.rebindings += 1;
+        }
+        Ok(value)
+    }
+
+    /// Returns the truth of an expression.
+    #[inline(always)]
+    pub fn test(&mut self, node: &Node) -> Step<bool> {
+        match node.op {
+            Op::Eq | Op::NotEq => self.test_equality(node),
+            Op::And | Op::Or | Op::Not => self.test_operands(node),
+            Op::Lt | Op::LtE | Op::Gt | Op::GtE => self.test_order(node),
+            Op::Is | Op::IsNot | Op::In | Op::NotIn | Op::IsInstance => self.test_pair(node),
+            _ => self.evaluate(node).and_then(|value| self.is_true(value)),
+        }
+    }
+
+    #[inline(never)]
+    fn test_equality(&mut self, node: &Node) -> Step<bool> {
+        let (left, right) = self.evaluate_pair(node)?;
+        Ok(self.is_equal(left, right)? == (node.op == Op::Eq))
+    }
+
+    #[inline(never)]
+    fn test_operands(&mut self, node: &Node) -> Step<bool> {
+        for operand in &node.children {
+            match (node.op, self.test(operand)?) {
+                (Op::And, true) | (Op::Or, false) => {}
+                (op, truth) => return Ok(truth != (op == Op::Not)),
+            }
+        }
+        Ok(node.op == Op::And)
+    }
+
+    #[inline(never)]
+    fn test_order(&mut self, node: &Node) -> Step<bool> {
+        match self.evaluate_pair(node)? {
+            (Value::Int(left), Value::Int(right)) => Ok(holds(node.op, left.cmp(&right))),
+            (left, right) => self.is_in_order(node.op, left, right),
+        }
+    }
+
+    #[inline(never)]
+    fn test_pair(&mut self, node: &Node) -> Step<bool> {
+        let (left, right) = self.evaluate_pair(node)?;
+        match node.op {
+            Op::Is | Op::IsNot => Ok(self.is_identical(left, right)? == (node.op == Op::Is)),
+            Op::IsInstance => self.is_instance(left, right),
+            _ => Ok(self.contains(right, left)? == (node.op == Op::In)),
+        }
     }
 
     #[inline(never)]
@@ -240,7 +279,7 @@ impl Machine<'_> {
     /// Returns the position of a record's field.
     #[inline]
     pub fn find_field(&self, class: u32, name: u32) -> Option<usize> {
-        self.program.atom(class).fields.iter().position(|&field| field == Value::Text(name))
+        self.program.atom(class).positions.get(name)
     }
 
     /// Finds an attribute of an atom or a record.
@@ -262,7 +301,7 @@ impl Machine<'_> {
             }
             _ => return self.raise(),
         };
-        self.ask(self.program.members.get(&key), Question::Member(key))
+        self.ask(self.program.find_member(key), Question::Member(key))
     }
 
     #[inline(never)]
@@ -294,13 +333,18 @@ impl Machine<'_> {
         }
     }
 
+    #[inline(always)]
     pub fn assign(&mut self, target: &Node, value: Value) -> Step<()> {
+        if !matches!(target.op, Op::Local | Op::Captured) {
+            return self.assign_other(target, value);
+        }
+        self.run.rebindings += u64::from(target.op == Op::Captured);
+        self.run.stack[self.run.frame + target.number()] = value;
+        Ok(())
+    }
+
+    fn assign_other(&mut self, target: &Node, value: Value) -> Step<()> {
         match target.op {
-            Op::Local => self.run.stack[self.run.frame + target.number()] = value,
-            Op::Captured => {
-                self.run.stack[self.run.frame + target.number()] = value;
-                self.run.rebindings += 1;
-            }
             Op::Attribute => {
                 let owner = self.evaluate(&target.children[0])?;
                 self.set_attribute(owner, target.number() as u32, value)?;
@@ -321,6 +365,12 @@ impl Machine<'_> {
     }
 
     fn unpack(&mut self, targets: &[Node], value: Value) -> Step<()> {
+        let (kind, items) = self.kind_and_items(value);
+        if let ([first, second], Kind::Tuple, &[left, right]) = (targets, kind, items) {
+            if first.op != Op::Star && second.op != Op::Star {
+                return self.assign(first, left).and_then(|()| self.assign(second, right));
+            }
+        }
         let mut items = self.list(value)?;
         if let Some(star) = targets.iter().position(|target| target.op == Op::Star) {
             let Some(count) = (items.len() + 1).checked_sub(targets.len()) else { return self.raise() };
@@ -351,32 +401,44 @@ impl Machine<'_> {
         }
     }
 
-    pub fn execute(&mut self, node: &Node) -> Step<Flow> {
-        let children = &*node.children;
-        self.run.location = node.location;
-        self.run.coverage |= 1 << (node.location % 64);
-        match node.op {
-            Op::Block => {
-                for statement in children {
-                    let flow = self.execute(statement)?;
-                    if flow != Flow::Next {
-                        return Ok(flow);
+    /// Executes a block, or one statement.
+    pub fn execute(&mut self, block: &Node) -> Step<Flow> {
+        for node in if block.op == Op::Block { &*block.children } else { std::slice::from_ref(block) } {
+            self.run.location = node.location;
+            self.run.coverage |= 1 << (node.location % 64);
+            let flow = match (node.op, &*node.children) {
+                (Op::Assign, [value, targets @ ..]) => {
+                    let value = self.evaluate(value)?;
+                    for target in targets {
+                        self.assign(target, value)?;
+                    }
+                    continue;
+                }
+                (Op::Return, [value]) => {
+                    self.run.returned = self.evaluate(value)?;
+                    Flow::Return
+                }
+                (Op::If, [condition, then, otherwise]) => {
+                    match if self.test(condition)? { then } else { otherwise } {
+                        Node { op: Op::Block, children, .. } if children.is_empty() => continue,
+                        branch => self.execute(branch)?,
                     }
                 }
+                _ => self.execute_other(node)?,
+            };
+            if flow != Flow::Next {
+                return Ok(flow);
             }
-            Op::Assign => {
-                let value = self.evaluate(&children[0])?;
-                children[1..].iter().try_for_each(|target| self.assign(target, value))?;
-            }
-            Op::If => {
-                let branch = if self.test(&children[0])? { &children[1] } else { &children[2] };
-                return self.execute(branch);
-            }
+        }
+        Ok(Flow::Next)
+    }
+
+    #[inline(never)]
+    fn execute_other(&mut self, node: &Node) -> Step<Flow> {
+        let children = &*node.children;
+        match node.op {
+            Op::Block => return self.execute(node),
             Op::For | Op::While => return self.execute_loop(node),
-            Op::Return => {
-                self.run.returned = self.evaluate(&children[0])?;
-                return Ok(Flow::Return);
-            }
             Op::Break => return Ok(Flow::Break),
             Op::Continue => return Ok(Flow::Continue),
             Op::Delete => self.delete(&children[0])?,

@@ -1,4 +1,4 @@
-//! The objects that runs create. None is freed until the whole heap is cleared, between two runs.
+//! The objects that runs create. They are freed from the end, between two runs.
 
 use super::program::Missing;
 use super::value::{Kind, Value};
@@ -16,10 +16,12 @@ pub enum Order {
     NeedsSorting,
 }
 
-/// Where a container is in the state.
+/// Where a thawed object is in the state.
 #[derive(Clone, Copy)]
 pub struct Origin {
     pub variable: u32,
+    /// The object that holds it, unless it is the whole variable.
+    pub parent: Option<u32>,
     /// A hash of the steps from the variable.
     pub path: u64,
 }
@@ -32,12 +34,18 @@ pub struct Object {
     pub items: Vec<Value>,
     /// Counts the changes, except to the values of a dict.
     pub version: u32,
-    /// Set if it is a container that was thawed from the state.
+    /// Set if it was thawed from the state.
     pub origin: Option<Origin>,
+    /// The value that it was thawed from, unless that has the form of a cell.
+    pub stored: Value,
     /// The last run that has changed it.
-    pub changed_in: u64,
+    pub changed_in: u32,
+    /// The last run that has changed it or a part of it. In any other run, it is *clean*.
+    pub dirty_in: u32,
+    /// The last run that has stored it without visiting its parts.
+    pub skipped_in: u32,
     /// The last run that has stored it, and the path.
-    pub held: (u64, u64),
+    pub held: (u32, u64),
     /// For an iterator, whose items are computed in advance: what must not change until they are used.
     pub watch: Watch,
 }
@@ -93,10 +101,12 @@ impl Heap {
         self.add(kind, copy)
     }
 
-    pub fn clear(&mut self) {
-        self.spare.truncate(4096);
-        while let Some(object) = self.objects.pop() {
-            self.recycle(object.items);
+    #[inline]
+    pub fn truncate(&mut self, length: usize) {
+        while self.objects.len() > length {
+            let items = self.objects.pop().map(|object| object.items);
+            self.recycle(items.unwrap_or_default());
         }
+        self.spare.truncate(4096);
     }
 }

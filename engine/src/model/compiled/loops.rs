@@ -72,11 +72,16 @@ impl Machine<'_> {
     }
 
     /// Puts unordered items into one of their possible orders.
-    pub fn arrange(&mut self, Listing { mut items, is_unordered }: Listing) -> Step<Vec<Value>> {
-        if is_unordered && items.len() > MAX_PERMUTED {
+    #[inline]
+    pub fn arrange(&mut self, listing: Listing) -> Step<Vec<Value>> {
+        if listing.is_unordered { self.permute(listing.items) } else { Ok(listing.items) }
+    }
+
+    fn permute(&mut self, mut items: Vec<Value>) -> Step<Vec<Value>> {
+        if items.len() > MAX_PERMUTED {
             return self.fall_back(DEPENDS_ON_ORDER);
         }
-        for first in (0..items.len().saturating_sub(1)).filter(|_| is_unordered) {
+        for first in 0..items.len().saturating_sub(1) {
             self.run.ordered_at = self.run.location;
             let picked = first + self.run.orders.pick(items.len() - first);
             items.swap(first, picked);
@@ -123,7 +128,9 @@ impl Machine<'_> {
                 let mut members = self.copy_items(value);
                 self.sort_members(&mut members, 0)?;
                 let object = &mut self.heap.objects[id as usize];
-                (object.items, object.order) = (members, Order::Sorted);
+                let unsorted = std::mem::replace(&mut object.items, members);
+                object.order = Order::Sorted;
+                self.heap.recycle(unsorted);
             }
         }
         if !self.is_unordered(value, cursor.kind) {
@@ -209,6 +216,10 @@ impl Machine<'_> {
         }
         let mut listing = Listing { items: self.heap.take_vec(), is_unordered: false };
         let mut cursor = self.open(iterable, Some(&mut listing.is_unordered))?;
+        if cursor.kind.is_set() {
+            listing.items.extend_from_slice(self.items(cursor.source));
+            return Ok(listing);
+        }
         while let Some(item) = self.next(&mut cursor)? {
             listing.items.push(item);
         }
@@ -333,12 +344,6 @@ impl Machine<'_> {
     #[inline(always)]
     pub fn assign_next(&mut self, target: &Node, cursor: &mut Cursor) -> Step<bool> {
         let Some(item) = self.next(cursor)? else { return Ok(false) };
-        if matches!(target.op, Op::Local | Op::Captured) {
-            self.run.rebindings += u64::from(target.op == Op::Captured);
-            self.run.stack[self.run.frame + target.number()] = item;
-        } else {
-            self.assign(target, item)?;
-        }
-        Ok(true)
+        self.assign(target, item).map(|()| true)
     }
 }

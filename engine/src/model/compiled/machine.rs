@@ -1,11 +1,11 @@
 //! `Machine`: the registers of a run, and its access to values. Most other modules add methods to it.
 
+use super::choices::{Decisions, Prefix};
 use super::code::Known;
-use super::heap::{Heap, Object};
+use super::heap::{Heap, Object, Order};
 use super::program::{Missing, Program, Question, Reason};
 use super::state::States;
 use super::value::{Kind, MAX_DEPTH, Store, Value};
-use crate::util::hashing::FastMap;
 
 /// A run with more calls and iterations is left to CPython, which can be interrupted.
 const MAX_STEPS: u32 = 2_000_000;
@@ -34,31 +34,6 @@ pub struct Stopped;
 
 pub type Step<T = Value> = Result<T, Stopped>;
 
-/// The decisions of a run, each among several alternatives. They are enumerated depth first.
-#[derive(Default)]
-pub struct Decisions {
-    /// The alternative to take at each; later ones take the first.
-    pub picks: Vec<u32>,
-    /// The number of alternatives of each so far.
-    pub arities: Vec<u32>,
-}
-
-impl Decisions {
-    pub fn pick(&mut self, count: usize) -> usize {
-        self.arities.push(count as u32);
-        self.picks.get(self.arities.len() - 1).map_or(0, |&pick| pick as usize)
-    }
-
-    /// Moves to the next combination, after a run. Returns false if there is none.
-    pub fn advance(&mut self) -> bool {
-        self.picks.resize(self.arities.len(), 0);
-        while self.picks.last().is_some_and(|last| last + 1 >= self.arities[self.picks.len() - 1]) {
-            self.picks.pop();
-        }
-        self.picks.last_mut().map(|last| *last += 1).is_some()
-    }
-}
-
 #[derive(Default)]
 pub struct Registers {
     /// The frames. Those below `pinned` may be used by a closure, and stay until the run ends.
@@ -67,8 +42,8 @@ pub struct Registers {
     pub pinned: usize,
     pub call_depth: u32,
     pub returned: Value,
-    /// Counts all runs.
-    pub number: u64,
+    /// Counts the runs since the heap was empty.
+    pub number: u32,
     pub steps: u32,
     /// The number of objects that earlier runs have left on the heap, besides the thawed ones.
     pub first_object: usize,
@@ -81,6 +56,7 @@ pub struct Registers {
     pub coverage: u64,
     /// Those of `choose`.
     pub choices: Decisions,
+    pub prefix: Prefix,
     /// Those among the orders of unordered sets.
     pub orders: Decisions,
     pub tries_all_orders: bool,
@@ -92,8 +68,12 @@ pub struct Registers {
     pub oldest_change: usize,
     /// Whether a comparison has found two values equal that a model can distinguish, such as 1 and True.
     pub is_loosely_equal: bool,
-    /// The thawed containers that have changed, each with its former items.
-    pub changed: Vec<(u32, Vec<Value>)>,
+    /// The thawed containers that have changed, each with its former items and their order.
+    pub changed: Vec<(u32, Vec<Value>, Order)>,
+    /// Whether the commit may skip the parts of clean objects.
+    pub skips_clean: bool,
+    /// The thawed objects that it has stored.
+    pub held: Vec<u32>,
     pub sent: Vec<Value>,
     /// Whether the run has taken a message from the network.
     pub has_taken: bool,
@@ -103,8 +83,10 @@ pub struct Registers {
     pub stop: Stop,
     pub question: Option<Question>,
     pub reason: Option<Reason>,
-    /// A cache of callouts: the results of `isinstance`, by class and second argument.
-    pub subclasses: FastMap<(u32, Value), bool>,
+    /// The arguments of a recent `Fact::Covered` that is not new.
+    pub covered: Option<(u64, u64)>,
+    /// A cache of callouts: by class, the second arguments of `isinstance`, each with the result.
+    pub subclasses: Vec<Vec<(Value, bool)>>,
 }
 
 /// What a worker keeps from one run to the next.
@@ -174,9 +156,11 @@ impl<'a> Machine<'a> {
         if self.run.steps % 256 == 0 { self.check_limits() } else { Ok(()) }
     }
 
+    #[inline]
     pub fn count_steps(&mut self, count: usize) -> Step<()> {
+        let before = self.run.steps;
         self.run.steps += count as u32;
-        self.check_limits()
+        if self.run.steps / 256 != before / 256 { self.check_limits() } else { Ok(()) }
     }
 
     #[cold]
@@ -216,6 +200,19 @@ impl<'a> Machine<'a> {
         }
     }
 
+    /// Returns both with one lookup.
+    #[inline(always)]
+    pub fn kind_and_items(&self, value: Value) -> (Kind, &[Value]) {
+        match value {
+            Value::Local(id) => {
+                let object = &self.heap.objects[id as usize];
+                (object.kind, &object.items)
+            }
+            Value::Stored(id) => (self.program.store.kind(id), self.program.store.items(id)),
+            _ => (Kind::Scalar, &[]),
+        }
+    }
+
     #[inline]
     pub fn object(&self, value: Value) -> Option<&Object> {
         if let Value::Local(id) = value { Some(&self.heap.objects[id as usize]) } else { None }
@@ -234,6 +231,7 @@ impl<'a> Machine<'a> {
         self.fall_back("this use of a Counter or defaultdict is not compiled")
     }
 
+    #[inline]
     pub fn copy_items(&mut self, value: Value) -> Vec<Value> {
         let mut copy = self.heap.take_vec();
         copy.extend_from_slice(self.items(value));
@@ -249,9 +247,14 @@ impl<'a> Machine<'a> {
         if let Some(origin) = object.origin {
             self.run.oldest_change = 0;
             if object.changed_in != self.run.number {
-                let before = self.copy_items(container);
-                self.run.changed.push((id, before));
-                self.states.note_change(origin.variable);
+                let (order, before) = (object.order, self.copy_items(container));
+                self.run.changed.push((id, before, order));
+                self.states.touch(origin.variable);
+                let mut next = Some(id);
+                while let Some(object) = next.map(|id| &mut self.heap.objects[id as usize]) {
+                    (object.dirty_in, next) =
+                        (self.run.number, object.origin.and_then(|origin| origin.parent));
+                }
             }
         }
         let object = &mut self.heap.objects[id as usize];

@@ -17,7 +17,7 @@
 //! * `worker` runs a tree for each combination of its choices, on a `machine`.
 //! * `state` thaws variables into objects on the `heap`, and `commit` freezes them into writes.
 //! * `cover` selects some values of a slot that stand for all in a check of their parts.
-//! * `evaluate`, `calls` and `loops` interpret the syntax.
+//! * `evaluate`, `calls`, `loops` and `choices` interpret the syntax.
 //! * `compare`, `operators`, `collections`, `builtins`, `iterators`, `methods` and `network` are the
 //!   operations on data.
 //!
@@ -32,6 +32,7 @@
 
 mod builtins;
 mod calls;
+mod choices;
 pub mod code;
 mod collections;
 mod commit;

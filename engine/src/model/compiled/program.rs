@@ -25,7 +25,7 @@ pub enum Question {
     Callout(Value),
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, Debug)]
 pub struct MemberKey {
     pub owner: u32,
     pub name: u32,
@@ -70,6 +70,26 @@ pub struct Atom {
     pub is_frozen: bool,
     pub is_tuple: bool,
     pub callee: Option<Result<Callee, Reason>>,
+    /// The position of each field.
+    pub positions: ByName,
+    /// Indexes of `Program::members`: for its own attributes, and for the others of its records.
+    pub members: [ByName; 2],
+}
+
+/// A number for some texts. Most names in code are among a program's first texts, so the table is small.
+#[derive(Default)]
+pub struct ByName(Vec<u32>);
+
+impl ByName {
+    #[inline(always)]
+    pub fn get(&self, name: u32) -> Option<usize> {
+        self.0.get(name as usize).filter(|&&number| number != u32::MAX).map(|&number| number as usize)
+    }
+
+    pub fn insert(&mut self, name: u32, number: usize) {
+        self.0.resize(self.0.len().max(name as usize + 1), u32::MAX);
+        self.0[name as usize] = number as u32;
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -186,7 +206,7 @@ pub struct Program {
     /// By `Known`.
     pub known: Vec<u32>,
     pub functions: Vec<Function>,
-    pub members: FastMap<MemberKey, Result<Member, Reason>>,
+    pub members: Vec<Result<Member, Reason>>,
     pub callouts: FastMap<Value, Result<Value, Reason>>,
     /// The effects on the network, by a tuple of the taken message and the sent ones.
     pub messages: FastMap<Value, Outcome>,
@@ -226,6 +246,17 @@ impl Program {
     #[inline]
     pub fn atom(&self, id: u32) -> &Atom {
         &self.atoms[id as usize]
+    }
+
+    #[inline(always)]
+    pub fn find_member(&self, key: MemberKey) -> Option<&Result<Member, Reason>> {
+        self.members.get(self.atom(key.owner).members[usize::from(key.is_of_record)].get(key.name)?)
+    }
+
+    pub fn add_member(&mut self, key: MemberKey, member: Result<Member, Reason>) {
+        self.atoms[key.owner as usize].members[usize::from(key.is_of_record)]
+            .insert(key.name, self.members.len());
+        self.members.push(member);
     }
 
     pub fn record_kind(&self, class: u32) -> Kind {

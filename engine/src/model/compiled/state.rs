@@ -1,7 +1,7 @@
 //! The state that a worker has loaded, and the objects of its variables.
 //!
-//! A variable is thawed when a run first reads it. Later runs get the same objects, until a run changes them
-//! or a state has another value there.
+//! A variable is thawed when a run first reads it. Later runs get the same objects, since the changes of a
+//! run are undone. If a state has another value there, only the parts that differ are thawed again.
 
 use std::mem::swap;
 use std::sync::Arc;
@@ -21,10 +21,13 @@ pub struct LoadedCell {
     pub present: Vec<u32>,
     /// A number for the contents of a cell with several slots.
     version: Option<u32>,
-    thawed: Value,
+    /// Its object, in this state if it `is_current`, or else in an earlier one.
+    pub thawed: Value,
+    pub is_current: bool,
+    /// The slots of the members of that object, in their order.
+    pub listed: Vec<u32>,
     /// The object that the current run has assigned.
     pub assigned: Value,
-    pub is_changed: bool,
     /// The last call that has read it.
     read_in: u64,
 }
@@ -63,7 +66,7 @@ impl Loaded {
             }
             for outdated in [id, cell.variable] {
                 let outdated = &mut self.cells[outdated as usize];
-                (outdated.version, outdated.thawed) = (None, Value::UNSET);
+                (outdated.version, outdated.is_current) = (None, false);
             }
         }
         self.key = key.clone();
@@ -104,8 +107,9 @@ pub struct States {
     /// Counts the calls.
     call: u64,
     pub versions: FastMap<Box<[u32]>, u32>,
-    /// The number of thawed objects on the heap.
+    /// The number of thawed objects on the heap, and the position after the last one.
     pub thawed_count: usize,
+    pub thawed_end: usize,
 }
 
 impl States {
@@ -119,12 +123,7 @@ impl States {
         self.is_earlier = !self.is_earlier;
     }
 
-    pub fn note_change(&mut self, variable: u32) {
-        self.current.cells[variable as usize].is_changed = true;
-        self.touch(variable);
-    }
-
-    fn touch(&mut self, variable: u32) {
+    pub fn touch(&mut self, variable: u32) {
         if !self.touched.contains(&variable) {
             self.touched.push(variable);
         }
@@ -137,23 +136,6 @@ impl States {
         }
     }
 
-    /// Undoes the assignments of a run, and forgets the objects that it has changed.
-    pub fn undo(&mut self) {
-        if self.is_earlier {
-            self.switch();
-        }
-        for variable in self.touched.drain(..) {
-            // A property may have changed a container of either state.
-            for (loaded, is_other) in [(&mut self.current, false), (&mut self.other, true)] {
-                let Some(cell) = loaded.cells.get_mut(variable as usize) else { continue };
-                if std::mem::take(&mut cell.is_changed) || self.has_other || is_other {
-                    cell.thawed = Value::UNSET;
-                }
-                cell.assigned = Value::UNSET;
-            }
-        }
-    }
-
     pub fn version(&mut self, program: &Program, read: Read) -> u32 {
         match read {
             Read::Cell(cell) => self.current.version(program, cell, &mut self.versions),
@@ -163,12 +145,10 @@ impl States {
     }
 
     pub fn forget_objects(&mut self) {
-        self.thawed_count = 0;
-        self.current
-            .cells
-            .iter_mut()
-            .chain(&mut self.other.cells)
-            .for_each(|cell| cell.thawed = Value::UNSET);
+        (self.thawed_count, self.thawed_end) = (0, 0);
+        for cell in self.current.cells.iter_mut().chain(&mut self.other.cells) {
+            (cell.thawed, cell.is_current) = (Value::UNSET, false);
+        }
     }
 
     pub fn forget_versions(&mut self) {
@@ -192,18 +172,21 @@ pub fn root_path(variable: u32) -> u64 {
 }
 
 impl Machine<'_> {
-    #[inline]
+    #[inline(always)]
     pub fn read_variable(&mut self, cell: u32) -> Step {
         self.states.note_read(cell);
         match self.states.current.cells[cell as usize] {
-            LoadedCell { assigned: Value::UNSET, thawed: Value::UNSET, .. } => {
-                let count = self.heap.objects.len();
-                let thawed = self.thaw_cell(cell, Origin { variable: cell, path: root_path(cell) })?;
-                self.states.thawed_count += self.heap.objects.len() - count;
-                self.states.current.cells[cell as usize].thawed = thawed;
-                Ok(thawed)
+            LoadedCell { assigned: Value::UNSET, is_current: true, thawed, .. } => Ok(thawed),
+            _ => self.read_other_variable(cell),
+        }
+    }
+
+    #[inline(never)]
+    fn read_other_variable(&mut self, cell: u32) -> Step {
+        match self.states.current.cells[cell as usize] {
+            LoadedCell { assigned: Value::UNSET, .. } => {
+                self.thaw_cell(cell, Origin { variable: cell, parent: None, path: root_path(cell) })
             }
-            LoadedCell { assigned: Value::UNSET, thawed, .. } => Ok(thawed),
             LoadedCell { assigned, .. } => {
                 if self.program.cells[cell as usize].form == Form::Set && self.kind(assigned) != Kind::Set {
                     return self.fall_back("it reads a set variable after assigning a frozenset");
@@ -259,21 +242,76 @@ impl Machine<'_> {
         }
     }
 
-    fn thaw_cell(&mut self, id: u32, origin: Origin) -> Step {
-        let (program, cell) = (self.program, &self.program.cells[id as usize]);
-        if cell.form == Form::Value {
-            let value = self.slot_value(cell.slot)?;
-            return Ok(self.thaw(value, Some(origin)));
+    /// Undoes the changes of a run, and frees its objects.
+    #[inline]
+    pub fn undo(&mut self) {
+        if self.states.is_earlier {
+            self.states.switch();
         }
+        while let Some((id, items, order)) = self.run.changed.pop() {
+            let object = &mut self.heap.objects[id as usize];
+            object.order = order;
+            let changed = std::mem::replace(&mut object.items, items);
+            self.heap.recycle(changed);
+        }
+        while let Some(variable) = self.states.touched.pop() {
+            // A property may have assigned it in either state.
+            for loaded in [&mut self.states.current, &mut self.states.other] {
+                loaded
+                    .cells
+                    .get_mut(variable as usize)
+                    .into_iter()
+                    .for_each(|cell| cell.assigned = Value::UNSET);
+            }
+        }
+        self.free_objects();
+    }
+
+    #[inline]
+    pub fn free_objects(&mut self) {
+        self.heap.truncate(self.states.thawed_end.max(self.run.prefix.heap_end()));
+    }
+
+    fn thaw_cell(&mut self, id: u32, origin: Origin) -> Step {
+        let LoadedCell { thawed: old, is_current, .. } = self.states.current.cells[id as usize];
+        let cell = &self.program.cells[id as usize];
+        if is_current {
+            return Ok(old);
+        }
+        let thawed = if cell.form == Form::Value {
+            let value = self.slot_value(cell.slot)?;
+            self.thaw(value, old, origin)
+        } else {
+            let (container, former) = self.reuse(old, cell.kind, origin);
+            self.states.current.cells[id as usize].thawed = Value::Local(container);
+            let mut items = self.list_cell(id, Origin { parent: Some(container), ..origin })?;
+            if matches!(cell.form, Form::Dict | Form::Sequence) {
+                self.thaw_items(cell.kind, &mut items, &former, Origin { parent: Some(container), ..origin });
+            }
+            self.heap.recycle(former);
+            let object = &mut self.heap.objects[container as usize];
+            object.order = if cell.is_sorted { Order::Sorted } else { Order::Listed };
+            (object.items, object.missing) = (items, cell.missing);
+            Value::Local(container)
+        };
+        let loaded = &mut self.states.current.cells[id as usize];
+        (loaded.thawed, loaded.is_current) = (thawed, true);
+        Ok(thawed)
+    }
+
+    /// Returns the items of a cell's container. Only those of a table are thawed.
+    fn list_cell(&mut self, id: u32, origin: Origin) -> Step<Vec<Value>> {
+        let (program, cell) = (self.program, &self.program.cells[id as usize]);
         let mut items = self.heap.take_vec();
-        let mut members: SmallVec<[u32; 32]> =
-            self.states.current.cells[id as usize].present.as_slice().into();
-        members.sort_unstable_by_key(|&slot| program.slots[slot as usize].rank);
+        let LoadedCell { present, listed, .. } = &mut self.states.current.cells[id as usize];
+        listed.clone_from(present);
+        listed.sort_unstable_by_key(|&slot| program.slots[slot as usize].rank);
         match cell.form {
-            Form::Set => items.extend(members.iter().map(|&slot| program.slots[slot as usize].member)),
+            Form::Set => items.extend(listed.iter().map(|&slot| program.slots[slot as usize].member)),
             Form::Dict => {
                 let mut entries = SmallVec::<[(Value, Value, Value); 16]>::new();
-                for slot in members {
+                for position in 0..listed.len() {
+                    let slot = self.states.current.cells[id as usize].listed[position];
                     let entry = self.slot_value(slot)?;
                     let (key, entry) = (program.slots[slot as usize].member, self.items(entry));
                     entries.push((entry.get(1).copied().unwrap_or_default(), key, entry[0]));
@@ -281,7 +319,7 @@ impl Machine<'_> {
                 if cell.has_positions {
                     entries.sort_by_key(|&(position, ..)| position);
                 }
-                items.extend(entries.iter().flat_map(|&(_, key, value)| [key, value]));
+                entries.iter().for_each(|&(_, key, value)| items.extend([key, value]));
             }
             Form::Table => {
                 for &(key, entry) in &cell.entries {
@@ -294,42 +332,68 @@ impl Machine<'_> {
                 program.store.list_chain(stored, &mut items);
             }
         }
-        if matches!(cell.form, Form::Dict | Form::Sequence) {
-            self.thaw_items(cell.kind, &mut items, Some(origin));
-        }
-        let order = if cell.is_sorted { Order::Sorted } else { Order::Listed };
-        Ok(self.heap.add_object(Object {
-            kind: cell.kind,
-            missing: cell.missing,
-            order,
-            items,
-            origin: Some(origin),
-            ..Object::default()
-        }))
+        Ok(items)
     }
 
-    /// Returns a stored value with new containers. Without an origin, they are no part of the state.
-    #[inline]
-    pub fn thaw(&mut self, value: Value, origin: Option<Origin>) -> Value {
+    /// Returns an empty object, which is `old` if that is on the heap, and its former items.
+    fn reuse(&mut self, old: Value, kind: Kind, origin: Origin) -> (u32, Vec<Value>) {
+        let object = Object { kind, origin: Some(origin), ..Object::default() };
+        if let Value::Local(id) = old {
+            return (id, std::mem::replace(&mut self.heap.objects[id as usize], object).items);
+        }
+        self.heap.add_object(object);
+        self.states.thawed_count += 1;
+        self.states.thawed_end = self.heap.objects.len();
+        (self.states.thawed_end as u32 - 1, Vec::new())
+    }
+
+    /// Returns the object for a stored value. `old` has been in the same place, and is updated.
+    fn thaw(&mut self, value: Value, old: Value, origin: Origin) -> Value {
         if self.is_own(value) {
             return value;
         }
+        let is_same =
+            |old: &Object| old.stored == value && old.origin.is_some_and(|old| old.path == origin.path);
+        if self.object(old).is_some_and(is_same) {
+            return old;
+        }
         let (kind, mut items) = (self.kind(value), self.copy_items(value));
-        self.thaw_items(kind, &mut items, origin);
-        let order = if kind == Kind::Set && origin.is_some() { Order::NeedsSorting } else { Order::Unknown };
-        let origin = origin.filter(|_| kind.is_container());
-        self.heap.add_object(Object { kind, order, items, origin, ..Object::default() })
+        let (id, former) = self.reuse(old, kind, origin);
+        self.thaw_items(kind, &mut items, &former, Origin { parent: Some(id), ..origin });
+        self.heap.recycle(former);
+        let order = if kind == Kind::Set { self.sort_thawed(&mut items) } else { Order::Unknown };
+        let object = &mut self.heap.objects[id as usize];
+        (object.items, object.order, object.stored) = (items, order, value);
+        Value::Local(id)
     }
 
-    fn thaw_items(&mut self, kind: Kind, items: &mut [Value], origin: Option<Origin>) {
+    /// A set is sorted at once, since the runs that try the orders of its copy must begin with the same one.
+    fn sort_thawed(&mut self, members: &mut [Value]) -> Order {
+        let steps = std::mem::take(&mut self.run.steps); // which run thaws it depends on the thread
+        let sorted = self.sort_members(members, 0);
+        self.run.steps = steps;
+        if sorted.is_ok() { Order::Sorted } else { Order::NeedsSorting }
+    }
+
+    /// `origin` has the path of their parent.
+    #[inline]
+    fn thaw_items(&mut self, kind: Kind, items: &mut [Value], former: &[Value], origin: Origin) {
         for position in 0..items.len() {
             if !self.is_own(items[position]) {
-                let extend = |origin: Origin| Origin {
-                    path: extend_path(origin.path, kind, items, position),
-                    ..origin
-                };
-                items[position] = self.thaw(items[position], origin.map(extend));
+                let old = former.get(position).copied().unwrap_or_default();
+                let path = extend_path(origin.path, kind, items, position);
+                items[position] = self.thaw(items[position], old, Origin { path, ..origin });
             }
         }
+    }
+
+    /// Returns a stored value with new containers, which are no part of the state.
+    pub fn copy_constant(&mut self, value: Value) -> Value {
+        if self.is_own(value) {
+            return value;
+        }
+        let mut items = self.copy_items(value);
+        items.iter_mut().for_each(|item| *item = self.copy_constant(*item));
+        self.heap.add(self.kind(value), items)
     }
 }

@@ -183,7 +183,8 @@ pub struct Summary {
 
 struct Object {
     kind: Kind,
-    /// The end of its items, which begin where those of the previous object end.
+    /// The range of its items.
+    start: u32,
     end: u32,
     summary: Summary,
 }
@@ -210,8 +211,8 @@ impl Store {
 
     #[inline]
     pub fn items(&self, id: u32) -> &[Value] {
-        let start = id.checked_sub(1).map_or(0, |previous| self.objects[previous as usize].end);
-        &self.items[start as usize..self.objects[id as usize].end as usize]
+        let Object { start, end, .. } = self.objects[id as usize];
+        &self.items[start as usize..end as usize]
     }
 
     /// Appends the items of a stored chain or tuple.
@@ -242,10 +243,10 @@ impl Store {
 
     pub fn intern(&mut self, kind: Kind, items: &[Value], summary: Summary) -> u32 {
         self.find(kind, items).unwrap_or_else(|digest| {
-            let id = self.objects.len() as u32;
+            let (id, start) = (self.objects.len() as u32, self.items.len() as u32);
             self.items.extend_from_slice(items);
             let end = u32::try_from(self.items.len()).expect("values have fewer than 2^32 items in all");
-            self.objects.push(Object { kind, end, summary });
+            self.objects.push(Object { kind, start, end, summary });
             self.index.insert(digest, id);
             id
         })

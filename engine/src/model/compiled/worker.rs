@@ -1,6 +1,9 @@
 //! `Worker`: one thread's runs of compiled trees, with its cache of their results.
 
-use super::commit::{Fact, Writes};
+use smallvec::SmallVec;
+
+use super::choices::Decisions;
+use super::commit::{Fact, NEW_MEMBER, Writes};
 use super::loops::DEPENDS_ON_ORDER;
 use super::machine::{Machine, Memory, Step, Stop};
 use super::program::{Entry, Program, Question, Reason, Returns, Start};
@@ -14,8 +17,9 @@ const FIRST_REPEATS: usize = 48;
 const REPEATS_PER_BRANCH: usize = 2;
 /// A call with more combinations of choices is left to CPython, which can be interrupted.
 const MAX_BRANCHES: usize = 100_000;
-/// The result of a call with fewer steps is not cached, since a lookup would take as long.
-const MIN_CACHED_STEPS: u32 = 12;
+/// A run and a commit count as this many steps.
+const RUN_STEPS: u32 = 4;
+const COMMIT_STEPS: u32 = 12;
 /// The most entries of the cache, which then takes about 30 MB.
 const MAX_CACHED: usize = 500_000;
 /// The heap is cleared when it has this many objects, besides twice the thawed ones.
@@ -28,18 +32,19 @@ pub enum Ending {
     Effects(Writes, Value),
 }
 
+pub type Branches = Vec<(Picks, Ending)>;
+
+#[derive(Clone, Copy, PartialEq)]
 pub struct Fallback {
     pub reason: Reason,
     pub location: u32,
-    /// The runs that the call has repeated with other orders of sets.
-    pub repeats: usize,
 }
 
 pub enum Reply {
     /// This many results have been appended.
     Final(usize),
     /// The enabled branches, and the new facts. It has drafts, or needs new numbers.
-    Pending(Vec<(Picks, Ending)>, Vec<u64>),
+    Pending(Branches, Vec<u64>),
     Question(Question),
     Fallback(Fallback),
 }
@@ -48,8 +53,10 @@ pub enum Reply {
 pub struct Worker {
     memory: Memory,
     memo: Memo,
+    /// The memo has a fallback as `Leaf::Raised`, with its position here.
+    fallbacks: Vec<Fallback>,
     /// These two only keep their memory.
-    branches: Vec<(Picks, Ending)>,
+    branches: Branches,
     outcome: Outcome,
 }
 
@@ -76,7 +83,7 @@ impl Worker {
     ) -> Reply {
         let entry = match program.entries.get(call.tree as usize) {
             Some(Some(Ok(entry))) => entry,
-            Some(&Some(Err(reason))) => return Reply::Fallback(Fallback { reason, location: 0, repeats: 0 }),
+            Some(&Some(Err(reason))) => return Reply::Fallback(Fallback { reason, location: 0 }),
             _ => return Reply::Question(Question::Entry),
         };
         let (states, first, step) =
@@ -97,7 +104,11 @@ impl Worker {
         }
         if let Some(MemoNode::End(reply)) = node {
             self.memo.reuse(call.tree, step, reply, results);
-            return Reply::Final(results.len() - first);
+            let Leaf::Raised(position) = results[first].leaf else {
+                return Reply::Final(results.len() - first);
+            };
+            results.truncate(first);
+            return Reply::Fallback(self.fallbacks[position as usize]);
         }
         states.begin_call();
         states.reads.extend(entry.slots.iter().copied().map(Read::Slot));
@@ -109,7 +120,9 @@ impl Worker {
         (machine.run.steps, machine.run.repeats) = (0, 0);
         if let Some(start) = start {
             if machine.run_branches(entry, start, branches).is_err() {
-                return machine.explain();
+                let reply = machine.explain();
+                self.cache_fallback(program, call, &reply);
+                return reply;
             }
         }
         let mut is_final = machine.run.facts.is_empty();
@@ -126,15 +139,33 @@ impl Worker {
         if branches.is_empty() {
             results.push(call.result(Picks::new(), Leaf::Disabled));
         }
-        if machine.run.steps >= MIN_CACHED_STEPS && self.memo.wants(call.tree) {
-            let states = &mut self.memory.states;
-            let mut path = smallvec::SmallVec::<[(Read, u32); 16]>::new();
+        self.cache(program, call.tree, &results[first..]);
+        Reply::Final(results.len() - first)
+    }
+
+    #[inline]
+    fn cache(&mut self, program: &Program, tree: u32, results: &[DirectResult]) {
+        if self.memo.wants(tree) {
+            let (states, mut path) = (&mut self.memory.states, SmallVec::<[(Read, u32); 16]>::new());
             for position in 0..states.reads.len() {
                 path.push((states.reads[position], states.version(program, states.reads[position])));
             }
-            self.memo.add(call.tree, &path, &results[first..]);
+            self.memo.add(tree, &path, results, self.memory.run.steps);
         }
-        Reply::Final(results.len() - first)
+    }
+
+    /// CPython has a memo too, so another try could take longer than its reply.
+    #[cold]
+    fn cache_fallback(&mut self, program: &Program, call: DirectCall, reply: &Reply) {
+        let &Reply::Fallback(fallback) = reply else { return };
+        if fallback.reason == Reason::Fixed(NEW_MEMBER) {
+            return; // the member will have a slot
+        }
+        let position = self.fallbacks.iter().position(|&known| known == fallback).unwrap_or_else(|| {
+            self.fallbacks.push(fallback);
+            self.fallbacks.len() - 1
+        });
+        self.cache(program, call.tree, &[call.result(Picks::new(), Leaf::Raised(position as u32))]);
     }
 }
 
@@ -166,105 +197,136 @@ impl Machine<'_> {
             _ => {
                 let reason = self.run.reason.filter(|_| self.run.stop == Stop::Fallback);
                 let reason = reason.unwrap_or(Reason::Fixed(DEPENDS_ON_ORDER));
-                Reply::Fallback(Fallback { reason, location: self.run.location, repeats: self.run.repeats })
+                Reply::Fallback(Fallback { reason, location: self.run.location })
             }
         }
     }
 
     /// Runs a method for each combination of its choices, and appends the enabled ones.
-    fn run_branches(
-        &mut self,
-        entry: &Entry,
-        start: &Start,
-        branches: &mut Vec<(Picks, Ending)>,
-    ) -> Step<()> {
+    #[inline]
+    fn run_branches(&mut self, entry: &Entry, start: &Start, branches: &mut Branches) -> Step<()> {
+        self.run.prefix.truncate(0);
+        self.free_objects();
+        let is_large =
+            self.heap.objects.len() > SMALL_HEAP + 2 * self.states.thawed_count.min(SMALL_HEAP * 8);
+        if is_large || self.run.number > u32::MAX / 2 {
+            self.heap.truncate(0);
+            self.states.forget_objects();
+            self.run.number = 0;
+        }
         self.run.choices.picks.clear();
         self.run.tries_all_orders = false;
         for branch in 0..MAX_BRANCHES {
-            let max_repeats = FIRST_REPEATS + REPEATS_PER_BRANCH * branch;
-            let ending = match self.run_in_all_orders(entry, start, max_repeats) {
-                Err(_) if self.run.stop == Stop::NeedsOrders => {
-                    self.run.tries_all_orders = true;
-                    self.run_in_all_orders(entry, start, max_repeats)?
-                }
-                ending => ending?,
-            };
-            let choices = &mut self.run.choices;
-            choices.picks.resize(choices.arities.len(), 0);
-            if ending != Ending::Leaf(Leaf::Disabled) {
-                branches.push((choices.picks.as_slice().into(), ending));
+            let count = branches.len();
+            self.run.orders.picks.clear();
+            match self.run_once(entry, start, branches) {
+                Ok(()) if self.run.orders.arities.is_empty() => {}
+                first => self.try_other_orders(first, (entry, start), (branches, count), branch)?,
             }
-            if !choices.advance() {
+            if !self.run.choices.advance() {
                 return Ok(());
             }
+            self.run.prefix.truncate(self.run.choices.picks.len());
+            self.free_objects();
         }
         self.fall_back("the run is very long")
     }
 
-    /// Runs a method with the current choices, once for each order of its unordered sets.
-    fn run_in_all_orders(&mut self, entry: &Entry, start: &Start, max_repeats: usize) -> Step<Ending> {
-        self.run.orders.picks.clear();
-        let first = self.run_once(entry, start)?;
-        if self.run.orders.arities.is_empty() {
-            return Ok(first);
-        }
-        let arities = self.run.choices.arities.clone();
-        while self.run.orders.advance() {
-            self.run.repeats += 1;
-            if self.run.repeats > max_repeats
-                || self.run_once(entry, start)? != first
-                || self.run.choices.arities != arities
-            {
-                self.run.location = self.run.ordered_at;
-                return self.fall_back(DEPENDS_ON_ORDER);
+    /// After the `first` run with the current choices, repeats it with the other orders of its sets.
+    /// `branches` has had `count` before it.
+    #[inline(never)]
+    fn try_other_orders(
+        &mut self,
+        first: Step<()>,
+        (entry, start): (&Entry, &Start),
+        (branches, count): (&mut Branches, usize),
+        branch: usize,
+    ) -> Step<()> {
+        let mut ran = first.and_then(|()| {
+            let (arities, mut other) = (self.run.choices.arities.clone(), Branches::new());
+            while self.run.orders.advance() {
+                self.run.repeats += 1;
+                other.clear();
+                if self.run.repeats > FIRST_REPEATS + REPEATS_PER_BRANCH * branch
+                    || self.run_once(entry, start, &mut other).map(|()| other != branches[count..])?
+                    || self.run.choices.arities != arities
+                {
+                    self.run.location = self.run.ordered_at;
+                    return self.fall_back(DEPENDS_ON_ORDER);
+                }
             }
+            Ok(())
+        });
+        if ran.is_err() && self.run.stop == Stop::NeedsOrders && !self.run.tries_all_orders {
+            self.run.tries_all_orders = true;
+            self.run.prefix.truncate(0);
+            self.run.orders.picks.clear();
+            branches.truncate(count);
+            ran = self.run_once(entry, start, branches);
+            return self.try_other_orders(ran, (entry, start), (branches, count), branch);
         }
-        Ok(first)
+        ran
     }
 
-    fn run_once(&mut self, entry: &Entry, start: &Start) -> Step<Ending> {
-        if self.heap.objects.len() > SMALL_HEAP + 2 * self.states.thawed_count.min(SMALL_HEAP * 8) {
-            self.heap.clear();
-            self.states.forget_objects();
-        }
+    /// Appends the branch, unless it is disabled.
+    fn run_once(&mut self, entry: &Entry, start: &Start, branches: &mut Branches) -> Step<()> {
         let run = &mut *self.run;
         (run.pinned, run.call_depth, run.location, run.coverage) = (0, 0, 0, 0);
         (run.number, run.first_object) = (run.number + 1, self.heap.objects.len() - self.states.thawed_count);
+        run.steps += RUN_STEPS;
         run.stack.clear();
         run.has_taken = start.taken != Value::NONE;
         run.sent.clear();
         run.network_views.clear();
-        run.changed.clear();
+        run.prefix.rewind();
         run.choices.arities.clear();
         run.orders.arities.clear();
-        let ending = self.call_entry(entry, start);
-        self.states.undo();
-        ending
+        let returned = self.call(start.function, &start.arguments, &[]);
+        let is_disabled = self.is_disabled(&returned) && entry.returns == Returns::Nothing;
+        let result = if is_disabled { Ok(1) } else { self.add_branch(returned, (entry, start), branches) };
+        let ended = result.and_then(|result| {
+            let covered = (self.run.coverage, u64::from(entry.method) << 32 | u64::from(result));
+            if Some(covered) != self.run.covered && !self.note_fact(Fact::Covered, covered.0, covered.1) {
+                self.run.covered = Some(covered);
+            }
+            if self.run.changed.is_empty() { Ok(()) } else { self.note_changes() }
+        });
+        self.undo();
+        ended
     }
 
-    fn call_entry(&mut self, entry: &Entry, start: &Start) -> Step<Ending> {
-        let ending = match (self.call(start.function, &start.arguments, &[]), entry.returns) {
-            (Ok(Value::NONE), Returns::Nothing) => Ending::Effects(self.commit()?, self.list_messages(start)),
+    /// Returns a number for the kind of result. That of a disabled step is 1.
+    #[inline(never)]
+    fn add_branch(
+        &mut self,
+        returned: Step,
+        (entry, start): (&Entry, &Start),
+        branches: &mut Branches,
+    ) -> Step<u32> {
+        let (ending, result) = match (returned, entry.returns) {
+            (Ok(Value::NONE), Returns::Nothing) => {
+                self.run.steps += COMMIT_STEPS;
+                (Ending::Effects(self.commit()?, self.list_messages(start)), 0)
+            }
             (Err(stopped), _) if self.run.stop != Stop::Disabled => return Err(stopped),
-            (Err(_), Returns::Nothing) => Ending::Leaf(Leaf::Disabled),
             (Ok(_), Returns::Nothing) | (Err(_), _) => return self.raise(),
-            (Ok(result), returns) => Ending::Leaf(Leaf::Outcome(self.encode_result(result, returns)?)),
+            (Ok(result), returns) => {
+                let leaf = self.encode_result(result, returns)?;
+                (Ending::Leaf(Leaf::Outcome(leaf)), leaf + 2)
+            }
         };
-        self.note_changes()?;
-        let result = match ending {
-            Ending::Leaf(Leaf::Outcome(leaf)) => leaf + 2,
-            Ending::Leaf(_) => 1,
-            Ending::Effects(..) => 0,
-        };
-        self.note_fact(Fact::Covered, self.run.coverage, u64::from(entry.method) << 32 | u64::from(result));
-        Ok(ending)
+        let Decisions { picks, arities } = &self.run.choices;
+        let picks = (0..arities.len()).map(|choice| picks.get(choice).copied().unwrap_or(0));
+        branches.push((picks.collect(), ending));
+        Ok(result)
     }
 
     fn list_messages(&mut self, start: &Start) -> Value {
         if start.taken == Value::NONE && self.run.sent.is_empty() {
             return Value::NONE;
         }
-        let mut messages = [&[start.taken], self.run.sent.as_slice()].concat();
+        let mut messages: SmallVec<[Value; 8]> =
+            [start.taken].iter().chain(&self.run.sent).copied().collect();
         self.find_or_draft(Kind::Tuple, &mut messages)
     }
 

@@ -108,7 +108,11 @@ pub struct StateResults {
 
 impl StateResults {
     /// Returns the results of a tree in the order of their picks; none if it was not run on this state.
+    #[inline]
     pub fn get(&self, tree: u32, step: Option<u32>) -> &[DirectResult] {
+        if self.results.is_empty() {
+            return &[];
+        }
         let start = self.results.partition_point(|result| (result.step, result.tree) < (step, tree));
         let rest = &self.results[start..];
         &rest[..rest.iter().take_while(|result| (result.step, result.tree) == (step, tree)).count()]
@@ -119,6 +123,8 @@ impl StateResults {
 pub struct DirectTable {
     /// The trees that Python runs directly on a state that no footprint covers, in ascending order.
     pub trees: Vec<u32>,
+    /// The same, by tree.
+    is_direct: Vec<bool>,
     /// The states, each after its length, and a record for each call of `add`. A record has the position of
     /// the previous one with the same digest (or 0), that of its state, its number of results, and the
     /// results.
@@ -130,7 +136,13 @@ pub struct DirectTable {
 impl DirectTable {
     #[inline]
     pub fn is_direct(&self, tree: u32) -> bool {
-        !self.trees.is_empty() && self.trees.binary_search(&tree).is_ok()
+        self.is_direct.get(tree as usize) == Some(&true)
+    }
+
+    pub fn set_trees(&mut self, trees: &[u32]) {
+        self.trees = trees.to_vec();
+        self.is_direct = vec![false; trees.last().map_or(0, |&last| last as usize + 1)];
+        trees.iter().for_each(|&tree| self.is_direct[tree as usize] = true);
     }
 
     /// Returns whether any tree is, or has been, run directly.

@@ -12,10 +12,12 @@
 use super::{DirectResult, Leaf, Picks};
 use crate::util::hashing::FastMap;
 
-/// After this many misses of a method, its hits are counted. With fewer than `MIN_HITS`, it pauses, for twice
-/// as many calls as the last time.
+/// After this many misses of a method, its hits are counted. If they have saved less than the memo has cost,
+/// it pauses, for twice as many calls as the last time.
 const WINDOW: u32 = 1024;
-const MIN_HITS: u32 = WINDOW / 8;
+/// Costs are in iterations of a compiled loop.
+const LOOKUP_COST: u64 = 4;
+const INSERTION_COST: u64 = 6;
 const MIN_PAUSE: u32 = 8 * WINDOW;
 const MAX_PAUSE: u32 = 64 * WINDOW;
 
@@ -46,8 +48,10 @@ pub enum Reply {
 #[derive(Default)]
 struct Tree {
     root: Option<MemoNode>,
-    hits: u32,
+    hits: u64,
     misses: u32,
+    /// That of the calls that have missed.
+    cost: u64,
     /// The number of further calls that do without the memo.
     pause: u32,
     last_pause: u32,
@@ -97,13 +101,15 @@ impl Memo {
         std::mem::replace(pause, pause.saturating_sub(1)) == 0
     }
 
-    pub fn add(&mut self, tree: u32, reads: &[(Read, u32)], results: &[DirectResult]) {
+    pub fn add(&mut self, tree: u32, reads: &[(Read, u32)], results: &[DirectResult], cost: u32) {
         let tree = &mut self.trees[tree as usize];
         tree.misses += 1;
+        tree.cost += u64::from(cost);
         if tree.misses == WINDOW {
-            tree.pause =
-                if tree.hits < MIN_HITS { (2 * tree.last_pause).clamp(MIN_PAUSE, MAX_PAUSE) } else { 0 };
-            (tree.hits, tree.misses, tree.last_pause) = (0, 0, tree.pause);
+            let (hits, misses) = (tree.hits, u64::from(WINDOW));
+            let pays = hits * (tree.cost / misses) >= (hits + misses) * LOOKUP_COST + misses * INSERTION_COST;
+            tree.pause = if pays { 0 } else { (2 * tree.last_pause).clamp(MIN_PAUSE, MAX_PAUSE) };
+            (tree.hits, tree.misses, tree.cost, tree.last_pause) = (0, 0, 0, tree.pause);
         }
         let reply = match results {
             [only] if only.picks.is_empty() => Reply::Only(only.leaf),

@@ -370,7 +370,7 @@ impl RuleSet {
 
     /// `trees` must be sorted.
     pub fn set_direct_trees(&mut self, trees: &[u32]) {
-        self.direct.trees = trees.to_vec();
+        self.direct.set_trees(trees);
         if trees.iter().any(|&tree| self.forest.trees[tree as usize].kind == TreeKind::Bound) {
             // Without footprints, the slots that a bound reads are unknown.
             self.independence.bound_all_slots();

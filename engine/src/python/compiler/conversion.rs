@@ -165,6 +165,8 @@ impl Converter {
             rank: described.getattr("rank")?.extract()?,
             name: described.getattr("name")?.extract::<String>()?.into(),
             fields: Vec::new(),
+            positions: Default::default(),
+            members: Default::default(),
             is_ordered: flag("is_ordered")?,
             is_frozen: flag("is_frozen")?,
             is_tuple: flag("is_tuple")?,
@@ -176,9 +178,13 @@ impl Converter {
         let class = self.import_atom(object.get_type().as_any())?;
         let plain = self.import_scalar(&described.getattr("plain")?).filter(|&plain| plain != Value::NONE);
         let fields: Vec<String> = described.getattr("fields")?.extract()?;
-        let fields = fields.iter().map(|name| Value::Text(self.program.intern_text(name))).collect();
+        let names: Vec<u32> = fields.iter().map(|name| self.program.intern_text(name)).collect();
         let atom = &mut self.program.atoms[id as usize];
-        (atom.class, atom.plain, atom.fields) = (class, plain.unwrap_or_default(), fields);
+        (atom.class, atom.plain) = (class, plain.unwrap_or_default());
+        for (position, name) in names.into_iter().enumerate() {
+            atom.fields.push(Value::Text(name));
+            atom.positions.insert(name, position);
+        }
         Ok(Value::Atom(id))
     }
 

@@ -147,7 +147,7 @@ impl Link {
             Question::Member(key) => {
                 let member = self.find_member(&linker, key);
                 let member = self.catch(py, member)?;
-                self.converter.program.members.insert(key, member);
+                self.converter.program.add_member(key, member);
             }
             Question::Callee(atom) => {
                 let callee = self.find_callee(&linker, atom);

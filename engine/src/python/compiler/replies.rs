@@ -31,15 +31,13 @@ const MAX_QUESTIONS: usize = 256;
 /// many as compiled calls.
 const MANY_FALLBACKS: u64 = 256;
 const RETRY: u64 = 32;
-/// This many repeated runs before a fallback are as much wasted work as another fallback.
-const REPEATS_PER_FALLBACK: usize = 8;
 
 #[derive(Clone, Default)]
 struct Method {
     compiled: u64,
     compared: u64,
     next_compared: u64,
-    /// The calls that were left to CPython after a try, weighted by their repeated runs.
+    /// The calls that were left to CPython after a try.
     failed: u64,
     /// Those without a try, since the last fallback.
     skipped: u64,
@@ -174,7 +172,7 @@ impl Compiler {
                 break;
             }
         }
-        Ok(Reply::Fallback(Fallback { reason, location: 0, repeats: 0 }))
+        Ok(Reply::Fallback(Fallback { reason, location: 0 }))
     }
 
     fn method(&mut self, tree: u32) -> Option<(u32, &mut Method)> {
@@ -241,9 +239,9 @@ impl Compiler {
         Ok(Answer::Compiled)
     }
 
-    fn count_fallback(&mut self, tree: u32, Fallback { reason, location, repeats }: Fallback) -> Answer {
+    fn count_fallback(&mut self, tree: u32, Fallback { reason, location }: Fallback) -> Answer {
         if let Some((number, method)) = self.method(tree) {
-            method.failed += 1 + (repeats / REPEATS_PER_FALLBACK) as u64;
+            method.failed += 1;
             method.last_fallback = Some((reason, location));
             let count = 1 + std::mem::take(&mut method.skipped);
             *self.fallbacks.entry((number, reason, location)).or_default() += count;

@@ -35,6 +35,9 @@ const TIMING_STRIDE: usize = 32;
 /// The most entries of the caches together, which take about 200 MB.
 const MAX_ENTRIES: usize = 4_000_000;
 
+/// The cost of a call in CPython, for the memo.
+const CALL_COST: u32 = 100;
+
 /// How to run one tree.
 struct Call {
     function: Py<PyAny>,
@@ -184,7 +187,7 @@ impl Dispatcher {
         }
         let reads = &self.state.try_borrow(py)?.reads;
         if uses_memo && !reads.has_other_reads && self.memo.wants(tree) {
-            self.memo.add(tree, &reads.all, &results[first..]);
+            self.memo.add(tree, &reads.all, &results[first..], CALL_COST);
         }
         Ok(())
     }
