@@ -11,7 +11,7 @@
 //! or the state graph needs the steps again, whatever Python has chosen by then.
 
 use super::{Branch, Expander, Miss, Phase, Snapshot, walk};
-use crate::model::compiled::worker::Reply;
+use crate::model::compiled::worker::{Reply, Worker};
 use crate::model::rules::{DirectResult, Gap, Leaf, StateKey, StateResults, UNKNOWN_STEP, WalkEnd};
 use crate::model::search::DirectCall;
 
@@ -33,6 +33,26 @@ impl Miss {
     }
 }
 
+/// Makes a thread's inline runs.
+#[derive(Default)]
+pub struct InlineRunner {
+    worker: Worker,
+    results: Vec<DirectResult>,
+}
+
+impl InlineRunner {
+    /// Returns the results of a call in the state of `stored`; none if it needs a query.
+    fn run(&mut self, snapshot: &Snapshot, stored: &StateResults, call: DirectCall) -> &[DirectResult] {
+        let Some(program) = &snapshot.rules.compiled else { return &[] };
+        let is_planned =
+            program.runs_inline && !stored.is_sampled && snapshot.rules.direct.is_direct(call.tree);
+        self.results.clear();
+        let is_final = (is_planned || !snapshot.is_exploring)
+            && matches!(self.worker.reply(program, snapshot.rules, call, &mut self.results), Reply::Final(_));
+        if is_final { &self.results } else { &[] }
+    }
+}
+
 fn state_key(snapshot: &Snapshot, words: &[u64]) -> StateKey {
     StateKey::new(snapshot.layout.fields.iter().map(|field| field.get(words)))
 }
@@ -47,19 +67,11 @@ impl Expander {
     /// none.
     fn use_direct_results(&mut self, snapshot: &Snapshot, tree: u32) -> bool {
         self.direct_results(snapshot);
-        let (stored, (worker, inline)) =
-            (self.direct_results.get().expect("they are loaded"), &mut self.compiled);
+        let stored = self.direct_results.get().expect("they are loaded");
         let mut results: &[DirectResult] = stored.get(tree, None);
-        if let Some(program) = snapshot.rules.compiled.as_ref().filter(|_| results.is_empty()) {
-            let is_planned =
-                program.runs_inline && !stored.is_sampled && snapshot.rules.direct.is_direct(tree);
+        if results.is_empty() {
             let call = DirectCall { tree, state: &stored.state, step: None };
-            inline.clear();
-            if (is_planned || !snapshot.is_exploring)
-                && matches!(worker.reply(program, snapshot.rules, call, inline), Reply::Final(_))
-            {
-                results = inline;
-            }
+            results = self.compiled.run(snapshot, stored, call);
         }
         match results {
             [] => return false,
@@ -114,27 +126,25 @@ impl Expander {
         self.has_stale(Phase::Others)
     }
 
-    /// Handles a gap in a step property, for the step with this outcome that was just taken. Returns its
-    /// direct result, or else the request for a run. `tracked` builds the request for a tracked one.
+    /// Returns the direct result of a step property for the step with this outcome that was just taken, or
+    /// the request for a direct run; `None` if it needs a tracked run.
     pub fn resolve_step_property(
-        &self,
+        &mut self,
         snapshot: &Snapshot,
         property: u32,
         outcome: u32,
-        tracked: impl FnOnce() -> Miss,
-    ) -> Result<Leaf, Miss> {
+    ) -> Option<Result<Leaf, Miss>> {
         if !snapshot.rules.direct.is_used() {
-            return Err(tracked());
+            return None;
         }
-        let results = self.direct_results(snapshot);
-        match results.get(property, Some(outcome)) {
-            [result, ..] => Ok(result.leaf),
-            [] if snapshot.rules.direct.is_direct(property) => {
-                let after = state_key(snapshot, &self.successor.words);
-                Err(Miss::direct(property, &results.state, Some((outcome, after))))
-            }
-            [] => Err(tracked()),
+        if let [result, ..] = self.direct_results(snapshot).get(property, Some(outcome)) {
+            return Some(Ok(result.leaf));
         }
+        let stored = self.direct_results.get().filter(|_| snapshot.rules.direct.is_direct(property))?;
+        let after = state_key(snapshot, &self.successor.words);
+        let call = DirectCall { tree: property, state: &stored.state, step: Some((outcome, &after)) };
+        let leaf = self.compiled.run(snapshot, stored, call).first().map(|result| result.leaf);
+        Some(leaf.ok_or_else(|| Miss::direct(property, &stored.state, Some((outcome, after)))))
     }
 
     /// Evaluates a tree of the refinement mapping on the successor, or returns the request for a run.

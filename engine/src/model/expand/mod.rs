@@ -42,17 +42,17 @@ pub use valid_steps::StepEffects;
 
 use std::cell::OnceCell;
 
+use direct::InlineRunner;
 use properties::PartialStateCache;
 use step_cache::StepCache;
 use tree_set::{ReadSets, SparseSet};
 use valid_steps::EffectSet;
 
-use crate::model::compiled::worker::Worker;
 use crate::model::layout::{Layout, NO_SLOT};
 use crate::model::patches::Patches;
 use crate::model::rules::{
-    DirectResult, Gap, Leaf, Node, NodeId, Observation, Picks, RuleSet, StateResults, StepId, TreeKind,
-    UNKNOWN_STEP, WalkEnd,
+    Gap, Leaf, Node, NodeId, Observation, Picks, RuleSet, StateResults, StepId, TreeKind, UNKNOWN_STEP,
+    WalkEnd,
 };
 use crate::model::store::{MergedStates, Store};
 use crate::model::symmetry::SymmetryScratch;
@@ -181,8 +181,7 @@ pub struct Expander {
     pub counters: TreeSet,
     /// The direct results of the current state, loaded at the first use.
     direct_results: OnceCell<StateResults>,
-    /// Makes compiled runs, and has the results of the last one.
-    compiled: (Worker, Vec<DirectResult>),
+    compiled: InlineRunner,
     /// The result of the last `apply_outcome`.
     successor: Successor,
     step_cache: StepCache,

@@ -179,7 +179,7 @@ impl Refinement {
         }
         let Some(to) = to else { return Some(true) };
         let allowed = self.allows(from, &to);
-        if allowed.is_none() {
+        if allowed.is_none() && queries.abstract_states.last() != Some(&from.words) {
             queries.abstract_states.push(from.words.clone());
         }
         allowed

@@ -81,7 +81,7 @@ impl StepViolation {
 /// A violation is returned even if another check still needs a query, since the answer cannot undo it.
 pub fn check_step(
     context: &Context,
-    expander: &Expander,
+    expander: &mut Expander,
     from: Option<&AbstractState>,
     (outcome, target): (u32, Target),
     queries: &mut Queries,
@@ -118,28 +118,33 @@ pub fn check_step(
 /// The evaluation alternates between the two states; see `TreeKind::StepProperty`.
 fn evaluate_property(
     snapshot: &Snapshot,
-    expander: &Expander,
+    expander: &mut Expander,
     property: u32,
     outcome: u32,
     queries: &mut Queries,
 ) -> Option<bool> {
-    let (mut tree, mut states) = (property, [expander.words(), expander.successor().words.as_slice()]);
+    fn select_state(expander: &Expander, is_after: bool) -> &[u64] {
+        if is_after { &expander.successor().words } else { expander.words() }
+    }
+    let (mut tree, mut is_after) = (property, false);
     loop {
-        // `states[0]` is the state that this tree reads.
-        match walk(snapshot, snapshot.rules.forest.trees[tree as usize].root, states[0]) {
+        let root = snapshot.rules.forest.trees[tree as usize].root;
+        match walk(snapshot, root, select_state(expander, is_after)) {
             WalkEnd::Leaf(Leaf::Outcome(result)) if result >= CONTINUATION_BASE => {
                 tree = result - CONTINUATION_BASE
             }
             WalkEnd::Leaf(leaf) => return Some(leaf == Leaf::Outcome(1)),
             WalkEnd::Gap(gap) => {
                 // A direct run may already have given the result of the whole property for this step.
-                let tracked = || Miss::tracked(snapshot, gap, tree, states[0]);
-                let resolved = expander.resolve_step_property(snapshot, property, outcome, tracked);
+                let resolved =
+                    expander.resolve_step_property(snapshot, property, outcome).unwrap_or_else(|| {
+                        Err(Miss::tracked(snapshot, gap, tree, select_state(expander, is_after)))
+                    });
                 let leaf = resolved.map_err(|miss| queries.add(&mut vec![miss])).ok()?;
                 return Some(leaf == Leaf::Outcome(1));
             }
             WalkEnd::Choice(_) => unreachable!("a property does not choose"),
         }
-        states.swap(0, 1);
+        is_after = !is_after;
     }
 }

@@ -16,8 +16,8 @@ fn has_nothing_to_report(expander: &Expander) -> bool {
 impl Block {
     /// Expands a state while an earlier state waits for Python, which saves evaluating the later state twice.
     /// This applies only to a state that needs no query and has nothing to report: no violation, goal or
-    /// category, and at least one step. The initial states and the checks of steps may give findings that are
-    /// not visible here, so they are excluded.
+    /// category, and at least one step. The initial states may give findings that are not visible here, so
+    /// they are excluded.
     ///
     /// Returns whether the state is dealt with for this round. If not, the caller must still collect its
     /// queries.
@@ -28,7 +28,7 @@ impl Block {
         batch: &mut LookupBatch,
         state: u32,
     ) -> bool {
-        if self.is_initial || self.mode != BlockMode::Expand || context.checks_steps() {
+        if self.is_initial || self.mode != BlockMode::Expand {
             return false;
         }
         if !self.evaluate_steps(context, expander) {
@@ -38,7 +38,8 @@ impl Block {
             return false;
         }
         let position = (state - self.range.start) as usize;
-        if self.take_steps(context, expander, batch, state) {
+        // If a step fails its checks, that is found again once the earlier states are finished.
+        if self.take_steps(context, expander, batch, state) && self.finding.take().is_none() {
             self.finished_ahead.insert(position as u32);
         }
         true

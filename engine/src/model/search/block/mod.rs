@@ -191,11 +191,9 @@ impl Block {
                 continue;
             }
             expander.load(context.snapshot, state);
-            // The fast path. If steps are checked, it succeeds only for steps that this thread has cached as
-            // valid, and threads have different caches. A blocked block would then finish different states
-            // ahead, and collect different queries, depending on its thread. The queries must be
-            // reproducible, so such a block takes the general path.
-            if let Some(enabled) = enabled.as_mut().filter(|_| !(is_blocked && context.checks_steps())) {
+            // The fast path. It finishes only states that the general path would finish too, so the queries
+            // do not depend on this thread's caches.
+            if let Some(enabled) = enabled.as_mut() {
                 if self.try_with_index(context, expander, batch, enabled, state) {
                     if is_blocked {
                         self.finished_ahead.insert(position as u32);
