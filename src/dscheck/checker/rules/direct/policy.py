@@ -1,6 +1,6 @@
 """Decides for each method of a model whether its next runs are tracked or direct.
 
-A tracked run costs as much as some dozens of direct runs, and so pays only if its footprint is reused that
+A tracked run costs as much as many direct runs, and so pays only if its footprint is reused that
 often. That is not known in advance.
 
 So each method has a budget for tracked runs, its *allowance*, in units of one recorded read. For example, a
@@ -40,7 +40,7 @@ _VIEW_COST: Final = 150
 """The cost of calling a method of a list variable with new arguments, as in `log.count(x)`. The call is
 evaluated for every value that the list has had.
 """
-_CODEC_COST: Final = 2
+_CODEC_COST: Final = 8
 """The cost of thawing or freezing a value with containers."""
 _FIRST_ALLOWANCE: Final = 6_000
 _HEAD_START_PER_STATE: Final = 4
@@ -49,7 +49,8 @@ _MAX_HEAD_START: Final = 24_000
 
 A method whose footprints are rarely reused needs a tracked run in most states, which costs over 8. That
 exceeds the 4 that it gains, so it soon runs directly anyway. A method that costs less usually has all its
-footprints before it reaches the limit, and never needs a direct run.
+footprints before it reaches the limit, and never needs a direct run. That saves little once the search runs
+any method compiled, so the head start then ends for all.
 """
 _MANY_VALUES: Final = 256
 _STATES_PER_VALUE: Final = 16
@@ -65,6 +66,8 @@ run, and those are most likely to have the footprints that are needed most often
 """
 _SLOWDOWN: Final = 8
 """The allowance grows this much slower while more than half of the method's evaluations are direct."""
+_COMPILED_SPEEDUP: Final = 16
+"""A compiled run is about this much faster than one in CPython, so a footprint saves that much less."""
 _FEW_FOOTPRINTS: Final = 10_000
 _DIRECT_RUNS_PER_FOOTPRINT: Final = 4
 """A method with at most `_FEW_FOOTPRINTS` may record them all, after this many direct runs for each."""
@@ -92,9 +95,15 @@ class Method:
     tracked_runs: int = 0
     tracked_cost: int = 0
     direct_runs: int = 0
+    compiled_runs: int = 0
+    """Those of the direct runs that CPython has not made."""
     results: defaultdict[int, set[int]] = field(default_factory=lambda: defaultdict(set))
     last_paths: deque[Path] = field(default_factory=lambda: deque(maxlen=_SAMPLED_PATHS))
     _estimate: tuple[int, float] = (0, inf)
+
+    @property
+    def is_compiled(self) -> bool:
+        return 2 * self.compiled_runs > self.direct_runs
 
     def count_values(self, slots: Slots) -> int:
         """Return the most values that one of the slots in its `results` has had."""
@@ -186,8 +195,9 @@ class Policy:
         """
         self._add_new_trees()
         is_possible &= self.mode != "off"
+        has_compiled = any(method.is_compiled for method in self.methods.values())
         credits = {  # the unused allowance of each method that may run directly
-            method: self._allowance(method, states) - method.tracked_cost
+            method: self._allowance(method, states, has_compiled) - method.tracked_cost
             for method in self.methods.values()
             if is_possible and method.is_eligible and not method.needs_observation
         }
@@ -207,7 +217,7 @@ class Policy:
             method.name for method in self.methods.values() if method.direct_runs * _COSTLY_SHARE > states
         ]
 
-    def _allowance(self, method: Method, states: int) -> int:
+    def _allowance(self, method: Method, states: int, has_compiled: bool) -> int:
         """Return a method's total allowance, including what it has spent.
 
         The counts are rounded down, so that the allowance grows in a few large jumps. Each return to tracked
@@ -219,13 +229,17 @@ class Policy:
         earned = evaluations // _STATES_PER_UNIT + _round_down(method.direct_runs) // _DIRECT_RUNS_PER_UNIT
         if 2 * method.direct_runs > states * len(method.trees):  # most evaluations were direct
             earned //= _SLOWDOWN
+        speedup = _COMPILED_SPEEDUP if method.is_compiled else 1
+        earned //= speedup
         if not method.direct_runs:
-            if method.count_values(self._slots) <= max(_MANY_VALUES, states // _STATES_PER_VALUE):
+            many_values = max(_MANY_VALUES, states // _STATES_PER_VALUE)
+            if not has_compiled and method.count_values(self._slots) <= many_values:
                 earned += min(_HEAD_START_PER_STATE * states, _MAX_HEAD_START)
         elif (count := method.estimate_footprints(self._slots)) <= min(
-            method.direct_runs / _DIRECT_RUNS_PER_FOOTPRINT, _FEW_FOOTPRINTS
+            method.direct_runs / (speedup * _DIRECT_RUNS_PER_FOOTPRINT), _FEW_FOOTPRINTS
         ):
-            earned += 2 * int(count) * (method.tracked_cost // method.tracked_runs)
+            # The estimate may be far too low, so it is made again whenever the cost has doubled.
+            earned += 2 * min(int(count) * (method.tracked_cost // method.tracked_runs), method.tracked_cost)
         return _FIRST_ALLOWANCE + earned
 
 

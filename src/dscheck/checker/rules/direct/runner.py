@@ -91,16 +91,15 @@ class DirectRunner:
     @property
     def _may_run_inline(self) -> bool:
         """An inline run is a compiled one that the search makes without a query. No audit sees it."""
-        if self.compile_mode != "on" or self._order_audit.may_have_all_runs:
-            return False
-        # If steps are checked, a search evaluates most states in several rounds.
-        return self._system.spec is None and not self._system.trees("every_step")
+        return self.compile_mode == "on" and not self._order_audit.may_have_all_runs
 
     def _count_compiled_runs(self, linker: Linker) -> None:
         system = self._system
         for counts in linker.take_counts():
             system.python_calls -= counts.compiled - counts.compared
-            self.policy.method_of(counts.tree).direct_runs += counts.inline
+            method = self.policy.method_of(counts.tree)
+            method.direct_runs += counts.inline
+            method.compiled_runs += counts.compiled - counts.compared + counts.inline
             tally = system.profiler.tally_of(system.instances[counts.tree])
             tally.direct_runs += counts.inline
             tally.compiled_runs += counts.compiled + counts.inline
