@@ -17,9 +17,11 @@ from dscheck import (
     Verdict,
     action,
     always,
+    before,
     bound,
     choose,
     eventually,
+    every_step,
     explore,
     param,
     receive,
@@ -229,6 +231,46 @@ def test_a_changed_global_is_the_fault_of_the_model(monkeypatch):
         search(Changing())
 
 
+SWITCH = """
+from dscheck import Model, action, always, require, var
+
+class Switch:
+    is_on = False
+
+START = Switch()
+START.is_on = False
+
+class Toggling(Model):
+    switch: Switch = var(START)
+    n: int = var(0)
+
+    @action
+    def count(self):
+        require(self.n < 2 and not self.switch.is_on)
+        self.n += 1
+
+    @action
+    def toggle(self, _: range({toggles})):
+        require(self.n == 2)
+        self.n, self.switch.is_on = 3, not self.switch.is_on
+
+    @action
+    def look(self):
+        require(self.switch.is_on and self.n == 2)
+
+    @always
+    def is_off(self):
+        return not self.switch.is_on or self.n < 3
+"""
+
+
+@pytest.mark.parametrize("mode", ["on", "off"])
+@pytest.mark.parametrize("toggles", [1, 2])
+def test_a_constant_in_the_state_that_direct_runs_change_is_noticed(toggles, mode):
+    with load_model(SWITCH.format(toggles=toggles)) as cls:
+        assert search(cls(), compile=mode, audit="none").verdict is Verdict.VIOLATED
+
+
 @pytest.mark.parametrize("is_new", [False, True])
 def test_a_container_that_a_late_run_shares_is_noticed(is_new):
     class Sharing(Model):
@@ -290,6 +332,12 @@ class NeverFull(Draining):
         return self.total() == self.limit
 
 
+class Steady(Draining):
+    @every_step
+    def is_steady(self):
+        return self.total() < self.limit or self.workers[0].jobs - before(self.total) < self.most
+
+
 class Bounded(Draining):
     @bound
     def is_small(self):
@@ -306,6 +354,8 @@ class Bounded(Draining):
         (Pool(limit=20, most=0), {"depth": 12}),
         (Bounded(limit=14, most=0), {}),
         (NeverFull(limit=11, most=0), {}),
+        (Steady(limit=12, most=2), {}),
+        (Steady(limit=12, most=0), {}),
     ],
 )
 def test_inline_runs_change_no_result(model, options, monkeypatch):

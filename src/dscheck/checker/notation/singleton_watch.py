@@ -106,10 +106,14 @@ class SingletonWatch:
         """Raise `NeedsPrecision` if the last runs in this thread have met one of the three cases."""
         if (encountered := take_encountered()) and not self._known.issuperset(encountered):
             self._add(sorted(set(encountered) - self._known))
-        for singleton, snapshot in self._stored:
-            self._check_unchanged(singleton, [snapshot])
+        self.check_stored()
         if self._change_count < len(singletons.changes):
             self._check_other_models()
+
+    def check_stored(self) -> None:
+        """Check only for the third case. If a caller drops the error, the next `check` raises it again."""
+        for singleton, snapshot in self._stored:
+            self._check_unchanged(singleton, [snapshot])
 
     def _add(self, addresses: list[int]) -> None:
         stored = [singleton for address in addresses if (singleton := find_singleton(address))]

@@ -9,14 +9,16 @@ Where possible, the function is the model's own method, `source`. That is faster
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.rules.direct.hooks import wrap_step
 from dscheck.checker.rules.instances import STEPS, Instance
 
 if TYPE_CHECKING:
     from dscheck._engine import DirectCall
+    from dscheck.checker.notation.singleton_watch import SingletonWatch
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.direct.direct_run import DirectRun
 
@@ -32,9 +34,19 @@ def prepare_call(system: CompiledModel, run: DirectRun, tree: int) -> DirectCall
         function, arguments = instance.source, (system.model, *instance.args)
     else:
         function, arguments = instance.perform, (run,)
+    if (layout := system.model.layout).precision.modules or layout.precision.singletons:
+        function = partial(_call_and_check, layout.singletons, function)
     if instance.kind in STEPS:
         return wrap_step(system.model, partial(function, *arguments)), (), True, None
     return function, arguments, False, system.encode_result(instance, 1) if returns_bool(instance) else None
+
+
+def _call_and_check(singletons: SingletonWatch, function: Callable[..., Any], *arguments: Any) -> Any:
+    """A check after the batch would miss a change to a singleton that a later run reverses."""
+    try:
+        return function(*arguments)
+    finally:
+        singletons.check_stored()
 
 
 def returns_bool(instance: Instance) -> bool:

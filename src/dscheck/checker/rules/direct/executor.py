@@ -120,9 +120,11 @@ class Executor:
 
     def _explain(self, tree: int, error: BaseException | None) -> Exception:
         instance, surroundings = self._system.instances[tree], self._system.surroundings
+        # Compiled code has a copy of each constant, which a run in CPython may have changed since.
+        self._system.model.layout.check_sharing()
         if surroundings is not None:
             surroundings.check()
-            if surroundings.changed:  # compiled code has a copy of each constant
+            if surroundings.changed:
                 return hidden_state_error(instance, "it had a different outcome", surroundings)
         found = "has another result" if error is None else f"raises {error!r}"
         return CompilerBug(
