@@ -86,6 +86,17 @@ def test_the_account_counts_all_parts() -> None:
     assert sum(cost.compiled_runs for cost in result.profile) == direct_runs > 0
 
 
+def test_the_fallbacks_of_all_parts_are_counted() -> None:
+    class Printing(Digits):
+        def append(self) -> None:
+            print(end="")
+            super().append()
+
+    profile = explore(Printing(), walks=100, workers=2, **OPTIONS).profile
+    (cost,) = (cost for cost in profile if cost.name == "append")
+    assert [fallback.runs for fallback in cost.fallbacks] == [cost.direct_runs]
+
+
 def test_walks_that_revisit_their_states_stay_in_one_part() -> None:
     assert (
         explore(Digits(), walks=400, **OPTIONS | {"length": 1, "direct": "auto"}).states_accuracy == "exact"

@@ -6,11 +6,12 @@ the total has 200 walks, 1,500 transitions, and at least 600 states. `walk_parts
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.rules.profiler import MethodCost
+from dscheck.checker.rules.profiler import Fallback, MethodCost
 from dscheck.checker.search.diagnostics.coverage import cover_actions
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import LimitReached
@@ -104,10 +105,17 @@ def _add_costs(costs: Sequence[MethodCost]) -> tuple[MethodCost, ...]:
                 tracked_runs=earlier.tracked_runs + cost.tracked_runs,
                 direct_runs=earlier.direct_runs + cost.direct_runs,
                 compiled_runs=earlier.compiled_runs + cost.compiled_runs,
-                fallbacks=earlier.fallbacks or cost.fallbacks,
+                fallbacks=_add_fallbacks([*earlier.fallbacks, *cost.fallbacks]),
             )
         totals[cost.name] = cost
     return tuple(sorted(totals.values(), key=lambda cost: -cost.seconds))
+
+
+def _add_fallbacks(fallbacks: Sequence[Fallback]) -> tuple[Fallback, ...]:
+    runs: Counter[tuple[str, int, str]] = Counter()
+    for one in fallbacks:
+        runs[one.file, one.line, one.reason] += one.runs
+    return tuple(Fallback(*cause, count) for cause, count in runs.most_common())
 
 
 def name_stop(interrupt: KeyboardInterrupt) -> str:
