@@ -1,4 +1,4 @@
-"""The run that docs/benchmarks.md reports: `python -m benchmarks --into DIR`, in about 60 CPU minutes.
+"""The run that docs/benchmarks.md reports: `python -m benchmarks --into DIR`, in about 80 CPU minutes.
 
 Each part's output is saved as DIR/PART.txt. A part that has its file is not run again, so an interrupted run
 continues; delete the file to repeat a part. The exit code is 1 if that of a part was not 0, which for
@@ -40,9 +40,6 @@ def _detect(arguments: str) -> str:
     return f"detection {arguments} --keep {{into}}/twins --list wrong"
 
 
-_TLC: Final = "specifications --tlc {tlc} --examples {examples}"
-_UNTUNED_PORTS: Final = ("elevator", "allocator", "write_through_cache", "acp_nb")
-"""The ports that were written after dscheck was first tuned on the others."""
 _SPACES: Final = (
     *("two_phase_commit-7", "ring_election", "philosophers", "small_raft", "single_copy_register-6"),
     "ring_of_processes",
@@ -86,8 +83,7 @@ PARTS: Final = {
     "checks": Part(f"verify --logs {{logs}} {_only(*_CHECKS)}", "go"),
     "spin": Part(f"explore --one-thread {_only(*_SPACES)}", "spin cc cargo"),
     "spin-large": Part("explore --one-thread --runs 1 --only two_phase_commit-9", "spin cc cargo"),
-    "tlc": Part(f"{_TLC} --only jobs", "java unshare"),
-    "tlc-large": Part(f"{_TLC} --runs 1 {_only('lists_of_dicts', *_UNTUNED_PORTS)}", "java unshare"),
+    "tlc": Part("specifications --tlc {tlc} --examples {examples} --runs 1", "java unshare"),
 }
 
 
