@@ -360,7 +360,7 @@ def test_a_library_may_read_the_arguments_of_its_caller(monkeypatch: pytest.Monk
 @pytest.mark.slow
 def test_footprints_that_cover_little_are_learned_more_slowly(monkeypatch: pytest.MonkeyPatch) -> None:
     def count_tracked_runs() -> int:
-        return sum(cost.tracked_runs for cost in explore(Pool(limit=12)).profile)
+        return sum(cost.tracked_runs for cost in explore(Pool(limit=12), compile="off").profile)
 
     monkeypatch.setattr(policy, "_FIRST_ALLOWANCE", 100)
     monkeypatch.setattr(policy, "_MAX_HEAD_START", 0)
@@ -374,11 +374,20 @@ def test_footprints_that_cover_little_are_learned_more_slowly(monkeypatch: pytes
 @pytest.mark.usefixtures("small_allowance")
 def test_a_method_with_few_footprints_returns_to_tracked_runs(monkeypatch: pytest.MonkeyPatch) -> None:
     def count_direct_runs() -> int:
-        return sum(cost.direct_runs for cost in explore(Pool()).profile)
+        return sum(cost.direct_runs for cost in explore(Pool(), compile="off").profile)
 
     with_return = count_direct_runs()
     monkeypatch.setattr(policy, "_FEW_FOOTPRINTS", 0)
     assert with_return < count_direct_runs()
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("small_allowance")
+def test_a_compiled_method_records_fewer_footprints() -> None:
+    def count_tracked_runs(mode: str) -> int:
+        return sum(cost.tracked_runs for cost in explore(Pool(), compile=mode).profile)
+
+    assert count_tracked_runs("on") < count_tracked_runs("off")
 
 
 class Note(Message):
