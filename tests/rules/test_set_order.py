@@ -51,6 +51,9 @@ class Worker:
     def __init__(self, name):
         self.name = name
 
+    def __hash__(self):  # by its address, the order would differ between runs, which may be refused
+        return ord(self.name)
+
 
 class Pool:
     def __init__(self):
