@@ -23,6 +23,7 @@ from types import MethodType, SimpleNamespace
 import pytest
 
 from dscheck import HiddenState, Message, Model, Node, action, always, explore, prove, refines, require, var
+from dscheck.checker.rules.audits import surroundings
 
 
 class Server(Node):
@@ -416,3 +417,39 @@ def test_randomness_is_refused_in_an_abstract_model():
 
     with pytest.raises(HiddenState, match="random number"):
         explore(Turned(), deadlock=False)
+
+
+@pytest.mark.parametrize("direct", ["off", "on"])
+def test_a_change_that_the_next_run_reverses_is_noticed_late_in_a_search(direct, monkeypatch):
+    monkeypatch.setattr(surroundings, "_CREDIT_PER_RUN", 0)
+    flag = {"on": False}
+
+    class Toggle(Model):
+        n: int = var(0)
+
+        @action
+        def count(self):
+            require(self.n < 200)
+            self.n += 1
+
+        @action
+        def toggle(self, twice: bool):
+            require(self.n == 200)
+            self.n, flag["on"] = 201, not flag["on"]
+
+        @always
+        def is_off(self):
+            return self.n <= 200 or not flag["on"]
+
+    with pytest.raises(HiddenState, match=r"is_off.* has changed flag"):
+        explore(Toggle(), direct=direct)
+
+
+@pytest.mark.parametrize(
+    ("audit", "assumed"),
+    [("none", ("the changes to log affect no step or property (not tested)",)), ("sample", ())],
+)
+def test_without_the_audit_a_changed_global_is_an_assumption(audit, assumed):
+    log = []
+    result = explore(model(step=lambda m, s: log.append(1)), deadlock=False, audit=audit)
+    assert result.account.assumptions == assumed

@@ -196,7 +196,10 @@ class CompiledModel(ABC):
             run.cached = surroundings.cached
         if instance.step_observations is not None:
             cast(StepRun, run).before_reads = surroundings.before_reads
-        return surroundings.watch(instance, self._perform, tree, run, picks)
+        footprint = surroundings.watch(instance, self._perform, tree, run, picks)
+        if footprint.leaf != DISABLED and instance.kind in STEPS:
+            surroundings.check_step(instance)
+        return footprint
 
     def _perform(self, tree: int, run: TrackedRun | RefinementRun, picks: Sequence[int]) -> Footprint:
         instance = self.instances[tree]

@@ -68,8 +68,23 @@ def audit(
             sample = _SAMPLE_AFTER_CHANGE + system.python_calls // 1000
             budget = Budget(budget.remaining(_SECONDS_AFTER_CHANGE + system.python_seconds / 50))
         footprints = list(islice(_sample_footprints(system, sample, Random(seed)), sample))
+        footprints += islice(_track_direct_runs(system, direct, budget, Random(seed)), sample)
         _audit_changes(system, surroundings, footprints, budget)
+        surroundings.are_changes_audited = True
     return count
+
+
+def _track_direct_runs(
+    system: CompiledModel, direct: DirectRunner, budget: Budget, random: Random
+) -> Iterator[tuple[int, Path, int]]:
+    """Yield the footprints that a sample of the direct runs would have had."""
+    runs = list(direct.list_kept_runs())
+    random.shuffle(runs)
+    for tree, state in runs:
+        if budget.is_expired:
+            return
+        if system.instances[tree].step_observations is None:  # the sample has only one state of a step
+            yield from ((tree, footprint.path, footprint.leaf) for footprint in system.runs(tree, state))
 
 
 def _audit_changes(

@@ -19,6 +19,7 @@ objects, to see whether these matter. The whole sequence, for `LOG` above, is:
 from __future__ import annotations
 
 import sys
+from collections import Counter
 from collections.abc import Callable, Iterator, Sized
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -46,6 +47,8 @@ _FIRST_CREDIT = 20_000
 _CREDIT_PER_RUN = 20
 _COST_PER_OBJECT = 40
 """The cost of comparing an object, besides its elements."""
+_MIN_FIRST_STEPS = 2
+"""A step that is first taken late in a search gets comparisons too: as many as the first credit pays for."""
 _MAX_VERSIONS = 8
 _POLL_SECONDS = 0.001
 
@@ -138,7 +141,10 @@ class Surroundings:
         """The objects that are compared during the search. If one can only grow, `check` is enough."""
         self._cost = sum(_cost(self._first[index]) for index in self._frequently_checked)
         self._credit = _FIRST_CREDIT
+        self._first_steps = max(_MIN_FIRST_STEPS, _FIRST_CREDIT // self._cost) if self._cost else 0
+        self._steps_compared: Counter[str] = Counter()
         self._changed: set[int] = set()
+        self.are_changes_audited = False
         self._versions: list[Version] = []
         self._shared_random = randomness.shared_state()
         """The state of the global random generator. If it changes, some code has drawn a number."""
@@ -175,6 +181,15 @@ class Surroundings:
             self._credit -= self._cost
             self._compare(self._frequently_checked, instance if is_cause_known else None)
 
+    def wants_step(self, instance: Instance) -> bool:
+        return self._steps_compared[instance.name] < self._first_steps
+
+    def check_step(self, instance: Instance) -> None:
+        """Compare after each of the first enabled runs of a step, since the next may reverse its change."""
+        if self.wants_step(instance):
+            self._steps_compared[instance.name] += 1
+            self._compare(self._frequently_checked, None)
+
     def check(self) -> None:
         """Check all objects for changes. If a library has used `random`, watch for that in all later runs."""
         thread = _gate.enter()
@@ -198,7 +213,10 @@ class Surroundings:
                     )
 
     def list_assumptions(self) -> list[str]:
-        return list(randomness.list_assumptions()) if self.may_be_nondeterministic else []
+        assumptions = list(randomness.list_assumptions()) if self.may_be_nondeterministic else []
+        if self._changed and not self.are_changes_audited:
+            assumptions.append(f"the changes to {self.changed} affect no step or property (not tested)")
+        return assumptions
 
     def check_before_calls(self) -> None:
         """Reject a `before` that never read a variable, unless its code may read one in other states."""
@@ -228,12 +246,12 @@ class Surroundings:
                 current = mutable.read()
             if is_same(current, last):
                 continue
-            self._last[index], is_new = current, True
             self._changed.add(index)
             # Two changes are errors at once: a draw from a random generator, and a change to an object of the
             # model or a node (`is_owned`), unless it only adds keys or replaces None, as a cache does.
             if mutable.is_random or (mutable.is_owned and not is_filled_in(last, current)):
-                raise _change_error(mutable, last, current, instance)
+                raise _change_error(mutable, last, current, instance)  # and again, if a caller drops it
+            self._last[index], is_new = current, True
             self._credit -= _cost(current)  # so that a growing object is compared less and less often
         if is_new and len(self._versions) < _MAX_VERSIONS:
             self._versions.append({index: self._last[index] for index in self._changed})

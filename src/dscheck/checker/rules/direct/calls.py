@@ -19,6 +19,7 @@ from dscheck.checker.rules.instances import STEPS, Instance
 if TYPE_CHECKING:
     from dscheck._engine import DirectCall
     from dscheck.checker.notation.singleton_watch import SingletonWatch
+    from dscheck.checker.rules.audits.surroundings import Surroundings
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.direct.direct_run import DirectRun
 
@@ -37,6 +38,8 @@ def prepare_call(system: CompiledModel, run: DirectRun, tree: int) -> DirectCall
     if (layout := system.model.layout).precision.modules or layout.precision.singletons:
         function = partial(_call_and_check, layout.singletons, function)
     if instance.kind in STEPS:
+        if system.surroundings is not None and system.surroundings.wants_step(instance):
+            function = partial(_step_and_check, system.surroundings, instance, function)
         return wrap_step(system.model, partial(function, *arguments)), (), True, None
     return function, arguments, False, system.encode_result(instance, 1) if returns_bool(instance) else None
 
@@ -47,6 +50,14 @@ def _call_and_check(singletons: SingletonWatch, function: Callable[..., Any], *a
         return function(*arguments)
     finally:
         singletons.check_stored()
+
+
+def _step_and_check(
+    surroundings: Surroundings, instance: Instance, function: Callable[..., Any], *arguments: Any
+) -> Any:
+    result = function(*arguments)
+    surroundings.check_step(instance)
+    return result
 
 
 def returns_bool(instance: Instance) -> bool:

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.compiler import Compile
     from dscheck.checker.rules.compiler.linker import Linker
     from dscheck.checker.rules.direct.executor import Executor
+    from dscheck.checker.rules.slot import State
     from dscheck.common.limits import Budget
 
 _MAX_SAMPLES: Final = 64
@@ -150,6 +151,11 @@ class DirectRunner:
         for sample in self._samples[::-stride]:
             trees, state = sample.describe(0)
             yield from ((tree, state) for tree in trees)
+
+    def list_kept_runs(self) -> Iterator[tuple[int, State]]:
+        """Like `list_sampled_runs`, but all of a small search, and thousands of a large one."""
+        trees = range(len(self._system.instances))
+        return self._order_audit.list_sampled_runs({t for t in trees if self.policy.method_of(t).direct_runs})
 
     def audit(self, budget: Budget) -> None:
         """Repeat the direct runs of some states; raise HiddenState if a result differs."""
