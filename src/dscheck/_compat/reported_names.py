@@ -30,7 +30,9 @@ _USER_DATA: Final = frozenset(
     | {"file", "module", "logs", "checkpoint", "disk", "mutation", "former_names"}
 )
 """The fields of results in which a word may equal a name by coincidence."""
-_NAMED_ENTRIES: Final = frozenset({"model", "finding", "promises", "goals", "steps", "actions", "profile"})
+_NAMED_ENTRIES: Final = frozenset(
+    {"model", "finding", "promises", "goals", "steps", "actions", "profile", "verdicts"}
+)
 """The fields of JSON outputs whose objects have the `name` of a class or method."""
 
 

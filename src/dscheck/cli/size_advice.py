@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.cli.output.console import show
 from dscheck.common.formatting import join_with_and
+from dscheck.common.option_names import qualify_flag
 from dscheck.common.text import Line
 
 if TYPE_CHECKING:
@@ -82,7 +83,8 @@ def advise_walks(result: Result, model: type[Model], arguments: Mapping[str, Any
     `selected` are the properties that the user chose. `result.states` is the number of states that were
     found.
     """
-    if result.stop not in ("states", "time", "memory") or result.request.walks or not result.states:
+    last = result if result.remainder is None else result.remainder
+    if last.stop not in ("states", "time", "memory") or result.request.walks or not last.states:
         return
     words = [shlex.quote(arguments["model"])]
     if arguments["mutant"]:
@@ -95,6 +97,8 @@ def advise_walks(result: Result, model: type[Model], arguments: Mapping[str, Any
     words += (_format_flag("property", name) for name in result.request.selected or ())
     if arguments["deadlock"] is not None:
         words.append(_format_flag("deadlock", arguments["deadlock"]))
+    if result.request.keep_going:
+        words.append(qualify_flag("--keep-going") if "keep_going" in defaults else "--keep-going")
     yield Line("note", f"  next      to look deeper: dscheck explore {' '.join(words)} --walks --time 1m")
 
 

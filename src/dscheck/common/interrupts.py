@@ -14,12 +14,14 @@ from contextvars import copy_context
 from functools import wraps
 from threading import Thread, current_thread, main_thread
 from types import FrameType
-from typing import ParamSpec, TypeVar
+from typing import Final, ParamSpec, TypeVar
 
 from dscheck._engine import KeepInterrupts
 
 _Parameters = ParamSpec("_Parameters")
 _Result = TypeVar("_Result")
+
+_TERMINATING: Final = [getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(signal, name)]
 
 
 @contextmanager
@@ -43,9 +45,8 @@ def preserve_interrupts() -> Iterator[None]:
 @contextmanager
 def sigterm_as_interrupt() -> Iterator[None]:
     """Treat SIGTERM and SIGHUP as Ctrl-C, so that clean-up code runs. Existing handlers are kept."""
-    available = [getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(signal, name)]
     is_main = current_thread() is main_thread()
-    unhandled = [number for number in available if is_main and signal.getsignal(number) is signal.SIG_DFL]
+    unhandled = [number for number in _TERMINATING if is_main and signal.getsignal(number) is signal.SIG_DFL]
     for number in unhandled:
         signal.signal(number, signal.default_int_handler)
     try:
@@ -74,31 +75,32 @@ def reraise_interrupt(run: Callable[[], _Result], was_interrupted: Callable[[_Re
     """Call `run`, which handles Ctrl-C itself, and raise KeyboardInterrupt afterwards if there was one.
 
     The result does not show every Ctrl-C. For example, one that arrives while the evidence of a violation is
-    being minimised leaves the verdict "violated". So the SIGINT handler is wrapped too, to note the signal.
+    being minimised leaves the verdict "violated". So the handlers of SIGINT, and of the signals that
+    `sigterm_as_interrupt` treats like it, are wrapped too, to note the signal.
 
     Args:
         was_interrupted: whether a result shows an interrupt that was not caused by a limit.
     """
-    previous = signal.getsignal(signal.SIGINT)
+    handlers = {number: signal.getsignal(number) for number in (signal.SIGINT, *_TERMINATING)}
+    is_main = current_thread() is main_thread()
+    previous = {number: handler for number, handler in handlers.items() if is_main and callable(handler)}
     was_signalled = False
 
-    def on_sigint(number: int, frame: FrameType | None) -> None:
+    def on_signal(number: int, frame: FrameType | None) -> None:
         nonlocal was_signalled
-        assert callable(previous)
         try:
-            previous(number, frame)
+            previous[signal.Signals(number)](number, frame)
         except KeyboardInterrupt:
             was_signalled = True
             raise
 
-    if callable(previous) and current_thread() is main_thread():
-        try:
-            signal.signal(signal.SIGINT, on_sigint)
-            result = run()
-        finally:
-            signal.signal(signal.SIGINT, previous)
-    else:
+    try:
+        for number in previous:
+            signal.signal(number, on_signal)
         result = run()
+    finally:
+        for number, handler in previous.items():
+            signal.signal(number, handler)
     if was_signalled or was_interrupted(result):
         raise KeyboardInterrupt
     return result

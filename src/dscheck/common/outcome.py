@@ -79,7 +79,11 @@ class Outcome(ABC):
 
     def _repr_html_(self) -> str:
         """Return the page in an iframe, which isolates its styles from a notebook's."""
-        style = f"width:100%;height:{min(900, self._height())}px;border:0"
+        return self._render_frame(f"{min(900, self._height())}px")
+
+    def _render_frame(self, height: str) -> str:
+        """Return the page in an iframe of this CSS height."""
+        style = f"width:100%;height:{height};border:0"
         from html import escape
 
         return f'<iframe style="{style}" sandbox="allow-scripts" srcdoc="{escape(self.to_html())}"></iframe>'

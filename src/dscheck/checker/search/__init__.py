@@ -4,6 +4,7 @@ In the order of a call of `explore`:
 
     explore.py            the entry point; repeats a search where that is needed
     request.py            the options, and their validation
+    keep_going.py         searches again after each violation, on request
     omissions.py          leaves out the properties that a user's subclass need not satisfy
     interrupts.py         raises Ctrl-C again, on request
     race.py               with engine="auto", runs both engines at once
@@ -25,6 +26,7 @@ In the order of a call of `explore`:
     diagnostics/          coverage, costs, and the account of the verdict
     outcome.py            what results and proofs have in common
     search_outcome.py     the fields of a search's result
+    property_verdicts.py  the verdict on each property, with `keep_going`
     result.py             `Result`, with its report and JSON
     reports/              puts it into words
     graph.py, pictures/   export and draw its state graph

@@ -7,6 +7,8 @@ It starts an `Exploration` for each engine. In four cases the search is repeated
 * The model depends on the order of a dict's keys, or changes a shared container. The next search records that
   in its states; see notation/precision.py.
 * A checkpoint of an earlier release numbers values differently, or needs another kind of copies of nodes.
+
+With `keep_going`, all of this happens once more after each violation; see keep_going.py.
 """
 
 from __future__ import annotations
@@ -20,7 +22,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat import aliases
 from dscheck.checker.notation.copies import CopyMismatch, uses_live_copies
-from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.parameters import resolve_parameters
 from dscheck.checker.notation.precision import NeedsPrecision, raise_precision, with_precision
 from dscheck.checker.notation.properties import TEMPORAL
@@ -96,6 +98,7 @@ def explore(
     audit: Audit = "sample",
     deadlock: bool | None = None,
     properties: Collection[str] | None = None,
+    keep_going: bool = False,
     coverage: bool = False,
     engine: Engine = "explicit",
     layers: bool | None = None,
@@ -139,6 +142,9 @@ def explore(
         deadlock: report a state without an enabled action, unless @ends allows it. Default: only for a
             model that has @ends, or a mutant with breaks="deadlock".
         properties: check only these properties.
+        keep_going: after a violation, search again without that property. The result then has a
+            counterexample for each violated property in `violations`, and all `verdicts`. The limits apply
+            to the searches together.
         coverage: also report action counts, the values of variables, and a trace to each goal.
         engine: "explicit" enumerates states; "symbolic" uses decision diagrams; "auto" runs both in
             parallel and returns the first conclusive verdict.
@@ -191,16 +197,11 @@ def explore(
 
             pool = WorkerPool(machines, workers, memory)
         search = _Search(from_arguments(RunOptions, arguments), pool, setup.seconds)
+        if keep_going:
+            return search.keep_going(models, request, progress, raise_on_interrupt=raise_on_interrupt)
         if raise_on_interrupt:
-            result = raise_if_interrupted(lambda: search.run(models, request, progress))
-        else:
-            result = search.run(models, request, progress)
-    if result.finding is not None:
-        from dscheck.checker.search.invocation import build_invocation
-
-        invocation = build_invocation(model, result.request, result.engine)
-        result = replace(result, invocation=invocation, folds_rounds=not all_steps)
-    return replace(result.with_warnings_accounted(strict=strict), shows_profile=profile, shows_states=verbose)
+            return raise_if_interrupted(lambda: search.run(models, request, progress))
+        return search.run(models, request, progress)
 
 
 def _fit_engine(model: Model, request: Request, *, has_checkpoint: bool) -> Request:
@@ -255,8 +256,9 @@ class _Setup:
 class _Search:
     """Runs a request on this machine's threads, or on the `pool` of a cluster."""
 
-    def __init__(self, options: RunOptions, pool: WorkerPool | None, setup_seconds: float) -> None:
-        self._options, self._pool, self._setup_seconds = options, pool, setup_seconds
+    def __init__(self, options: RunOptions, pool: WorkerPool | None, spent_seconds: float) -> None:
+        """`spent_seconds` is the part of the time limit that the set-up and earlier searches have used."""
+        self._options, self._pool, self._spent_seconds = options, pool, spent_seconds
         # On a cluster, `workers` counts the pool's processes, not this machine's threads.
         self._threads = options.workers if options.workers and pool is None else default_workers()
 
@@ -265,11 +267,50 @@ class _Search:
         if request.engine == "auto":
             from dscheck.checker.search.race import race
 
-            return race(models, request, self._start_budget(request), self._run_engine, progress)
-        return self._run_engine(models[0], request, progress)
+            result = race(models, request, self._start_budget(request), self._run_engine, progress)
+        else:
+            result = self._run_engine(models[0], request, progress)
+        options = self._options
+        if result.finding is not None:
+            from dscheck.checker.search.invocation import build_invocation
+
+            invocation = build_invocation(models[0], result.request, result.engine)
+            result = replace(result, invocation=invocation, folds_rounds=not options.all_steps)
+        result = result.with_warnings_accounted(strict=request.strict)
+        return replace(result, shows_profile=options.profile, shows_states=options.verbose)
+
+    def keep_going(
+        self,
+        models: Sequence[Model],
+        request: Request,
+        progress: Progress | None,
+        *,
+        raise_on_interrupt: bool,
+    ) -> Result:
+        """As `run`, but search again after each violation."""
+        from dscheck.checker.search.keep_going import KeepGoing
+
+        budget = self._start_budget(request)
+
+        def search(request: Request, earlier: Sequence[Result], progress: Progress | None) -> Result:
+            if not earlier:
+                return self.run(models, request, progress)
+            options, instances, first, spent = self._options, models, earlier[0], budget.elapsed()
+            if options.checkpoint is not None:
+                options = replace(options, checkpoint=Path(options.checkpoint, f"search-{len(earlier) + 1}"))
+                # The checkpoint of the first search may have selected a former revision of the model.
+                if first.origin.revision is not None:
+                    instances = [with_revision(model, first.origin.revision) for model in models]
+            result = _Search(options, self._pool, spent).run(instances, request, progress)
+            # `dscheck resume` needs the outer folder.
+            return replace(result, seconds=max(result.seconds - spent, 0.0), checkpoint=first.checkpoint)
+
+        return KeepGoing(models[0], request, budget, search).run(
+            progress, raise_on_interrupt=raise_on_interrupt
+        )
 
     def _start_budget(self, request: Request) -> Budget:
-        return Budget(Limits(seconds=request.time, memory=request.memory), self._setup_seconds)
+        return Budget(Limits(seconds=request.time, memory=request.memory), self._spent_seconds)
 
     def _run_engine(self, model: Model, request: Request, progress: Progress | None) -> Result:
         """Search with one engine, and again as long as one of the cases in the module's docstring applies."""

@@ -103,6 +103,15 @@ class Request:
     audit: Annotated[Audit, AUDIT] = "sample"
     deadlock: Annotated[bool, DEADLOCK] = False
     properties: Annotated[tuple[str, ...] | None, PROPERTIES] = None
+    keep_going: Annotated[
+        bool,
+        Option(
+            "Checks",
+            "flag",
+            "Go on after a violation: report each violated property with its own counterexample, and those "
+            "that hold.",
+        ),
+    ] = False
     coverage: Annotated[
         bool,
         Option(

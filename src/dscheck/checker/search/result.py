@@ -6,7 +6,7 @@ Some keys of the JSON, such as "promises" for `properties`, are the names that f
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import asdict, astuple, dataclass
+from dataclasses import asdict, astuple, dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from dscheck._compat import aliases
@@ -22,7 +22,7 @@ from dscheck.checker.search.reports.summary import describe_property, format_sum
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.search_outcome import SearchOutcome
 from dscheck.common.errors import DscheckError
-from dscheck.common.report.tree import Block, Fact, Figure, Section, Table
+from dscheck.common.report.tree import Block, Fact, Figure, Report, Section, Table
 from dscheck.common.stored import RESULT
 from dscheck.common.verdict import Verdict
 from dscheck.common.version import version
@@ -48,6 +48,9 @@ class Result(SearchOutcome):
 
     `stop` is exhausted, depth, violation, states, time, memory, interrupted, workers or walks. A result keeps
     the stored states alive, for `to_networkx`.
+
+    With `keep_going`, the verdict, the finding and the statistics are still those of the first search, and
+    `seconds` is the time of all. The later searches are in `violations` and `remainder`.
     """
 
     @property
@@ -60,6 +63,20 @@ class Result(SearchOutcome):
     def summary_rows(self, *, verbose: bool = False) -> Iterator[tuple[str, str]]:
         return format_summary(self, verbose=verbose or self.shows_profile)
 
+    def report(self, *, verbose: bool = False) -> Report:
+        """Return the report. `verbose` adds whole states, all failing guards, and internal statistics."""
+        if verbose and not self.shows_states:
+            return replace(self, shows_states=True).report()
+        if not self.found:
+            return super().report()
+        from dscheck.checker.search.reports.all_properties import build_report
+
+        last = self.found[-1] if self.remainder is None else self.remainder
+        return build_report(self, self._format_parameters(), list(last._build_diagnostics()))
+
+    def _height(self) -> int:
+        return super()._height() + sum(violation._height() for violation in self.found)
+
     def _describe_finding(self) -> list[Fact]:
         facts = super()._describe_finding()
         if self.invocation is not None:
@@ -68,8 +85,15 @@ class Result(SearchOutcome):
 
     def _build_details(self) -> Iterator[Block]:
         yield from super()._build_details()
-        if self.finding is None and self.properties:
+        if self.verdicts:
+            from dscheck.checker.search.reports.all_properties import tabulate_verdicts
+
+            yield tabulate_verdicts(self)
+        elif self.finding is None and self.properties:
             yield Figure(self._draw_properties)
+        yield from self._build_diagnostics()
+
+    def _build_diagnostics(self) -> Iterator[Block]:
         if self.coverage is not None:
             yield from describe_coverage(self.coverage)
         if self.shows_profile:
@@ -90,6 +114,8 @@ class Result(SearchOutcome):
         """
         if self.request.cluster:
             raise DscheckError("a cluster keeps no state graph: explore without cluster=...")
+        if self.graph is None and self.remainder is not None:
+            raise DscheckError("with keep_going, only the last search keeps its state graph: use `remainder`")
         if self.graph is None:
             if self.request.walks:
                 subject = "random walks keep"
@@ -145,6 +171,13 @@ class Result(SearchOutcome):
                 **({"profile": [asdict(cost) for cost in self.profile]} if self.shows_profile else {}),
             },
         }
+        if self.request.keep_going:
+            data |= {
+                "verdicts": [entry.to_json() for entry in self.verdicts],
+                "violations": [violation.to_json() for violation in self.found],
+                "remainder": None if self.remainder is None else self.remainder.to_json(),
+                "unfinished": self.unfinished,
+            }
         return to_plain_json(data, self.origin.former_names)
 
     def _trace_summary_json(self) -> dict[str, Any]:

@@ -14,16 +14,18 @@ The field `stop` says why the search ended:
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Literal
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Literal, Self
 
 from dscheck.checker.rules.profiler import MethodCost
 from dscheck.checker.search.diagnostics.coverage import Coverage, Goal
 from dscheck.checker.search.diagnostics.properties import EMPTY_RANGE, CheckedProperty
 from dscheck.checker.search.graph import StateGraph
 from dscheck.checker.search.outcome import ModelOutcome
+from dscheck.checker.search.property_verdicts import PropertyVerdict
 from dscheck.checker.search.reduction.symmetry import SymmetryStats
 from dscheck.checker.search.request import Request
+from dscheck.common.account import Account
 
 if TYPE_CHECKING:
     from dscheck.checker.search.invocation import Invocation
@@ -136,6 +138,34 @@ class SearchOutcome(ModelOutcome):
 
     None after a symbolic search, random walks, symmetry reduction, or a search on a cluster.
     """
+
+    verdicts: tuple[PropertyVerdict, ...] = ()
+    """With `keep_going`: the verdict on each property."""
+    found: tuple[Self, ...] = ()
+    """With `keep_going`: the value of `violations`."""
+    remainder: Self | None = None
+    """With `keep_going`, after a violation: the search of the other properties, if one has found no more."""
+    unfinished: str = ""
+    """With `keep_going`, after a violation: why the searches may have missed others; empty if they cannot."""
+
+    @property
+    def violations(self) -> tuple[Self, ...]:
+        """A result with its own `finding` and `trace` for each violation or exception, in the order found.
+
+        Without `keep_going`, there is at most one.
+        """
+        return self.found or (() if self.finding is None else (self,))
+
+    @property
+    def total_account(self) -> Account:
+        """The account behind the verdicts on the properties that are not violated.
+
+        It differs from `account` only if there is a `remainder`.
+        """
+        if self.remainder is None:
+            return self.account
+        # The last search has also left out the violated properties, but those have their verdicts.
+        return replace(self.remainder.account, left_out=self.account.left_out)
 
     @property
     def engine(self) -> str:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.precision import Precision, call_precisely, with_precision
-from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, PROPERTIES, SAFETY
+from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED, PROPERTIES, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision, find_needed_revision
 from dscheck.checker.notation.values import format_value, sort_entries
 from dscheck.checker.rules.instances import STEPS
@@ -284,7 +284,7 @@ def _select_properties(model: Model, finding: Finding, selected: Collection[str]
         return [declared.name for kind in kinds for declared in model.declared(kind)]
 
     may_raise = finding.kind == "fault"
-    candidates = names(*PROPERTIES) if may_raise else names(*MONITORED)
+    candidates = names(*PROPERTIES, COUNTED) if may_raise else names(*MONITORED)
     properties = [name for name in candidates if selected is None or name in selected]
     if may_raise:
         properties += names(*LEMMAS)

@@ -33,6 +33,11 @@ SAVED_SHAPE: Final = {
     "request?": {"properties?": ([str], None)},
 }
 """The part of a saved result that a replay uses."""
+_VIOLATIONS_SHAPE: Final = {
+    "finding?": ({"name": str}, None),
+    "verdicts?": [{"name": str, "violation": (int, None)}],
+    "violations?": [dict],
+}
 _RELEASED_REVISIONS: Final = {"0.1.0": 1, "0.2.0": 2}
 """Results saved by these releases name no revision. This is the latest revision that each release had."""
 SAVE_AGAIN_HINT: Final = "save it again with `dscheck explore MODEL --json FILE`"
@@ -52,6 +57,16 @@ def read_saved_trace(
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         raise StoredFileError(f"{source} is damaged: {SAVE_AGAIN_HINT} ({error!r})") from error
     return trace, finding
+
+
+def list_saved_violations(saved: Mapping[str, Any], source: object) -> dict[str, Any]:
+    """Return the results in a saved result by the name of what has failed; several after `keep_going`."""
+    RESULT.validate(saved, source, _VIOLATIONS_SHAPE, SAVE_AGAIN_HINT)
+    if "verdicts" not in saved:
+        return {saved["finding"]["name"]: saved} if saved.get("finding") else {}
+    names = {entry["violation"]: entry["name"] for entry in saved["verdicts"]}
+    numbered = enumerate(saved.get("violations", ()))
+    return {names[index]: violation for index, violation in numbered if index in names}
 
 
 def read_saved_revision(saved: Mapping[str, Any]) -> int | None:

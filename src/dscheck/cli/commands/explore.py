@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from itertools import pairwise
-from typing import Any
+from typing import Any, Final
 
 import click
 
@@ -15,6 +15,7 @@ from dscheck.checker.search.checkpoint import CheckpointError, require_resumable
 from dscheck.checker.search.explore import explore as search
 from dscheck.checker.search.reduction.symmetry import NotSymmetric
 from dscheck.checker.search.request import UNLIMITED_WALKS, DeferredModel, Request, RunOptions, build_request
+from dscheck.checker.search.result import Result
 from dscheck.cli.loading import is_reference, resolve_properties
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.checkpoints import is_resumed, offer_new_search, store_command
@@ -33,7 +34,9 @@ from dscheck.cli.output.formats import DIAGRAMS, JSON, Output, Outputs
 from dscheck.cli.output.progress import progress_line, progress_option
 from dscheck.cli.size_advice import advise_larger_sizes, advise_walks, warn_if_too_large
 from dscheck.common import shared_options
+from dscheck.common.formatting import join_with_and
 from dscheck.common.options import Option, OptionError
+from dscheck.common.text import Line
 
 _outputs = Outputs(
     Output(shared_options.JSON, JSON),
@@ -44,6 +47,7 @@ _outputs = Outputs(
     ),
     Output(shared_options.JUNIT, "dscheck.checker.search.reports.junit:render_junit"),
 )
+_SINGLE_TRACE_FORMATS: Final = ("svg", "mermaid", "itf", "dot")
 
 
 class _ExploreCommand(ModelCommand):
@@ -75,7 +79,8 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
     """Check the properties of MODEL in every reachable state.
 
     MODEL is a name from the catalogue, such as raft, or a file, such as ./mine.py or ./mine.py:Mine. If a
-    property is violated, a counterexample is printed; for an invariant it is a shortest one.
+    property is violated, a counterexample is printed; for an invariant it is a shortest one. The search ends
+    there, unless --keep-going is given.
     """
     model, params = get_model(ctx), pop_model_params(options)
     options["properties"] = resolve_properties(model, options["properties"])
@@ -93,16 +98,27 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
         # `search` omits this type, hence `Any`.
         deferred: Any = DeferredModel(model, params)
         result = name_as_typed(ctx, search(deferred, progress=on_progress, **options))
-    if result.invocation is not None and is_resumed(ctx):
-        # `resume` has changed the working directory, so the command that repeats the search needs full paths.
-        result = replace(result, invocation=replace(result.invocation, folder=None))
+    if is_resumed(ctx):
+        result = _with_full_paths(result)
     use_stderr = _outputs.uses_stdout(output_files)
     show(result.lines(), err=use_stderr)
     if result and result.stop == "exhausted":  # it holds in all reachable states
         show(advise_larger_sizes(model, params, ctx.params["model"]), err=use_stderr)
     show(advise_walks(result, model, ctx.params), err=use_stderr)
     _outputs.write(result, output_files)
+    diagrams = [str(output_files[name]) for name in _SINGLE_TRACE_FORMATS if name in output_files]
+    if diagrams and len(result.violations) > 1 and result.trace is not None:
+        fix = "for another, save the result with --json FILE, and use dscheck replay FILE --violation NAME"
+        show([Line("note", f"only the first violation is in {join_with_and(diagrams)}; {fix}")], err=True)
     ctx.exit(result.exit_code)
+
+
+def _with_full_paths(result: Result) -> Result:
+    """`resume` has changed the working directory, so the command that repeats a search needs full paths."""
+    if result.invocation is None:
+        return result
+    found = tuple(map(_with_full_paths, result.found))
+    return replace(result, invocation=replace(result.invocation, folder=None), found=found)
 
 
 def _check_options(model: type[Model], options: dict[str, Any]) -> None:

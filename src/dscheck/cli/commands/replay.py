@@ -23,7 +23,12 @@ from dscheck.checker.notation.revisions import find_needed_revision
 from dscheck.checker.traces.pictures.arrows import iter_in_flight
 from dscheck.checker.traces.regression import generate_test
 from dscheck.checker.traces.replay import Replay, replay_saved
-from dscheck.checker.traces.saved_results import SAVE_AGAIN_HINT, SAVED_SHAPE, read_saved_revision
+from dscheck.checker.traces.saved_results import (
+    SAVE_AGAIN_HINT,
+    SAVED_SHAPE,
+    list_saved_violations,
+    read_saved_revision,
+)
 from dscheck.checker.traces.terminal import format_finding, format_step
 from dscheck.checker.traces.trace import Trace
 from dscheck.cli.loading import is_trusted, load
@@ -35,6 +40,7 @@ from dscheck.cli.output.console import show
 from dscheck.cli.output.files import STDOUT, write_text
 from dscheck.cli.output.formats import DIAGRAMS, Outputs
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import join_with_and
 from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
 from dscheck.common.shared_options import ALL_STEPS, CONSISTENCY, INTO, VERBOSE, WORKLOAD
@@ -73,6 +79,13 @@ With `--step` or `--as-test`, and without `--html`, the trace is neither printed
     shell_complete=complete_models,
     help="The model to replay against.  [default: the one named in FILE]",
 )
+@option(
+    "Replay",
+    "--violation",
+    metavar="NAME",
+    help="The property whose counterexample to replay, if FILE is from `explore --keep-going`.  "
+    "[default: the first that was found]",
+)
 @option("Replay", "--step", is_flag=True, help="Step through the trace interactively.")
 @option("Replay", "--as-test", is_flag=True, help="Print a pytest regression test instead of the trace.")
 @derive_option("workload", WORKLOAD.adapt("It replaces the saved one.", section="Simulated runs"))
@@ -101,19 +114,19 @@ def replay(
     """
     simulation_options = {name: options.pop(name) for name in ("command", "workload", "into")}
     verbose, all_steps = options.pop("verbose"), options.pop("all_steps")
-    levels = options.pop("consistency")
+    levels, violation = options.pop("consistency"), options.pop("violation")
     if levels and not (file.is_dir() and _is_recorded(file)):
         raise click.UsageError("--consistency is only for the folder of a run in real time; leave it out")
     if file.is_dir() or any(simulation_options.values()):
         output_files = _outputs.pop_files(options, inputs=[file])
-        if model or step or as_test or all_steps or output_files.keys() - {"html"}:
+        if model or violation or step or as_test or all_steps or output_files.keys() - {"html"}:
             raise click.UsageError(
                 "a simulated run takes only --workload, --into, --html, --verbose and -- COMMAND"
             )
         ctx.exit(_replay_run(ctx, file, output_files, simulation_options, levels, verbose=verbose))
     if step and as_test:
         raise click.UsageError("--step and --as-test cannot be combined; choose one")
-    saved = RESULT.read(file, {**SAVED_SHAPE, **_ORIGIN_SHAPE}, SAVE_AGAIN_HINT)
+    saved = _read_violation(file, violation)
     origin = saved["model"]
     model_class = _load_class(model, origin["name"]) if model else _load_saved_model(file, origin)
     output_files = _outputs.pop_files(options, inputs=[file])
@@ -132,6 +145,23 @@ def replay(
     else:
         show(outcome.lines(), err=_outputs.uses_stdout(output_files))
     ctx.exit(outcome.verdict.exit_code)
+
+
+def _read_violation(file: Path, name: str | None) -> dict[str, Any]:
+    """Return the saved result of the violation with this name, or else of the first."""
+    shape = {**SAVED_SHAPE, **_ORIGIN_SHAPE}
+    saved = RESULT.read(file, shape, SAVE_AGAIN_HINT)
+    violations = list_saved_violations(saved, file)
+    if name is None:
+        if others := list(violations)[1:]:
+            note = f"{file} also has {join_with_and(others)}; select one with --violation NAME"
+            show([Line("note", note)], err=True)
+        return saved
+    if name not in violations:
+        raise click.UsageError(f"{file} has no violation {name!r}; it has {', '.join(violations) or 'none'}")
+    selected: dict[str, Any] = violations[name]
+    RESULT.validate(selected, file, shape, SAVE_AGAIN_HINT)
+    return selected
 
 
 def _replay_run(

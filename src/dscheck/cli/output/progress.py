@@ -18,7 +18,7 @@ import click
 
 from dscheck.cli.options.sections import option
 from dscheck.cli.output.console import show, write_stream
-from dscheck.common.formatting import format_duration, format_size
+from dscheck.common.formatting import format_duration, format_size, plural
 from dscheck.common.limits import Progress
 from dscheck.common.text import Line
 
@@ -134,6 +134,8 @@ def format_search_progress(counters: Mapping[str, float]) -> str:
     parts.append(format_duration(seconds))
     if slowest := getattr(counters, "slowest", ""):
         parts.insert(2, f"slowest: {slowest}")  # near the start, since a terminal cuts off the end
+    if violations := counters.get("violations"):
+        parts.insert(0, plural(int(violations), "violation"))
     return "  ".join(parts)
 
 

@@ -27,7 +27,8 @@ def render_suite(report: Report, checks: Iterable[Check], subject: str, seconds:
         if check.problem:
             kind, message = check.problem
             problem = SubElement(case, kind, message=escape_unprintable(message))
-            problem.text = None if kind == "skipped" else report_text
+            if kind != "skipped":
+                problem.text = report_text if check.report is None else join_lines(render_lines(check.report))
         if check.facts:
             SubElement(case, "system-out").text = join_lines(format_facts(check.facts, margin=""))
     for kind, counter in _COUNTERS.items():

@@ -88,6 +88,8 @@ class Check(NamedTuple):
     facts: Sequence[Fact] = ()
     file: str = ""
     line: int = 0
+    report: Report | None = None
+    """What a failure or error quotes, if not the report of the whole suite."""
 
 
 class Report(NamedTuple):

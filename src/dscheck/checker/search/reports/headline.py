@@ -177,6 +177,19 @@ def _format_violation(result: SearchOutcome) -> str:
             return f"{model} is invalid: the model raised {raised} in {finding.name}, {after}"
 
 
+def describe_violation(result: SearchOutcome) -> str:
+    """Return what follows the name of a violated property in a table, such as "after 4 steps"."""
+    finding, trace = result.finding, result.trace
+    assert finding is not None
+    if trace is None:
+        return f"not reached{format_range(result)}"
+    under = " under its view" if result.rests_on_view else ""
+    if trace.loop is not None:
+        return f"{_format_lasso(result)}{under}"
+    after = f"after {plural(len(trace.steps), 'step')}" if trace.steps else "at the start"
+    return f"raises {finding.failure.kind} {after}" if finding.failure else f"{after}{under}"
+
+
 def _format_property(finding: Finding) -> str:
     return finding.name + (f" for {finding.arguments_text}" if finding.arguments_text else "")
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from dscheck.checker.search.property_verdicts import PropertyVerdict
 from dscheck.common.files import make_relative
 from dscheck.common.report.junit import render_suite
 from dscheck.common.report.tree import Check
@@ -20,19 +21,49 @@ def render_junit(result: Result) -> str:
     A violated property is a failure, and an undecided one is skipped. An undecided or invalid search is an
     error of the case "search". Random walks can never decide that a model holds, so they pass that case if
     they ran to their end without a violation.
+
+    With `keep_going`, a property or a step that has raised an exception is an error of its own case.
     """
-    return render_suite(result.report(), _list_test_cases(result), result.model, result.seconds)
+    cases = [*_list_test_cases(result), _build_search_case(result)]
+    return render_suite(result.report(), cases, result.model, result.seconds)
 
 
 def _list_test_cases(result: Result) -> Iterator[Check]:
+    if result.verdicts:
+        yield from (_build_case(result, entry) for entry in result.verdicts)
+        return
     for checked in result.properties:
         problem = _find_problem(result, checked.name)
         yield Check(checked.name, problem, file=make_relative(checked.file), line=checked.line)
     if result.request.deadlock:
         yield Check("deadlock", _find_problem(result, "deadlock"))
-    is_inconclusive = result.verdict in (Verdict.UNDECIDED, Verdict.INVALID) and not result.has_clean_walks
-    problem = ("error", result.sentence()) if is_inconclusive else None
-    yield Check("search", problem, result.account.facts(result.verdict))
+
+
+def _build_case(result: Result, entry: PropertyVerdict) -> Check:
+    check = Check(entry.name)
+    for checked in result.properties:
+        if (checked.name, checked.kind) == (entry.name, entry.kind):
+            check = Check(entry.name, file=make_relative(checked.file), line=checked.line)
+    if entry.violation is not None:
+        violation = result.violations[entry.violation]
+        element = "error" if entry.verdict is Verdict.INVALID else "failure"
+        return check._replace(problem=(element, violation.sentence()), report=violation.report())
+    if entry.verdict is Verdict.UNDECIDED:
+        return check._replace(problem=("skipped", f"not decided: {entry.detail}"))
+    return check
+
+
+def _build_search_case(result: Result) -> Check:
+    last = result if result.remainder is None else result.remainder
+    if last.has_clean_walks:
+        message = ""
+    elif result.found:
+        message = result.unfinished
+    else:
+        message = result.sentence() if result.verdict in (Verdict.UNDECIDED, Verdict.INVALID) else ""
+    return Check(
+        "search", ("error", message) if message else None, result.total_account.facts(result.verdict)
+    )
 
 
 def _find_problem(result: Result, name: str) -> tuple[str, str] | None:

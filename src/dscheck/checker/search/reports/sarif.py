@@ -25,7 +25,8 @@ _LEVELS: Final = {Verdict.VIOLATED: "error", Verdict.INVALID: "error", Verdict.U
 
 def render_sarif(result: Result) -> str:
     """Return the file's text: a rule per property, and an entry per violation or undecided property."""
-    invocation: dict[str, Any] = {"executionSuccessful": result.verdict is not Verdict.INVALID}
+    is_valid = all(violation.verdict is not Verdict.INVALID for violation in result.violations)
+    invocation: dict[str, Any] = {"executionSuccessful": is_valid}
     if result.invocation is not None:
         invocation["commandLine"] = str(result.invocation)
     run = {
@@ -38,31 +39,32 @@ def render_sarif(result: Result) -> str:
         },
         "results": _build_results(result),
         "invocations": [invocation],
-        "properties": {"account": result.account.to_json()},
+        "properties": {"account": result.total_account.to_json()},
     }
     return json.dumps({"$schema": _SCHEMA, "version": "2.1.0", "runs": [run]}, indent=1) + "\n"
 
 
 def _build_results(result: Result) -> list[dict[str, Any]]:
-    """Return an entry for each undecided property, preceded by one for the verdict unless that is "holds".
+    """Return an entry for each violation, and then for each undecided property.
 
-    If there is no finding and some properties are undecided, their entries explain the verdict, so it gets
-    none.
+    An undecided search gets an entry of its own only if no such property explains it.
     """
+    reasons = result.undecided
+    if result.verdicts:
+        reasons = {one.name: one.detail for one in result.verdicts if one.verdict is Verdict.UNDECIDED}
     undecided = [
         {
             "ruleId": checked.name,
             "level": "warning" if result.verdict is Verdict.UNDECIDED else "note",
-            "message": {"text": f"{checked.name} is undecided: {result.undecided[checked.name]}"},
+            "message": {"text": f"{checked.name} is undecided: {reasons[checked.name]}"},
             "locations": [{"physicalLocation": _locate(result, Location(checked.file, checked.line))}],
         }
         for checked in result.properties
-        if checked.name in result.undecided
+        if checked.name in reasons
     ]
-    is_explained = bool(undecided) and result.finding is None
-    if result.verdict not in _LEVELS or is_explained:
-        return undecided
-    return [_build_verdict_entry(result), *undecided]
+    if result.verdict is Verdict.UNDECIDED and not undecided:
+        return [_build_verdict_entry(result)]
+    return [*map(_build_verdict_entry, result.violations), *undecided]
 
 
 def _build_verdict_entry(result: Result) -> dict[str, Any]:

@@ -33,7 +33,8 @@ def format_summary(result: SearchOutcome, *, verbose: bool) -> Iterator[tuple[st
         yield "stuck", f"{plural(result.stuck, 'state')} cannot reach the goal"
     if result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
         yield from _format_skipped(result)
-        yield from _format_goals_and_counts(result)
+        yield from _format_goals(result)
+        yield from _format_counts(result)
     yield from _format_cost(result, verbose)
     if stats := result.cluster:
         lost = f"; {plural(stats.losses, 'round')} repeated after losing a worker" if stats.losses else ""
@@ -42,6 +43,18 @@ def format_summary(result: SearchOutcome, *, verbose: bool) -> Iterator[tuple[st
         yield "accepted", _format_acceptance(result)
     if result.race:
         yield "engines", result.race
+    yield from _format_resume(result)
+
+
+def format_remainder(result: SearchOutcome) -> Iterator[tuple[str, str]]:
+    """Yield the rows of the last search of `keep_going`, apart from those about single properties."""
+    yield from _format_covered(result)
+    yield from _format_skipped(result)
+    yield from _format_counts(result)
+    yield from _format_resume(result)
+
+
+def _format_resume(result: SearchOutcome) -> Iterator[tuple[str, str]]:
     if result.checkpoint and result.verdict is Verdict.UNDECIDED and not result.is_finished:
         yield "resume", f"dscheck resume {quote(result.checkpoint)}"
 
@@ -77,7 +90,7 @@ def _format_skipped(result: SearchOutcome) -> Iterator[tuple[str, str]]:
         yield "skipped", f"the successors of {' and '.join(skipped)}"
 
 
-def _format_goals_and_counts(result: SearchOutcome) -> Iterator[tuple[str, str]]:
+def _format_goals(result: SearchOutcome) -> Iterator[tuple[str, str]]:
     reached = [
         goal.name if goal.depth is None else f"{goal.name} after {plural(goal.depth, 'step')}"
         for goal in result.goals
@@ -85,6 +98,9 @@ def _format_goals_and_counts(result: SearchOutcome) -> Iterator[tuple[str, str]]
     ]
     if reached:
         yield "reached", ", ".join(reached)
+
+
+def _format_counts(result: SearchOutcome) -> Iterator[tuple[str, str]]:
     counted = [
         f"{name} in {plural(states, 'state')}" for name, states in result.counts.items() if states is not None
     ]

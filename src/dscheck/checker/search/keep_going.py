@@ -1,0 +1,253 @@
+"""`keep_going`: searches again after each violation, without the properties that have failed so far.
+
+    search   checks                       finds
+    1        buffer, disk, not_negative   buffer, after 2 steps
+    2        disk, not_negative           disk, after 4 steps
+    3        not_negative                 nothing
+
+Each is an ordinary search from the initial states, so its counterexample is as short as for that property
+alone, and it expands the states in which the earlier properties are false. A last search runs even if no
+property is left, since a step may still raise an exception.
+
+Such an exception ends the searches: the step's successors are unknown, so no property can be shown to hold,
+and a deadlock or a lasso in that state might not be real. An exception in a property affects only that
+property.
+"""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from dscheck.checker.notation.properties import COUNTED
+from dscheck.checker.search.diagnostics.profile import Counters
+from dscheck.checker.search.interrupts import raise_if_interrupted
+from dscheck.checker.search.invocation import build_invocation
+from dscheck.checker.search.omissions import FAILED_ADVISORY, find_failed, list_advisory
+from dscheck.checker.search.property_verdicts import DEADLOCK, METHOD, PropertyVerdict
+from dscheck.checker.search.reports.headline import (
+    describe_violation,
+    explain_undecided,
+    format_range,
+    format_scope,
+)
+from dscheck.checker.traces.finding import Finding, Location
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import plural
+from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Progress
+from dscheck.common.user_frames import last_user_frame
+from dscheck.common.verdict import Verdict
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.search.invocation import Invocation
+    from dscheck.checker.search.request import Request
+    from dscheck.checker.search.result import Result
+
+Search = Callable[["Request", Sequence["Result"], Progress | None], "Result"]
+"""Runs one search. It also gets the results of the earlier ones."""
+
+_MIN_COLLECTED_BYTES: Final = 4 << 20
+"""A smaller search is not worth a garbage collection before the next."""
+
+
+class KeepGoing:
+    """It runs only once. `budget` has the limits of all searches together."""
+
+    def __init__(self, model: Model, request: Request, budget: Budget, search: Search) -> None:
+        self._model, self._request, self._budget, self._search = model, request, budget, search
+        self._results: list[Result] = []
+        self._unfinished = ""
+        """Why the searches ended while the last one still had a finding."""
+
+    def run(self, progress: Progress | None, *, raise_on_interrupt: bool) -> Result:
+        """Return the result of the first search, with the verdict on each property."""
+        try:
+            self._search_all(progress and partial(self._report_progress, progress))
+        except (KeyboardInterrupt, MemoryError, DscheckError) as error:
+            is_ctrl_c = isinstance(error, KeyboardInterrupt) and not isinstance(error, LimitReached)
+            if not self._results or (is_ctrl_c and raise_on_interrupt):
+                raise
+            self._unfinished = _explain_error(error)
+        return self._combine()
+
+    # -- the searches
+
+    def _search_all(self, progress: Progress | None) -> None:
+        request = replace(self._request, keep_going=False)
+        while True:
+            # A search that has a violation absorbs Ctrl-C, which must still prevent the next one.
+            result = raise_if_interrupted(partial(self._search_once, request, progress))
+            if result.finding is None:
+                return
+            if _ends_searches(result):
+                self._unfinished = f"the search cannot go past the exception in {result.finding.name}"
+                return
+            request = _leave_out_failed(request, result)
+            if self._budget.is_expired:
+                raise LimitReached("time")
+            # Only the last result keeps its states, so that each search has all the memory.
+            result = self._results[-1] = replace(result, graph=None)
+            if result.store_bytes + result.value_bytes >= _MIN_COLLECTED_BYTES:
+                gc.collect()
+                gc.collect()  # the first pass cannot see the references that the engine's search holds
+
+    def _search_once(self, request: Request, progress: Progress | None) -> Result:
+        self._results.append(self._search(request, self._results, progress))
+        return self._results[-1]
+
+    def _report_progress(self, progress: Progress, counters: Mapping[str, float]) -> None:
+        violations = sum(len(_list_failed(result)) for result in self._results)
+        progress(Counters({**counters, "violations": violations}, getattr(counters, "slowest", "")))
+
+    # -- the result
+
+    def _combine(self) -> Result:
+        first, last = self._results[0], self._results[-1]
+        kinds = {checked.name: checked.kind for checked in first.properties}
+        expected = [*kinds.items(), *([(DEADLOCK, DEADLOCK)] if first.request.deadlock else [])]
+        failed: dict[tuple[str, str], PropertyVerdict] = {}
+        violations: list[Result] = []
+        for name, result in self._list_failures():
+            kind = _find_kind(result, name, kinds)
+            if self._is_advisory(name, result):
+                failed[name, kind] = PropertyVerdict(name, kind, Verdict.UNDECIDED, FAILED_ADVISORY)
+                continue
+            detail = describe_violation(result)
+            failed[name, kind] = PropertyVerdict(name, kind, result.verdict, detail, len(violations))
+            violations.append(replace(result, invocation=self._build_invocation(name, kind, result)))
+        verdicts = [
+            failed.get((name, kind)) or PropertyVerdict(name, kind, *self._decide(name, kind))
+            for name, kind in dict.fromkeys([*expected, *failed])
+        ]
+        result = replace(first, request=replace(first.request, keep_going=True), verdicts=tuple(verdicts))
+        if first.finding is None:
+            return result
+        return replace(
+            result,
+            found=tuple(violations),
+            remainder=last if last.finding is None else None,
+            unfinished=self._explain_unfinished(),
+            seconds=self._budget.elapsed(),
+        )
+
+    def _list_failures(self) -> Iterator[tuple[str, Result]]:
+        """Yield the name of each failed property or method, with a result that is about it alone."""
+        for result in self._results:
+            for name in _list_failed(result):
+                yield name, _select_goal(result, name) if _misses_goals(result) else result
+
+    def _is_advisory(self, name: str, result: Result) -> bool:
+        """A later search selects its properties, and so has not left out the advisory ones by itself."""
+        if _misses_goals(result):
+            return name in list_advisory(self._model, self._request)
+        return find_failed(self._model, self._request, result.finding) is not None
+
+    def _build_invocation(self, name: str, kind: str, result: Result) -> Invocation:
+        """Return the simplest search that finds this violation first."""
+        request = result.request
+        # The course of random walks depends on the selected properties, so they need the same selection.
+        if kind not in (DEADLOCK, METHOD) and request.walks is None:
+            request = replace(request, properties=(name,), omission=None)
+        elif request.selected == ():  # the command line cannot select no property
+            request = self._request
+        return build_invocation(self._model, request, result.engine)
+
+    def _explain_unfinished(self) -> str:
+        last = self._results[-1]
+        if last.finding is not None:
+            return self._unfinished
+        return "" if last.is_finished else explain_undecided(last)
+
+    def _decide(self, name: str, kind: str) -> tuple[Verdict, str]:
+        """Return the verdict on a property that has not failed, with its scope or reason."""
+        reached = (goal for result in self._results for goal in result.goals if goal.reached)
+        if goal := next((goal for goal in reached if goal.name == name), None):
+            after = "" if goal.depth is None else f" after {plural(goal.depth, 'step')}"
+            return Verdict.HOLDS, f"reached{after}"
+        last = self._results[-1]
+        if reason := self._explain_unfinished() or _explain_open(last, name, kind):
+            return Verdict.UNDECIDED, reason
+        # A doubt about one property, which `_explain_open` has covered, does not affect the others.
+        doubts = (doubt for doubt in last.account.untested if not doubt.is_vacuity)
+        general = tuple(doubt for doubt in doubts if doubt.reason not in last.undecided.values())
+        account = replace(last.account, untested=general)
+        return account.verdict(complete=last.is_finished), account.obstacle or format_scope(last).strip()
+
+
+def _misses_goals(result: Result) -> bool:
+    return result.finding is not None and result.finding.kind == "sometimes"
+
+
+def _list_failed(result: Result) -> tuple[str, ...]:
+    """A finding names only one goal that no state reached, but all such goals have failed."""
+    if result.finding is None:
+        return ()
+    if _misses_goals(result):
+        return result.unreached
+    return (result.finding.raising_method or result.finding.name,)
+
+
+def _list_selected(result: Result) -> list[str]:
+    """Return the names of the properties and the @counted methods that a search has evaluated."""
+    return [*(checked.name for checked in result.properties), *result.counts]
+
+
+def _ends_searches(result: Result) -> bool:
+    """Return whether the finding is in a method that no search can leave out, such as a step or a @bound."""
+    finding = result.finding
+    assert finding is not None
+    if finding.kind == DEADLOCK:
+        return False
+    return finding.raising_step is not None or not set(_list_failed(result)) <= set(_list_selected(result))
+
+
+def _leave_out_failed(request: Request, result: Result) -> Request:
+    """Return the request for the search after `result`."""
+    assert result.finding is not None
+    if result.finding.kind == DEADLOCK:
+        return replace(request, properties=tuple(_list_selected(result)), deadlock=False)
+    failed = _list_failed(result)
+    return replace(request, properties=tuple(name for name in _list_selected(result) if name not in failed))
+
+
+def _find_kind(result: Result, name: str, kinds: Mapping[str, str]) -> str:
+    assert result.finding is not None
+    if result.finding.kind == DEADLOCK:
+        return DEADLOCK
+    return METHOD if _ends_searches(result) else kinds.get(name, COUNTED)
+
+
+def _select_goal(result: Result, name: str) -> Result:
+    """Return the result as if `name` were the only goal that its search has missed."""
+    checked = next(checked for checked in result.properties if checked.name == name)
+    finding = Finding("sometimes", name, location=Location(checked.file, checked.line))
+    goals = tuple(goal for goal in result.goals if goal.reached or goal.name == name)
+    return replace(result, finding=finding, goals=goals)
+
+
+def _explain_open(result: Result, name: str, kind: str) -> str:
+    """Return why a finished search without a violation has not decided a property; empty if it has."""
+    if kind == DEADLOCK:
+        return ""
+    if name in result.unreached:
+        return f"not reached{format_range(result)}"
+    if name in result.undecided:
+        return result.undecided[name]
+    if name in result.unchecked_liveness:
+        return explain_undecided(result)
+    vacuous = dict(result.vacuous)
+    return f"vacuous: {vacuous[name]}" if name in vacuous and not result.request.allow_vacuous else ""
+
+
+def _explain_error(error: BaseException) -> str:
+    if isinstance(error, LimitReached):
+        return STOP_REASONS[error.limit]
+    if isinstance(error, DscheckError):
+        frame = last_user_frame(error)
+        where = "" if frame is None else f"{frame.filename}, line {frame.lineno}, in {frame.name}: "
+        return f"the next search failed: {where}{error}"
+    return STOP_REASONS["memory" if isinstance(error, MemoryError) else "interrupted"]
