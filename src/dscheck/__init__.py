@@ -66,6 +66,7 @@ if TYPE_CHECKING:
     from dscheck.checker.search.proof.proof import Proof
     from dscheck.checker.search.proof.prove import prove
     from dscheck.checker.search.result import Result
+    from dscheck.checker.stepping.stepper import Stepper
     from dscheck.checker.traces.replay import replay, retrace
     from dscheck.common.errors import DscheckError, HiddenState, ModelError
     from dscheck.common.mappings import Invoke, Op, Return, mapping
@@ -114,6 +115,7 @@ __all__ = [
     "Simulation",
     "Specification",
     "Start",
+    "Stepper",
     "Validation",
     "Verdict",
     "Verification",
@@ -184,6 +186,7 @@ __getattr__, __dir__ = export_lazily(
         "checker.search.proof.proof": ["Proof"],
         "checker.search.proof.prove": ["prove"],
         "checker.search.result": ["Result"],
+        "checker.stepping.stepper": ["Stepper"],
         "checker.traces.replay": ["replay", "retrace"],
         "common.errors": ["DscheckError", "HiddenState", "ModelError"],
         "common.mappings": ["Invoke", "Op", "Return", "mapping"],

@@ -7,6 +7,7 @@ Each part imports only from those above it:
     rules/         runs a model's methods on encoded states, and passes their footprints to the engine
     traces/        counterexamples: built, explained, drawn, saved and replayed
     search/        explicit and symbolic search, and proof by induction; each returns a result
+    stepping/      takes the steps that a user chooses, from Python or in a browser
     mutation/      puts small bugs into a model, and searches each mutant
 
 Terms of all these packages:

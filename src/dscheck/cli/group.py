@@ -43,6 +43,7 @@ _COMMANDS_BY_TASK: Final = {
         "models": "List the models of the catalogue, or describe one.",
         "new": "Create a model file from a model of the catalogue.",
         "explore": "Check the properties of a model in all reachable states.",
+        "step": "Choose the steps of a model yourself, in a browser.",
         "resume": "Resume a search from its checkpoint.",
         "replay": "Replay a saved counterexample or simulated run.",
         "graph": "Render the state graph of a small model.",

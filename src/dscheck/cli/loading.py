@@ -8,17 +8,19 @@ from __future__ import annotations
 
 import os
 import stat
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
+from typing import Any
 
 import click
 
 from dscheck._compat.catalogue import list_class_names
 from dscheck._compat.translation import map_method_names
-from dscheck.checker.catalogue import UnknownModel, find, model_class
+from dscheck.checker.catalogue import UnknownModel, find, load_class, model_class
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import SELECTABLE
+from dscheck.common.errors import DscheckError
 from dscheck.common.packages import expand_dotted_name
 from dscheck.common.spelling import resolve_name, suggest
 
@@ -36,6 +38,27 @@ def load(reference: str) -> type[Model]:
         return model_class(reference)
     except UnknownModel as error:
         raise click.BadParameter(str(error), param_hint="MODEL") from error
+
+
+def load_saved_model(saved: Path, origin: Mapping[str, Any], flag: str = "--model ") -> type[Model]:
+    """Load a saved result's model, unless its file is untrusted.
+
+    `origin` is the result's field `model`. `flag` is what the user types before a model of their choice.
+    """
+    package, _, module = origin["module"].rpartition(".")
+    if package.startswith("dscheck.models."):
+        return load(f"{module}:{origin['name']}")
+    if origin["file"] is None:
+        raise DscheckError(
+            f"{origin['name']} was not defined in a file; specify its location with {flag}MODEL"
+        )
+    file = Path(origin["file"])
+    if not is_trusted(file):
+        raise click.UsageError(
+            f"{saved} would run {file}, which is not in this folder. "
+            f"If you trust that code, add {flag}{file}:{origin['name']}"
+        )
+    return load_class(file, origin["name"])
 
 
 def is_trusted(file: Path) -> bool:

@@ -27,6 +27,7 @@ _RESERVED: Final = {
     "graph": "mutant depth limit svg dot graphml",
     "mutate": "mutant",
     "prove": "mutant property k houdini search time memory json html progress no-progress",
+    "step": "mutant",
     "sweep": "mutants depth time memory jobs into json",
 }
 RESERVED_FLAGS: Final = {

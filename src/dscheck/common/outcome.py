@@ -78,12 +78,12 @@ class Outcome(ABC):
         return 500
 
     def _repr_html_(self) -> str:
-        """Return the page in an iframe, which isolates its styles from a notebook's."""
-        return self._render_frame(f"{min(900, self._height())}px")
+        return render_frame(self.to_html(), f"{min(900, self._height())}px")
 
-    def _render_frame(self, height: str) -> str:
-        """Return the page in an iframe of this CSS height."""
-        style = f"width:100%;height:{height};border:0"
-        from html import escape
 
-        return f'<iframe style="{style}" sandbox="allow-scripts" srcdoc="{escape(self.to_html())}"></iframe>'
+def render_frame(page: str, height: str) -> str:
+    """Return a page in an iframe of this CSS height, which isolates its styles from a notebook's."""
+    from html import escape
+
+    style = f"width:100%;height:{height};border:0"
+    return f'<iframe style="{style}" sandbox="allow-scripts" srcdoc="{escape(page)}"></iframe>'

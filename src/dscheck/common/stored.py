@@ -41,6 +41,7 @@ _TYPE_NAMES: Final = {
     str: "a string",
     int: "an integer",
     float: "a number",
+    bool: "true or false",
 }
 
 
@@ -108,10 +109,16 @@ class Format:
         Raises StoredFileError otherwise. `fix` is the advice for a damaged file, such as "record again".
         """
         try:
-            data: dict[str, Any] = json.loads(file.read_bytes())
-            _check_depth(data)
+            content = file.read_bytes()
         except OSError as error:
             raise StoredFileError(f"cannot read {file}: {error.strerror}") from error
+        return self.parse(content, file, shape, fix)
+
+    def parse(self, content: bytes | str, file: object, shape: Shape, fix: str) -> dict[str, Any]:
+        """As `read`, for the content of a file."""
+        try:
+            data: dict[str, Any] = json.loads(content)
+            _check_depth(data)
         except (ValueError, RecursionError) as error:
             problem = "nested too deeply" if isinstance(error, RecursionError) else error
             raise StoredFileError(

@@ -21,7 +21,7 @@ _FIRST_COLUMN: Final = re.compile(r" *\S+(?: \S+)*(?<![.:;?!])  +(?=\S)")
 punctuation is taken to separate sentences instead."""
 _COMMAND_START: Final = (
     r"(?:pip install|dscheck (?:conform|convert|explore|follow|graph|matrix|models|mutate|new|prove|record"
-    r"|replay|resume|simulate|stats|sweep|verify))\b"
+    r"|replay|resume|simulate|stats|step|sweep|verify))\b"
 )
 _UNBREAKABLE: Final = re.compile(
     rf" *(?:`{_COMMAND_START}[^`]*`\S*"  # a command in backticks

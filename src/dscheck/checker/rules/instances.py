@@ -47,6 +47,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.operations import Event
     from dscheck.checker.rules.monitors.properties import MonitoredProperty
+    from dscheck.checker.rules.slot import State
 
 
 STEPS = ("action", "receive", "fault")
@@ -110,6 +111,10 @@ class Instance:
         others = [arg for arg in self.args if not isinstance(arg, (Message, Channel))]
         call = f"({', '.join(map(format_value, others))})" if others or not from_network else ""
         return " ".join([f"{self.name}{call}", *map(repr, from_network)])
+
+    def lacks_message(self, state: State) -> bool:
+        """Return whether it is a step for a message that is not in flight, and so is disabled."""
+        return self.delivery is not None and not self.delivery.presence.evaluate(state)
 
 
 class Occurrence(NamedTuple):

@@ -53,6 +53,18 @@ def explain(function: Callable[..., Any], *args: Any, depth: int = MAX_DEPTH) ->
     return ()
 
 
+def explain_result(function: Callable[..., Any], *args: Any) -> tuple[Reason, ...]:
+    """Return the expression that ``function(*args)`` returns, true or false, with its operands."""
+    with suppress(*UNEXPLAINED):
+        scope = capture_return(inspect.unwrap(function).__code__, lambda: function(*args), is_read_only=True)
+        if scope and (returned := find_returned(scope)):
+            if isinstance(returned, ast.Constant):  # the conditions that have led there, which are false
+                reasons = Explainer(scope).explain_return(bool(returned.value))
+                return tuple(Reason(f"{reason.condition} is false", reason.values) for reason in reasons)
+            return (Reason(scope.format(returned), _limit(list_values(scope, returned, MAX_DEPTH))),)
+    return ()
+
+
 def explain_guard(frame: FrameType, line: int, depth: int = 0) -> tuple[Reason, ...]:
     """Return the reasons why the `require` at this line of a frame has failed.
 

@@ -35,6 +35,8 @@ class DisabledStep:
     name: str
     reasons: tuple[Reason, ...]
     """What it requires: the false part of its guard, and then the conditions that make that part false."""
+    location: Location | None = field(default=None, compare=False)
+    """The line of that guard; None if it is built in, as for a crashed node. JSON does not keep it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -51,7 +51,7 @@ def explain_liveness(
     cycle = path[len(path) - 1 if loop is None else loop :]
     instance = system.instances[tree]
     if instance.kind == TEMPORAL:
-        finding = describe_violation(instance, tuple(_evaluate_formula(system, tree, path, loop).explain()))
+        finding = describe_violation(instance, tuple(evaluate_formula(system, tree, path, loop).explain()))
         if loop is None:
             return finding
     else:
@@ -77,7 +77,7 @@ def _describe_view(system: System, cycle: Sequence[EngineStep], loop: int | None
         yield Reason(f"the states before and after the loop differ, but are equal under {name}")
 
 
-def _evaluate_formula(
+def evaluate_formula(
     system: System, tree: int, path: Sequence[EngineStep], loop: int | None
 ) -> FormulaValues:
     return FormulaValues(
@@ -93,7 +93,7 @@ def complete_prefix(system: System, tree: int, path: list[EngineStep]) -> tuple[
     Every next step violates it, but the part that fails depends on the step. So the first enabled step is
     added. If none is enabled, the run stays in the last state, which is a lasso with an empty cycle.
     """
-    if system.instances[tree].kind != TEMPORAL or _evaluate_formula(system, tree, path, None).is_violated:
+    if system.instances[tree].kind != TEMPORAL or evaluate_formula(system, tree, path, None).is_violated:
         return path, None
     for step in system.trees(*STEPS):
         for picks, after in iter_successors(system, step, state_at(path, -1)):
@@ -123,7 +123,7 @@ def is_violation(system: System, tree: int, path: Sequence[EngineStep], loop: in
     if loop is not None:
         return _is_violating_lasso(system, tree, path, loop)
     if system.instances[tree].kind == TEMPORAL:
-        return _evaluate_formula(system, tree, path, None).is_violated
+        return evaluate_formula(system, tree, path, None).is_violated
     return _is_goal_unreachable(system, tree, state_at(path, -1))
 
 
@@ -132,7 +132,7 @@ def _is_violating_lasso(system: System, tree: int, path: Sequence[EngineStep], l
     if not states or not _is_closed(system, path[loop:]):
         return False
     if system.instances[tree].kind == TEMPORAL:
-        is_violated = _evaluate_formula(system, tree, path, loop).is_violated
+        is_violated = evaluate_formula(system, tree, path, loop).is_violated
         return is_violated and is_fair(system, path[loop:], by_label=True)
     masks = [evaluate_liveness(system, tree, state) for _, _, state in path]
     has_goal = [bool(mask & GOAL) for mask in masks]

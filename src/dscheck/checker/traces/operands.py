@@ -209,8 +209,14 @@ def find_returned(scope: Scope) -> ast.expr | None:
 
 def list_spanning(tree: ast.AST, line: int) -> list[ast.stmt]:
     """Return the statements that span a line, the outermost first."""
-    statements = (node for node in ast.walk(tree) if isinstance(node, ast.stmt))
-    return [node for node in statements if node.lineno <= line <= (node.end_lineno or node.lineno)]
+    spanning, nodes = [], [tree]
+    for node in nodes:  # breadth first; the list grows
+        if isinstance(node, ast.stmt):
+            if not node.lineno <= line <= (node.end_lineno or node.lineno):
+                continue
+            spanning.append(node)
+        nodes += (child for child in ast.iter_child_nodes(node) if not isinstance(child, ast.expr))
+    return spanning
 
 
 def has_clean_up(statements: list[ast.stmt]) -> bool:

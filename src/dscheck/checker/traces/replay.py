@@ -60,6 +60,8 @@ class Replay(Outcome):
     """Whether the report has the full first and last state of the trace."""
     folds_rounds: bool = True
     """Whether the report folds the repeated rounds of a long trace."""
+    had_finding: bool = True
+    """False for a run that `dscheck step` has saved without a violation."""
 
     @property
     def verdict(self) -> Verdict:
@@ -72,6 +74,8 @@ class Replay(Outcome):
         if self.obstacle is not None:
             number, count = len(self.trace.steps) + 1, len(self.saved.steps)
             return f"The trace no longer applies at step {number} of {count}"
+        if not self.had_finding:
+            return "The trace still applies; it had no violation, and none was looked for"
         if self.finding is None:
             return "The trace still applies, but the violation no longer occurs"
         return f"The trace still applies, and {self.finding.name} still fails at its end"
@@ -121,12 +125,19 @@ def replay(saved: Mapping[str, Any], model: Model) -> Replay:
 
 def replay_saved(saved: Mapping[str, Any], model: Model, source: object) -> Replay:
     """As `replay`; errors name `source` as the origin of the data."""
+    return replay_trace(*prepare_replay(saved, model, source))
+
+
+def prepare_replay(
+    saved: Mapping[str, Any], model: Model, source: object
+) -> tuple[Model, Trace, Finding | None, set[str] | None]:
+    """Return the arguments of `replay_trace` for a saved result, with the model in the needed revision."""
     translate = model._behaviour.make_translator().translate_json
     trace, finding = read_saved_trace(saved, source, translate)
     selected = translate(saved.get("request", {}).get("properties"), "properties")
     if revision := find_needed_revision(type(model), read_saved_revision(saved)):
         model = with_revision(model, revision)
-    return replay_trace(model, trace, finding, None if selected is None else set(selected))
+    return model, trace, finding, None if selected is None else set(selected)
 
 
 def retrace(
@@ -164,52 +175,54 @@ def retrace(
 
 
 def replay_trace(
-    model: Model, trace: Trace, finding: Finding, selected: Collection[str] | None = None
+    model: Model, trace: Trace, finding: Finding | None, selected: Collection[str] | None = None
 ) -> Replay:
     """Take the steps of a trace as Python does, with every dict in its order of insertion."""
 
     def run(model: Model) -> Replay:
-        return _Replayer(model, trace, finding, selected).run()
+        return _replay_once(model, trace, finding, selected)
 
     return call_precisely(run, with_precision(model, Precision(keeps_all_orders=trace.loop is None)))
 
 
-class _Replayer:
+def _replay_once(
+    model: Model, saved: Trace, saved_finding: Finding | None, selected: Collection[str] | None
+) -> Replay:
     """`selected` has the properties that the original search checked; None for all."""
+    system = System(model, properties=_select_properties(model, saved_finding, selected))
+    retraced = Retraced(system, saved)
+    path, obstacle = retraced.path, retraced.obstacle
+    system.audit_precision(path, len(path), Budget(Limits()))
+    violation = None
+    if saved_finding is not None and not obstacle:
+        violation = reproduce_finding(system, path, saved_finding, saved.loop)
+    finding, engine_finding = violation or (None, None)
+    trace = replace(build_trace(system, path, engine_finding), free=saved.free, loop=saved.loop)
+    finding = finding and explain_operations(finding, trace)
+    differences, note = tuple(retraced.differences), describe_former_revision(type(system.model))
+    return Replay(trace, saved, finding, differences, obstacle, note, had_finding=saved_finding is not None)
 
-    def __init__(
-        self, model: Model, trace: Trace, finding: Finding, selected: Collection[str] | None = None
-    ) -> None:
-        self._system = System(model, properties=_select_properties(model, finding, selected))
-        self._trace, self._finding = trace, finding
-        self._path: list[EngineStep] = []
-        self._differences: list[str] = []
 
-    def run(self) -> Replay:
+class Retraced:
+    """The steps of a trace, taken in a system as far as it allows them."""
+
+    def __init__(self, system: System, trace: Trace) -> None:
+        self._system, self._trace = system, trace
         start = self._find_start()
-        self._path.append((-1, [], list(start)))
-        current = format_variables(self._system, start)
-        for name, value in self._trace.start.items():
+        self.path: list[EngineStep] = [(-1, [], list(start))]
+        self.steps: list[Step] = []
+        """The steps of `path`, with their current effects."""
+        self.differences: list[str] = []
+        self.obstacle: str | None = None
+        """The reason why the next step could not be taken; None if all could."""
+        current = format_variables(system, start)
+        for name, value in trace.start.items():
             if name in current and sort_entries(current[name]) != sort_entries(value):
-                self._differences.append(f"at the start {name} is {current[name]} instead of {value}")
-        obstacle = None
-        for saved in self._trace.steps:
-            obstacle = self._take_step(saved)
-            if obstacle is not None:
+                self.differences.append(f"at the start {name} is {current[name]} instead of {value}")
+        for saved in trace.steps:
+            self.obstacle = self._take_step(saved)
+            if self.obstacle is not None:
                 break
-        self._system.audit_precision(self._path, len(self._path), Budget(Limits()))
-        violation = None
-        if not obstacle:
-            violation = reproduce_finding(self._system, self._path, self._finding, self._trace.loop)
-        finding, engine_finding = violation or (None, None)
-        trace = replace(
-            build_trace(self._system, self._path, engine_finding),
-            free=self._trace.free,
-            loop=self._trace.loop,
-        )
-        finding = finding and explain_operations(finding, trace)
-        note = describe_former_revision(type(self._system.model))
-        return Replay(trace, self._trace, finding, tuple(self._differences), obstacle, note)
 
     def _find_start(self) -> State:
         """Return the initial state that is most similar to the saved one: the model may have changed."""
@@ -232,10 +245,12 @@ class _Replayer:
         The label of a step that receives a message is known only once the step has run. So every instance
         whose name begins the saved label is run.
         """
-        _, _, state = self._path[-1]
-        obstacle = f"the model has no step {saved.label}"
+        _, _, state = self.path[-1]
+        obstacle, wanted = f"the model has no step {saved.label}", sort_entries(saved.label)
         for tree, instance in enumerate(list(self._system.instances)):
             if instance.kind not in STEPS or not saved.label.startswith(instance.name):
+                continue
+            if instance.lacks_message(state) and sort_entries(instance.label()) != wanted:
                 continue
             try:
                 picks = self._find_picks(tree, state, saved)
@@ -244,11 +259,12 @@ class _Replayer:
                 if instance.label() == saved.label:
                     obstacle = f"{saved.label} can no longer choose {', '.join(saved.chosen)}"
                 continue
-            if sort_entries(occurrence.label) != sort_entries(saved.label):
+            if sort_entries(occurrence.label) != wanted:
                 continue
             if occurrence.enabled and occurrence.exception is None:
-                self._path.append((tree, list(picks), after))
-                self._record_differences(saved, build_step(self._system, occurrence, state, after, picks))
+                self.path.append((tree, list(picks), after))
+                self.steps.append(build_step(self._system, occurrence, state, after, picks))
+                self._record_differences(saved, self.steps[-1])
                 return None
             raised = occurrence.exception
             obstacle = f"{saved.label} raises {raised!r}" if raised else f"{saved.label} is not enabled"
@@ -256,7 +272,7 @@ class _Replayer:
 
     def _find_picks(self, tree: int, state: State, saved: Step) -> Sequence[int]:
         """Return the picks that give the saved choices. Options from a dict may be in another order now."""
-        if saved.chosen and self._system.model.layout.precision.keeps_all_orders:
+        if saved.chosen:
             wanted = list(map(sort_entries, saved.chosen))
             runs = (footprint.run for footprint in islice(self._system.runs(tree, state), _MAX_BRANCHES))
             same = [
@@ -269,11 +285,11 @@ class _Replayer:
         return saved.picks
 
     def _record_differences(self, saved: Step, current: Step) -> None:
-        number = len(self._path) - 1
-        self._differences += (f"step {number}, {saved.label}: {text}" for text in _diff_steps(saved, current))
+        number = len(self.path) - 1
+        self.differences += (f"step {number}, {saved.label}: {text}" for text in _diff_steps(saved, current))
 
 
-def _select_properties(model: Model, finding: Finding, selected: Collection[str] | None) -> list[str]:
+def _select_properties(model: Model, finding: Finding | None, selected: Collection[str] | None) -> list[str]:
     """Return the properties to compile into the model.
 
     An exception may have come from any selected property or lemma. The selected monitors are always needed,
@@ -283,12 +299,12 @@ def _select_properties(model: Model, finding: Finding, selected: Collection[str]
     def names(*kinds: str) -> list[str]:
         return [declared.name for kind in kinds for declared in model.declared(kind)]
 
-    may_raise = finding.kind == "fault"
+    may_raise = finding is not None and finding.kind == "fault"
     candidates = names(*PROPERTIES, COUNTED) if may_raise else names(*MONITORED)
     properties = [name for name in candidates if selected is None or name in selected]
     if may_raise:
         properties += names(*LEMMAS)
-    elif finding.kind != "deadlock" and finding.name not in properties:
+    elif finding is not None and finding.kind != "deadlock" and finding.name not in properties:
         properties.append(finding.name)
     return properties
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from pathlib import Path
 from typing import Any, Final
 
 from dscheck.checker.traces.finding import Finding
@@ -38,21 +39,39 @@ _VIOLATIONS_SHAPE: Final = {
     "verdicts?": [{"name": str, "violation": (int, None)}],
     "violations?": [dict],
 }
+_ORIGIN_SHAPE: Final = {
+    "model": {"name": str, "module": str, "file": (str, None), "params": dict, "revision?": (int, None)}
+}
+"""The fields of a saved result that identify its model."""
+RESULT_SHAPE: Final = {**SAVED_SHAPE, **_ORIGIN_SHAPE}
 _RELEASED_REVISIONS: Final = {"0.1.0": 1, "0.2.0": 2}
 """Results saved by these releases name no revision. This is the latest revision that each release had."""
 SAVE_AGAIN_HINT: Final = "save it again with `dscheck explore MODEL --json FILE`"
 
 
+def read_result(file: Path) -> dict[str, Any]:
+    """Read a saved result that names its model. Raises DscheckError if it is damaged."""
+    return RESULT.read(file, RESULT_SHAPE, SAVE_AGAIN_HINT)
+
+
+def parse_result(text: str, name: str) -> dict[str, Any]:
+    """As `read_result`, for the text of a file."""
+    return RESULT.parse(text, name, RESULT_SHAPE, SAVE_AGAIN_HINT)
+
+
 def read_saved_trace(
     saved: Mapping[str, Any], source: object, translate: Callable[[Any], Any] = lambda data: data
-) -> tuple[Trace, Finding]:
-    """Return the counterexample of a saved result. Raises DscheckError if it is damaged or has none."""
+) -> tuple[Trace, Finding | None]:
+    """Return the trace of a saved result, and its finding. A run of `dscheck step` need not have a finding.
+
+    Raises DscheckError if the result is damaged or has no trace.
+    """
     RESULT.validate(saved, source, SAVED_SHAPE, SAVE_AGAIN_HINT)
-    if not saved.get("finding") or saved.get("trace") is None:
+    if saved.get("trace") is None:
         raise DscheckError(f"there is nothing to replay: {source} has no counterexample")
     try:
         trace = Trace.from_json(translate(saved["trace"]))
-        finding = Finding.from_json(translate(saved["finding"]))
+        finding = Finding.from_json(translate(saved["finding"])) if saved.get("finding") else None
         _check_consistent(trace)
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         raise StoredFileError(f"{source} is damaged: {SAVE_AGAIN_HINT} ({error!r})") from error

@@ -20,7 +20,7 @@ from dscheck.checker.rules.faults import is_cut_off
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
 from dscheck.checker.traces.explain import MAX_DEPTH, explain_empty_choice, explain_exception, explain_guard
-from dscheck.checker.traces.finding import DisabledStep, Reason
+from dscheck.checker.traces.finding import DisabledStep, Location, Reason
 from dscheck.checker.traces.operands import UNEXPLAINED
 from dscheck.common.user_frames import is_dscheck, last_user_frame
 
@@ -31,8 +31,13 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-_MAX_CHOICES: Final = 16
+MAX_CHOICES: Final = 16
 """The number of combinations of one step's choices that are explained."""
+_FAULT_GUARDS: Final = {
+    "restart": "a node that is down",
+    "partition": "the end of the current partition",
+    "heal": "a partition",
+}
 
 
 def list_disabled_steps(system: System, state: State) -> tuple[DisabledStep, ...]:
@@ -49,12 +54,15 @@ def list_disabled_steps(system: System, state: State) -> tuple[DisabledStep, ...
         for number, footprint in enumerate(system.runs(tree, state)):
             if footprint.leaf != DISABLED:
                 return ()
-            if number < _MAX_CHOICES and (
-                step := _rerun(system, tree, state, footprint.run.picks, _describe)
-            ):
+            if number < MAX_CHOICES and (step := explain_disabled(system, tree, state, footprint.run.picks)):
                 reads.setdefault(step.name, {})[step] = len(footprint.path)
     names = sorted(reads, key=lambda name: (name not in handlers, -max(reads[name].values())))
     return tuple(step for name in names for step, _ in Counter(reads[name]).most_common())
+
+
+def explain_disabled(system: System, tree: int, state: State, picks: Sequence[int]) -> DisabledStep | None:
+    """Return the guard that stops a step with these picks; None for a handler without a message."""
+    return _rerun(system, tree, state, picks, _describe)
 
 
 def explain_raising(
@@ -112,7 +120,7 @@ def _describe(instance: Instance, run: TrackedRun, raised: BaseException) -> Dis
     reasons = _explain_requirement(frame, line) or explain_empty_choice(frame, line)
     source = linecache.getline(frame.f_code.co_filename, line).strip()
     guard = Reason(f"the guard in line {line}" + (f": {source}" if source else ""))
-    return DisabledStep(label, instance.name, reasons or (guard,))
+    return DisabledStep(label, instance.name, reasons or (guard,), Location(frame.f_code.co_filename, line))
 
 
 def _explain_requirement(frame: FrameType, line: int) -> tuple[Reason, ...]:
@@ -131,6 +139,11 @@ def _find_fault(instance: Instance, run: TrackedRun) -> str:
     layout, message = run.layout, run.delivered
     if instance.delivery is not None and message is None:
         return ""
+    if instance.kind == "fault":
+        if (budget := layout.budgets.get(instance.name)) is not None and not run.read(budget):
+            return f"a budget, but {budget} is 0"
+        if needed := _FAULT_GUARDS.get(instance.name):
+            return needed
     for node in instance.args:
         if isinstance(node, Node) and node in layout.up and not run.read(layout.up[node]):
             return f"a restart of {node}, which is down"

@@ -1,6 +1,6 @@
 """The commands. Each module defines the click command of its own name, whose docstring is its help.
 
-    Check a design                    models, new, explore, resume, replay, graph, sweep, prove, mutate
+    Check a design                    models, new, explore, step, resume, replay, graph, sweep, prove, mutate
     Check a history                   verify, stats, convert
     Test a real database              record, matrix
     Test a distributed program        simulate

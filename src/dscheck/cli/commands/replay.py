@@ -17,44 +17,34 @@ from typing import Any, Final
 
 import click
 
-from dscheck.checker.catalogue import load_class
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.revisions import find_needed_revision
 from dscheck.checker.traces.pictures.arrows import iter_in_flight
 from dscheck.checker.traces.regression import generate_test
 from dscheck.checker.traces.replay import Replay, replay_saved
-from dscheck.checker.traces.saved_results import (
-    SAVE_AGAIN_HINT,
-    SAVED_SHAPE,
-    list_saved_violations,
-    read_saved_revision,
-)
+from dscheck.checker.traces.saved_results import read_saved_revision
 from dscheck.checker.traces.terminal import format_finding, format_step
 from dscheck.checker.traces.trace import Trace
-from dscheck.cli.loading import is_trusted, load
+from dscheck.cli.loading import load, load_saved_model
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.common import derive_option
 from dscheck.cli.options.completion import complete_models
 from dscheck.cli.options.sections import SectionedCommand, option
+from dscheck.cli.options.violations import read_violation, violation_option
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import STDOUT, write_text
 from dscheck.cli.output.formats import DIAGRAMS, Outputs
 from dscheck.common.errors import DscheckError
-from dscheck.common.formatting import join_with_and
 from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
 from dscheck.common.shared_options import ALL_STEPS, CONSISTENCY, INTO, VERBOSE, WORKLOAD
-from dscheck.common.stored import RECORDING_PLAN, RESULT
+from dscheck.common.stored import RECORDING_PLAN
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.harness.plan import PLAN_FILE
 from dscheck.harness.relocation import keep_class_name
 
 _outputs: Final = Outputs(*DIAGRAMS)
-_ORIGIN_SHAPE: Final = {
-    "model": {"name": str, "module": str, "file": (str, None), "params": dict, "revision?": (int, None)}
-}
-"""The fields of a saved result that identify its model."""
 _KEYS: Final = {
     **dict.fromkeys(("", "\r", "\n", " ", "n", "\x1b[C", "\x1b[B"), 1),
     **dict.fromkeys(("b", "p", "\x7f", "\x1b[D", "\x1b[A"), -1),
@@ -79,13 +69,7 @@ With `--step` or `--as-test`, and without `--html`, the trace is neither printed
     shell_complete=complete_models,
     help="The model to replay against.  [default: the one named in FILE]",
 )
-@option(
-    "Replay",
-    "--violation",
-    metavar="NAME",
-    help="The property whose counterexample to replay, if FILE is from `explore --keep-going`.  "
-    "[default: the first that was found]",
-)
+@violation_option("Replay")
 @option("Replay", "--step", is_flag=True, help="Step through the trace interactively.")
 @option("Replay", "--as-test", is_flag=True, help="Print a pytest regression test instead of the trace.")
 @derive_option("workload", WORKLOAD.adapt("It replaces the saved one.", section="Simulated runs"))
@@ -126,9 +110,9 @@ def replay(
         ctx.exit(_replay_run(ctx, file, output_files, simulation_options, levels, verbose=verbose))
     if step and as_test:
         raise click.UsageError("--step and --as-test cannot be combined; choose one")
-    saved = _read_violation(file, violation)
+    saved = read_violation(file, violation)
     origin = saved["model"]
-    model_class = _load_class(model, origin["name"]) if model else _load_saved_model(file, origin)
+    model_class = _load_class(model, origin["name"]) if model else load_saved_model(file, origin)
     output_files = _outputs.pop_files(options, inputs=[file])
     with located_errors(model_class):
         instance = model_class(**origin["params"])
@@ -145,23 +129,6 @@ def replay(
     else:
         show(outcome.lines(), err=_outputs.uses_stdout(output_files))
     ctx.exit(outcome.verdict.exit_code)
-
-
-def _read_violation(file: Path, name: str | None) -> dict[str, Any]:
-    """Return the saved result of the violation with this name, or else of the first."""
-    shape = {**SAVED_SHAPE, **_ORIGIN_SHAPE}
-    saved = RESULT.read(file, shape, SAVE_AGAIN_HINT)
-    violations = list_saved_violations(saved, file)
-    if name is None:
-        if others := list(violations)[1:]:
-            note = f"{file} also has {join_with_and(others)}; select one with --violation NAME"
-            show([Line("note", note)], err=True)
-        return saved
-    if name not in violations:
-        raise click.UsageError(f"{file} has no violation {name!r}; it has {', '.join(violations) or 'none'}")
-    selected: dict[str, Any] = violations[name]
-    RESULT.validate(selected, file, shape, SAVE_AGAIN_HINT)
-    return selected
 
 
 def _replay_run(
@@ -254,22 +221,6 @@ def _print_test(saved: dict[str, Any], outcome: Replay, revision: int | None) ->
         raise DscheckError(f"there is nothing to test: {outcome.sentence()}")
     sentence = str(saved.get("sentence"))
     write_text(STDOUT, generate_test(saved["model"], sentence, outcome.finding, outcome.trace, revision))
-
-
-def _load_saved_model(saved: Path, origin: dict[str, Any]) -> type[Model]:
-    """Load the saved result's model, unless its file is untrusted. `origin` is its field `model`."""
-    package, _, module = origin["module"].rpartition(".")
-    if package.startswith("dscheck.models."):
-        return load(f"{module}:{origin['name']}")
-    if origin["file"] is None:
-        raise DscheckError(f"{origin['name']} was not defined in a file; specify its location with --model")
-    file = Path(origin["file"])
-    if not is_trusted(file):
-        raise click.UsageError(
-            f"{saved} would run {file}, which is not in this folder. "
-            f"If you trust that code, add --model {file}:{origin['name']}"
-        )
-    return load_class(file, origin["name"])
 
 
 def _load_class(reference: str, name: str) -> type[Model]:

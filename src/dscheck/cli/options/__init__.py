@@ -9,6 +9,7 @@
     completion.py         shell completion of the names in a model
     histories.py          commands that read a history, and `--draft-mapping`
     checkpoints.py        the command line that `resume` repeats
+    violations.py         `--violation` of `replay` and `step`
     saved_plan.py         `record --plan`
     server_settings.py    `record --setting`
 

@@ -23,9 +23,6 @@ def document(title: str, parts: Iterable[str], package: str, data: Any = None) -
         data: embedded as JSON in the element with the id `data`, for the script.
     """
     style = "\n".join([colours(), asset(_PACKAGE, "base.css"), asset(package, "page.css")])
-    script = asset(_PACKAGE, "base.js")
-    if files(package).joinpath("page.js").is_file():
-        script += "\n" + asset(package, "page.js")
     embedded = (
         "" if data is None else f'<script id="data" type="application/json">{_script_json(data)}</script>\n'
     )
@@ -34,21 +31,31 @@ def document(title: str, parts: Iterable[str], package: str, data: Any = None) -
         '<meta name="viewport" content="width=device-width, initial-scale=1">\n'
         f"<style>{style}</style></head>\n<body>\n"
         + "\n".join(parts)
-        + f'\n<div id="tip" hidden></div>\n{embedded}<script>{script}</script>\n</body></html>\n'
+        + f'\n<div id="tip" hidden></div>\n{embedded}'
+        + f"<script>{read_script(package)}</script>\n</body></html>\n"
     )
+
+
+def read_script(package: str) -> str:
+    """Return the script of a package's page."""
+    script = asset(_PACKAGE, "base.js")
+    if files(package).joinpath("page.js").is_file():
+        script += "\n" + asset(package, "page.js")
+    return script
 
 
 def _script_json(data: Any) -> str:
     """Return JSON that cannot close its script element and has no invisible characters."""
-    return json.dumps(_escape_strings(data), ensure_ascii=False).replace("<", "\\u003c")
+    return json.dumps(escape_strings(data), ensure_ascii=False).replace("<", "\\u003c")
 
 
-def _escape_strings(data: Any) -> Any:
+def escape_strings(data: Any) -> Any:
+    """Return JSON data in which the unprintable characters of all strings are escaped."""
     if isinstance(data, str):
         return escape_lines(data)
     if isinstance(data, dict):
-        return {escape_unprintable(str(key)): _escape_strings(value) for key, value in data.items()}
-    return [_escape_strings(item) for item in data] if isinstance(data, list | tuple) else data
+        return {escape_unprintable(str(key)): escape_strings(value) for key, value in data.items()}
+    return [escape_strings(item) for item in data] if isinstance(data, list | tuple) else data
 
 
 def colours() -> str:

@@ -17,6 +17,7 @@ from dscheck.checker.search.reports.headline import checks_nothing
 from dscheck.checker.search.reports.summary import format_remainder
 from dscheck.checker.search.search_outcome import SearchOutcome
 from dscheck.common.formatting import format_duration, join_first, join_with_and
+from dscheck.common.outcome import render_frame
 from dscheck.common.report.text import VERDICT_ROLES, render_lines
 from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted, Report, Row, Table
 from dscheck.common.verdict import Verdict
@@ -59,7 +60,7 @@ def _show_violation(violation: SearchOutcome, whole: SearchOutcome) -> Figure:
     shown = replace(violation, coverage=None, shows_profile=False, shows_states=whole.shows_states)
     lines = render_lines(shown.report()._replace(subtitle=""))
     height = "90vh" if shown.trace is not None and shown.trace.steps else "400px"
-    return Figure(lambda: shown._render_frame(height), fallback=[Preformatted(list(lines))])
+    return Figure(lambda: render_frame(shown.to_html(), height), fallback=[Preformatted(list(lines))])
 
 
 def _list_facts(result: SearchOutcome) -> Iterator[Fact]:

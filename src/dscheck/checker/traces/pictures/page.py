@@ -117,7 +117,7 @@ def _format_spent_budgets(trace: Trace) -> Iterator[str]:
 
 def _build_script_data(trace: Trace) -> dict[str, Any]:
     return {
-        "start": list(_build_tables(trace.start.items())),
+        "start": list(build_tables(trace.start.items())),
         "steps": [
             {
                 "label": step.label,
@@ -130,7 +130,7 @@ def _build_script_data(trace: Trace) -> dict[str, Any]:
     }
 
 
-def _build_tables(variables: Iterable[tuple[str, str]]) -> Iterator[dict[str, Any]]:
+def build_tables(variables: Iterable[tuple[str, str]]) -> Iterator[dict[str, Any]]:
     """Group variables such as `s1.term` into tables, with a row for each variable and a column for each node.
 
     Consecutive nodes with the same variables share a table, up to `_NODES_PER_TABLE` of them. The model's own
