@@ -107,6 +107,7 @@ nav:
       - models/liveness.md
       - models/refinement-and-client-operations.md
       - models/counterexamples.md
+      - models/stepping.md
       - models/mistakes.md
       - models/proofs.md
       - models/mutation-testing.md

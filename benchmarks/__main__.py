@@ -72,6 +72,7 @@ PARTS: Final = {
     "languages": Part("simulation --seeds 3", "go rustc node javac"),
     "servers": Part(f"servers repeat --runs 1 {_only(*_SERVERS)}", "redis-server etcd nats-server java"),
     "start-up": Part("startup"),
+    "stepping": Part("stepping"),
     "follow": Part("follow 20000 --only generated"),
     "reading": Part("histories.logs --rows 250000"),
     "revisions": Part("versioned_kv --only revisions --scale 0.25"),

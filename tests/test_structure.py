@@ -6,6 +6,7 @@ import ast
 import asyncio
 import builtins
 import collections.abc
+import http.server
 import io
 import pickle
 import re
@@ -269,7 +270,7 @@ def is_inherited(name: str, owner: ast.ClassDef | None) -> bool:
     """Return whether a base class, from this package, Python or click, declares this method."""
     bases = find_ancestors(owner) if owner else set()
     inherited = (node.name for node, parent in list_all_definitions() if parent and parent.name in bases)
-    libraries = (builtins, collections.abc, click, asyncio, io, pickle, threading)
+    libraries = (builtins, collections.abc, click, asyncio, http.server, io, pickle, threading)
     external = (getattr(library, base, None) for library in libraries for base in bases)
     return name in inherited or any(hasattr(base, name) for base in external)
 

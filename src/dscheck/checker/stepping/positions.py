@@ -72,9 +72,6 @@ class Position:
             history.append(history[-1].parent)
         return history[::-1]
 
-    def list_path(self) -> list[EngineStep]:
-        return [position.entry for position in self.list_history()]
-
     def find_end(self) -> Position:
         """Return the last position of the run."""
         position = self

@@ -192,12 +192,13 @@ function drawMove({ index, label, chosen, kind, isStuttering, visit }) {
     const { step } = await send(() => isWanted() && { command: 'preview', index, version }, { isQuiet: true });
     if (step && isWanted()) drawPreview(step);
   };
-  const [name] = label.match(/^[^( ]*/);
+  const [name] = label.match(/^[^( ]*/), [rest, ...words] = label.slice(name.length).split(' ');
   return create('button', {
     class: `move ${kind} ${visit} ${isStuttering ? 'stuttering' : ''}`, 'data-key': `step ${label} ${chosen}`,
     onclick: () => send({ command: 'take', index, version }),
     onmouseenter: preview, onfocus: preview, onmouseleave: () => drawPreview(null), onblur: () => drawPreview(null),
-  }, tag && create('span', { class: 'tag' }, tag), create('b', {}, name), label.slice(name.length),
+  }, tag && create('span', { class: 'tag' }, tag), create('b', {}, name), rest,
+  words.map(word => [' ', create('span', { class: 'word' }, word)]),  // no line break within s1->s2
   chosen && create('span', { class: 'soft' }, ` choose ${chosen}`));
 }
 
