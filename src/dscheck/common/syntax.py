@@ -10,10 +10,10 @@ import ast
 import inspect
 import linecache
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import cached_property, lru_cache
 from types import CodeType, FrameType
-from typing import Any
+from typing import Any, Final, NamedTuple
 
 from dscheck.common.user_frames import nested_codes
 
@@ -21,9 +21,8 @@ Function = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
 
 
 class Source:
-    def __init__(self, tree: ast.Module, flags: int) -> None:
-        with warnings.catch_warnings(action="ignore"):  # they were shown when the file was loaded
-            self.codes = set(nested_codes(compile(tree, "", "exec", flags, dont_inherit=True)))
+    def __init__(self, tree: ast.AST, code: CodeType) -> None:
+        self.codes = set(nested_codes(code))
         self.parents = {child: node for node in ast.walk(tree) for child in ast.iter_child_nodes(node)}
         """The parent of each node, breadth first."""
 
@@ -57,13 +56,40 @@ def _parse(text: str, flags: int) -> Source | None:
     if (tree := parse_text(text)) is None:
         return None
     try:
-        return Source(tree, flags)
+        with warnings.catch_warnings(action="ignore"):  # they were shown when the file was loaded
+            return Source(tree, compile(tree, "", "exec", flags, dont_inherit=True))
     except (SyntaxError, ValueError, RecursionError):
         return None
 
 
+class _Generated(NamedTuple):
+    source: Source
+    """It also keeps the id of the code valid."""
+    original: CodeType | None
+
+
+_generated: Final[dict[int, _Generated]] = {}
+"""By the id of each code that dscheck has compiled from a tree of its own."""
+
+
+def register_definition(
+    code: CodeType, function: Function, class_name: str, original: CodeType | None
+) -> None:
+    """Let `find_definition` find generated code. Give `original` if its statements are those of that code."""
+    holder: Any = ast.parse(f"class {class_name}: pass").body[0] if class_name else ast.Module([], [])
+    holder.body = [function]
+    entry = _Generated(Source(holder, code), original)
+    _generated.update(dict.fromkeys(map(id, nested_codes(code)), entry))
+
+
+def is_generated(code: CodeType) -> bool:
+    return id(code) in _generated
+
+
 def find_source(code: CodeType, namespace: dict[str, Any] | None = None) -> Source | None:
     """Return the parsed file of some code. The module's globals, `namespace`, can locate a zipped file."""
+    if (generated := _generated.get(id(code))) is not None:
+        return generated.original and find_source(generated.original, namespace)
     flags = code.co_flags & __future__.annotations.compiler_flag
     for is_stale in (False, True):  # if the cached text does not match, read the file again
         if is_stale:
@@ -98,7 +124,7 @@ def find_definition(code: CodeType) -> tuple[Function, str] | None:
 
     Return None without source, or for lambdas that share a line if Python keeps no columns.
     """
-    if (source := _find_original(code)) is None:
+    if (source := _generated[id(code)].source if is_generated(code) else _find_original(code)) is None:
         return None
     definitions = source.functions.get((code.co_name, code.co_firstlineno), [])
     if len(definitions) > 1:
@@ -144,3 +170,37 @@ def find_running_syntax(frame: FrameType) -> list[ast.AST] | None:
         and end <= (node.end_lineno, node.end_col_offset)
     ]
     return [enclosing[-1], *source.ancestors(enclosing[-1])] if enclosing else None
+
+
+def list_bound_names(nodes: Iterable[ast.AST]) -> Iterator[str]:
+    """Yield the names that some statements or targets bind in their own scope."""
+    for node in nodes:
+        match node:
+            case ast.Name(id=name, ctx=ast.Store() | ast.Del()):
+                yield name
+            case ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name) | ast.ClassDef(name=name):
+                yield name
+            case ast.alias(name=name, asname=alias):
+                yield alias or name.partition(".")[0]
+            case ast.Lambda():
+                yield from list_bound_names([node.args])
+            case ast.comprehension():
+                yield from list_bound_names([node.iter, *node.ifs])
+            case (
+                ast.ExceptHandler(name=str(name))
+                | ast.MatchAs(name=str(name))
+                | ast.MatchStar(name=str(name))
+            ):
+                yield name
+                yield from list_bound_names(ast.iter_child_nodes(node))
+            case ast.MatchMapping(rest=str(name)):
+                yield name
+                yield from list_bound_names(ast.iter_child_nodes(node))
+            case _:
+                yield from list_bound_names(ast.iter_child_nodes(node))
+
+
+def list_parameters(function: Function) -> list[str]:
+    """Return them in the order of `co_varnames`."""
+    own = function.args
+    return [one.arg for one in (*own.posonlyargs, *own.args, *own.kwonlyargs, own.vararg, own.kwarg) if one]

@@ -152,7 +152,7 @@ class Mutations:
             if patch.code is not None:
                 for function in self._functions[patch.code]:
                     undo.callback(setattr, function, "__code__", function.__code__)
-                    function.__code__ = patch.code
+                    function.__code__ = self._counting.get(patch.code, patch.code)  # as in its search
             if patch.variable is not None:
                 undo.callback(setattr, patch.variable, "durable", False)
                 patch.variable.durable = True

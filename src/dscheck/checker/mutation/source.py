@@ -11,6 +11,7 @@ code object is taken from the result.
 from __future__ import annotations
 
 import ast
+import inspect
 import io
 import linecache
 import re
@@ -24,7 +25,8 @@ from typing import Any, Final
 from dscheck.checker.mutation.operators import SWITCH, Edit, call_switch
 from dscheck.checker.notation.bytecode import outline_code
 from dscheck.common.errors import DscheckError
-from dscheck.common.syntax import has_rewritten_assertions
+from dscheck.common.generated_code import insert_constants, map_children
+from dscheck.common.syntax import has_rewritten_assertions, is_definition_of, register_definition
 from dscheck.common.user_frames import nested_codes
 
 MARKER: Final = "# survives:"
@@ -138,7 +140,23 @@ class SourceFile:
             compiled = next(
                 other for other in nested_codes(self._compile()) if _is_same_function(code, other)
             )
-        return _bind(compiled, switch)
+            # As a constant, the switch adds no name to the user's module.
+            compiled = insert_constants(compiled, {SWITCH: switch})
+            if any(nested.co_flags & inspect.CO_GENERATOR for nested in nested_codes(compiled)):
+                self._register(compiled, switch)
+        return compiled
+
+    def _register(self, code: CodeType, switch: Any) -> None:
+        """Keep the edited definition of a generator, from which a process translates it."""
+
+        def convert(node: Any) -> Any:
+            if isinstance(node, ast.Constant) and node.value == SWITCH:
+                return ast.copy_location(ast.Constant(switch), node)
+            return map_children(node, convert)
+
+        definition: Any = next(node for node in self._parents if is_definition_of(code, node))
+        classes = (node.name for node in self._ancestors(definition) if isinstance(node, ast.ClassDef))
+        register_definition(code, convert(definition), next(classes, ""), None)
 
     @contextmanager
     def _edited(self, edit: Edit | None) -> Iterator[None]:
@@ -197,14 +215,3 @@ def _substitute(parent: ast.AST, old: ast.AST, new: ast.AST) -> None:
             setattr(parent, name, new)
         elif isinstance(value, list) and old in value:
             value[value.index(old)] = new
-
-
-def _bind(code: CodeType, switch: object) -> CodeType:
-    """Replace the placeholder with the switch. As a constant, it adds no name to the user's module."""
-
-    def bind(constant: object) -> object:
-        if isinstance(constant, CodeType):
-            return _bind(constant, switch)
-        return switch if isinstance(constant, str) and constant == SWITCH else constant
-
-    return code.replace(co_consts=tuple(map(bind, code.co_consts)))

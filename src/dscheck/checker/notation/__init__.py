@@ -17,7 +17,8 @@ When a model's class is defined:
 When it is instantiated:
 
     setup.py, layout.py                run `setup`, and list the places of the state
-    behaviour.py                       lists the marked methods, with the ranges of their parameters
+    behaviour.py, ranges.py            list the marked methods, with the ranges of their parameters
+    processes/                         turns each @process into actions, handlers and a variable
     annotations.py, quantifiers.py     resolve an annotation, and list its values
     constants.py                       makes ordinary attributes read-only
     lost_marks.py                      finds marked functions that the model lacks
@@ -82,6 +83,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.operations import abandon, fail, invoke, respond
 from dscheck.checker.notation.parameters import budget, param
 from dscheck.checker.notation.pinned import Count
+from dscheck.checker.notation.processes.declaration import at, process
 from dscheck.checker.notation.properties import (
     always,
     always_eventually,
@@ -119,6 +121,7 @@ __all__ = [
     "always",
     "always_eventually",
     "any_of",
+    "at",
     "before",
     "bound",
     "budget",
@@ -141,6 +144,7 @@ __all__ = [
     "mutant",
     "now",
     "param",
+    "process",
     "receive",
     "recoverable",
     "refines",

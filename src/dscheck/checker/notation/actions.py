@@ -68,11 +68,15 @@ def receive(function: Any = None, *, fair: Fair = True) -> Any:
     return _mark_step(function, "receive", fair)
 
 
-def _mark_step(function: Any, kind: str, fair: object) -> Any:
+def check_fairness(function: Any, decorator: str, fair: object) -> None:
     if isinstance(function, str):
-        raise ModelError(f"@{kind}({function!r}): write @{kind}(fair={function!r})")
+        raise ModelError(f"@{decorator}({function!r}): write @{decorator}(fair={function!r})")
     if fair not in (True, False, "weak", "strong"):
-        raise ModelError(f'@{kind}(fair={fair!r}): write "weak" (the default), "strong" or False')
+        raise ModelError(f'@{decorator}(fair={fair!r}): write "weak" (the default), "strong" or False')
+
+
+def _mark_step(function: Any, kind: str, fair: object) -> Any:
+    check_fairness(function, kind, fair)
     if function is None:
         return lambda function: mark(function, kind, fair=fair)
     return mark(function, kind, fair=fair)

@@ -20,35 +20,28 @@ The parameters of most kinds are quantified: they range over all values of their
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import Counter
+from collections.abc import Iterator
 from dataclasses import replace
-from inspect import Parameter, isfunction
 from itertools import product
-from typing import TYPE_CHECKING, Any, NamedTuple, get_args, get_origin
+from typing import TYPE_CHECKING, Any, get_args, get_origin
 
 from dscheck._compat.translation import Translator
-from dscheck.checker.notation.annotations import bind_type_variables, require_known, resolve
+from dscheck.checker.notation.annotations import require_known
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.members import with_subclasses
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.properties import MONITORED
-from dscheck.checker.notation.quantifiers import enumerate_range, is_plain_data, suggest_finite_type
+from dscheck.checker.notation.ranges import ParameterRange, Ranges, class_of, list_arguments
 from dscheck.checker.notation.views import VIEW
-from dscheck.common.annotations import list_alternatives, read_signature, strip_arguments, unwrap
+from dscheck.common.annotations import list_alternatives, unwrap
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import to_snake_case, with_article
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.model import Model
-
-
-class ParameterRange(NamedTuple):
-    name: str
-    annotation: Any
-    members: Sequence[Any] | None
-    """None if they cannot be listed, as for `int`. Only `follow` can run such an action, from a log."""
 
 
 class Behaviour:
@@ -58,26 +51,47 @@ class Behaviour:
         self._declared = declared_in(model)
         self._ranges: dict[str, list[ParameterRange]] = {}
         self._handlers: dict[tuple[type[Message], type[Node]], Declared] = {}
+        ranges = Ranges(model, layout)
         for index, declared in enumerate(self._declared):
-            annotations = self._resolve_annotations(declared)
+            annotations = ranges.resolve_annotations(declared)
             if declared.kind == "receive":
                 self._declared[index] = self._add_handler(declared, list(annotations.values()))
             elif declared.kind == VIEW and (messages := _find_message_classes(list(annotations.values()))):
                 self._declared[index] = replace(declared, options={"messages": messages})
             else:
-                self._ranges[declared.name] = [
-                    self._parameter_range(declared, *item) for item in annotations.items()
-                ]
+                self._ranges[declared.name] = ranges.list_ranges(declared, annotations)
                 if declared.kind in MONITORED and len(annotations) > 1:
                     raise ModelError(
                         f"{declared}: a property about operations has at most one parameter, the object that "
                         "they operate on; combine several into one domain of tuples"
                     )
+        if layout.processes:
+            self._replace_processes()
         if not self.declared("action") and not self.declared("receive"):
             raise ModelError(
                 f"{model.__name__} has no actions, so it cannot take a step; "
                 "write `@action` above a method such as `def timeout(self, s: Server) -> None`"
             )
+
+    def _replace_processes(self) -> None:
+        from dscheck.checker.notation.processes import steps
+
+        processes = {process.name: process for process in self._layout.processes}
+        methods, self._declared = self._declared, []
+        for method in methods:
+            own = steps.list_actions(processes[method.name]) if method.is_process else [method]
+            for declared in own:
+                self._declared.append(declared)
+                self._ranges.setdefault(declared.name, self._ranges.get(method.name, []))
+        for handler, routes in list(steps.list_handlers(self._layout.processes, self.find_handler)):
+            self._declared.append(handler)
+            self._handlers.update(dict.fromkeys(routes, handler))
+        if not self.declared("ends"):
+            self._declared.append(end := steps.declare_end(self._layout.processes))
+            self._ranges.setdefault(end.name, [])
+        for name, count in Counter(declared.name for declared in self._declared).items():
+            if count > 1:
+                raise ModelError(f"{self._model.__name__}.{name}: a process needs this name; choose another")
 
     def declared(self, kind: str) -> list[Declared]:
         """Return the methods of one kind, inherited ones first."""
@@ -85,12 +99,7 @@ class Behaviour:
 
     def instances_of(self, declared: Declared) -> Iterator[tuple[Any, ...]]:
         """Yield every combination of a method's arguments, in an order that is the same in every process."""
-        finite = []
-        for name, annotation, members in self._ranges[declared.name]:
-            if members is None:
-                raise ModelError(f"{_describe_parameter(declared, name)}: {suggest_finite_type(annotation)}")
-            finite.append(members)
-        return product(*finite)
+        return product(*list_arguments(declared, self._ranges[declared.name]))
 
     def get_ranges(self, declared: Declared) -> list[ParameterRange]:
         return self._ranges[declared.name]
@@ -111,11 +120,12 @@ class Behaviour:
         """Return the handler for the most specific message class and, among those, destination class."""
         if (declared := self._handlers.get((type(message), type(message.dst)))) is not None:
             return declared
-        for message_class in type(message).__mro__:
-            for node_class in type(message.dst).__mro__:
-                if (declared := self._handlers.get((message_class, node_class))) is not None:
-                    return declared
-        raise ModelError(self._describe_missing_handler(message))
+        if (declared := self.find_handler(type(message), type(message.dst))) is None:
+            raise ModelError(self._describe_missing_handler(message))
+        return declared
+
+    def find_handler(self, message: type[Message], node: type[Node]) -> Declared | None:
+        return next(filter(None, map(self._handlers.get, product(message.__mro__, node.__mro__))), None)
 
     def _describe_missing_handler(self, message: Message) -> str:
         name, node_class = type(message).__name__, type(message.dst).__name__
@@ -131,74 +141,6 @@ class Behaviour:
                 f"{receiver_names}; send it there, or {advice}"
             )
         return f"{message!r}: no method of {self._model.__name__} receives {name}; {advice}"
-
-    # -- annotations
-
-    def _resolve_annotations(self, declared: Declared) -> dict[str, Any]:
-        """Resolve the annotations of the parameters after `self`, except a refinement's abstract model."""
-        parameters = list(read_signature(declared.function).parameters.values())[1:]
-        if declared.kind == "refines":
-            if not parameters:
-                raise ModelError(
-                    f"{declared}: the method assigns variables of the abstract model; "
-                    f"write `def {declared.name}(self, spec: TheSpec)`"
-                )
-            del parameters[0]
-        return {parameter.name: self._resolve_annotation(declared, parameter) for parameter in parameters}
-
-    def _find_annotation(self, declared: Declared, parameter: Parameter) -> tuple[Any, type]:
-        """Return a parameter's annotation, and the class in whose module its names are to be resolved.
-
-        If a subclass overrides `timeout(self, s: Server)` with `timeout(self, node)`, `node` inherits the
-        annotation at the same position in the nearest base class that has one.
-        """
-        index = list(read_signature(declared.function).parameters).index(parameter.name)
-        for base in self._model.__mro__[self._model.__mro__.index(declared.owner) :]:
-            method = vars(base).get(declared.name)
-            parameters = list(read_signature(method).parameters.values()) if isfunction(method) else []
-            if index < len(parameters) and parameters[index].annotation is not Parameter.empty:
-                # After `safe = Base.safe` in a subclass, both classes have the same function. Its annotations
-                # were written in Base's module, so the origin is the most basic class that has the function.
-                origin = next(cls for cls in reversed(base.__mro__) if vars(cls).get(declared.name) is method)
-                return parameters[index].annotation, origin
-        return Parameter.empty, declared.owner
-
-    def _resolve_annotation(self, declared: Declared, parameter: Parameter) -> Any:
-        if parameter.default is not Parameter.empty or parameter.kind is not Parameter.POSITIONAL_OR_KEYWORD:
-            raise ModelError(
-                f"{declared}: the parameter `{parameter.name}` is quantified, so it cannot have a default or "
-                f"a star; write `{parameter.name}: Server`"
-            )
-        annotation, owner = self._find_annotation(declared, parameter)
-        if annotation is Parameter.empty:
-            raise ModelError(
-                f"{declared}: the parameter `{parameter.name}` has no annotation to give its range; "
-                f"{self._suggest_annotation(declared, parameter.name)}"
-            )
-        context = _describe_parameter(declared, parameter.name)
-        resolved = resolve(annotation, owner, context, self._model, vars(owner).get(declared.name))
-        return bind_type_variables(resolved, owner, self._model, self._layout.domains)
-
-    def _suggest_annotation(self, declared: Declared, name: str) -> str:
-        *_, last = read_signature(declared.function).parameters
-        if declared.kind == "receive" and name == last:
-            return f"write the class of the messages that it receives, such as `{name}: Vote`"
-        example = type(self._layout.nodes[0]).__name__ if self._layout.nodes else "Server"
-        return f"write `{name}: {example}`, or another class of nodes, enum or domain"
-
-    def _parameter_range(self, declared: Declared, name: str, annotation: Any) -> ParameterRange:
-        context = _describe_parameter(declared, name)
-        if _are_subclasses((_class_of(unwrap(annotation)),), Message):
-            if declared.kind == VIEW:
-                raise ModelError(f"{context} is a message, so it must be the only parameter of the view")
-            raise ModelError(f"{context} is a message; write `@receive` instead of `@{declared.kind}`")
-        members = annotation if isinstance(annotation, range) else enumerate_range(annotation, self._layout)
-        # `follow` takes an action's arguments from a log, and need not list them. So their type need not be
-        # finite, if a state can hold its values.
-        if members is None and not (declared.kind == "action" and is_plain_data(annotation, self._layout)):
-            require_known(annotation, context)
-            raise ModelError(f"{context}: {suggest_finite_type(annotation)}")
-        return ParameterRange(name, annotation, members)
 
     def _add_handler(self, declared: Declared, annotations: list[Any]) -> Declared:
         """Register a handler, and return it.
@@ -243,10 +185,6 @@ class Behaviour:
             )
 
 
-def _describe_parameter(declared: Declared, parameter: str) -> str:
-    return f"{declared}, parameter `{parameter}`"
-
-
 def _is_variadic_tuple(annotation: Any) -> bool:
     annotation = unwrap(annotation)
     return get_origin(annotation) is tuple and get_args(annotation)[1:] == (...,)
@@ -257,12 +195,7 @@ def _classes(annotation: Any) -> tuple[type[Any], ...]:
 
     Any other part becomes `object`, so that `_are_subclasses` rejects it.
     """
-    return tuple(dict.fromkeys(map(_class_of, list_alternatives(annotation))))
-
-
-def _class_of(annotation: Any) -> type[Any]:
-    cls = strip_arguments(annotation)
-    return cls if isinstance(cls, type) else object
+    return tuple(dict.fromkeys(map(class_of, list_alternatives(annotation))))
 
 
 def _are_subclasses(classes: tuple[type, ...], base: type) -> bool:

@@ -40,6 +40,10 @@ class CallGraph:
         for alias in (function.__name__, found_as.rpartition(".")[2], _FREE_PREFIX + found_as):
             self._used.setdefault(alias, set()).update(names)
 
+    @staticmethod
+    def is_named(function: FunctionType, names: set[str]) -> bool:
+        return function.__name__ in names or _FREE_PREFIX + function.__name__ in names
+
     def reach(self, names: Iterable[str]) -> set[str]:
         reached, todo = set(names), list(names)
         while todo:

@@ -115,6 +115,17 @@ class NamedObjects:
         )
         return frozenset(reached) if _LOOKUPS.isdisjoint(reached) else None
 
+    def list_called(self, function: FunctionType) -> list[FunctionType]:
+        """Return a function, and those that it may call."""
+        graph = CallGraph()
+        for one in self._functions:
+            graph.add(one, one.__name__, used_names(one.__code__))
+        reached = graph.reach(
+            {name for one in (function, *self._unnamed) for name in used_names(one.__code__)}
+        )
+        named = (one for one in self._functions if one in self._unnamed or graph.is_named(one, reached))
+        return list(dict.fromkeys([function, *named]))
+
     def may_use(self, name: str) -> bool:
         """Return whether steps or properties may use a global or an attribute of this name."""
         return name in self._names or not _LOOKUPS.isdisjoint(self._names)

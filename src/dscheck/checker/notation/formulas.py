@@ -38,6 +38,7 @@ from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.notation.processes.instances import Process
 
 MAX_DEPTH: Final = 50
 MAX_OPERATORS: Final = 2_000
@@ -123,13 +124,16 @@ class StepPattern:
     """action, receive or fault."""
     name: str
     args: tuple[Any, ...]
+    others: tuple[tuple[str, str], ...] = ()
+    """For a process: the kind and name of each of its steps."""
 
     @property
     def identity(self) -> Hashable:
         return self.kind, self.name, key(self.args)
 
     def matches(self, kind: str, name: str, args: Sequence[Any]) -> bool:
-        return (kind, name) == (self.kind, self.name) and key(tuple(args[: len(self.args)])) == key(self.args)
+        is_named = (kind, name) == (self.kind, self.name) or (kind, name) in self.others
+        return is_named and key(tuple(args[: len(self.args)])) == key(self.args)
 
     def __str__(self) -> str:
         return ", ".join([self.name, *map(format_value, self.args)])
@@ -325,6 +329,9 @@ def _resolve_step(model: Model, step: object, args: tuple[Any, ...], caller: str
             )
         pattern = StepPattern("fault", step, args)
         candidates = [(node,) for node in model.layout.nodes] if step in ("crash", "restart") else []
+    elif process := next((one for one in model.layout.processes if getattr(model, one.name) == step), None):
+        pattern = StepPattern("action", process.name, args, _list_steps(model, process, args, caller))
+        candidates = list(process.instances)
     else:
         declared = _find_method(model, step, caller)
         pattern = StepPattern(declared.kind, declared.name, args)
@@ -342,10 +349,24 @@ def _resolve_step(model: Model, step: object, args: tuple[Any, ...], caller: str
     return pattern
 
 
+def _list_steps(
+    model: Model, process: Process, args: tuple[Any, ...], caller: str
+) -> tuple[tuple[str, str], ...]:
+    methods = (*model.declared("action"), *model.declared("receive"))
+    own = [method for method in methods if process in method.options.get("processes", ())]
+    for handler in (method for method in own if method.kind == "receive"):  # its steps have only the node
+        if len(handler.options["processes"]) > 1 or len(args) > (process.node_index == 0):
+            raise ModelError(
+                f"{caller}: the step {handler.name} does not show which instance of {process.name} takes it; "
+                "test a position with at(...)"
+            )
+    return tuple((method.kind, method.name) for method in own)
+
+
 def _find_method(model: Model, step: object, caller: str) -> Declared:
     methods = [*model.declared("action"), *model.declared("receive")]
     if ismethod(step) and step.__self__ is model:
-        matching = [method for method in methods if getattr(model, method.name) == step]
+        matching = [method for method in methods if getattr(model, method.name, None) == step]
         if len(matching) == 1:
             return matching[0]
     given = f"the method {step.__name__}" if ismethod(step) else describe_value(step)

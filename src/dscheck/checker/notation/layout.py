@@ -30,6 +30,7 @@ from dscheck.checker.notation.codec import is_packed
 from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.global_objects import Globals
 from dscheck.checker.notation.held_objects import Target
+from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import FaultBudget
@@ -53,6 +54,7 @@ from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.notation.processes.instances import Process
 
 N = TypeVar("N", bound=Node)
 
@@ -119,6 +121,9 @@ class Layout:
         self._builtin_defaults: dict[Place, Any] = {}  # for the places that are not variables
         self._whole_places: dict[tuple[Any, str], Place] = {}  # of the tables, by owner and name
         self._sites: dict[Any, int] = {}
+        self.processes: list[Process] = []
+        self.process_places: dict[Place, Any] = {}
+        """The variable of each instance of a process, with its initial value."""
         self.places = tuple(self._build_places())
         """The places that exist from the start: budgets, the model's variables, then node by node."""
         self.collections = tuple(self._collections.values())
@@ -214,6 +219,11 @@ class Layout:
             self._whole_variables[declared] = declared.as_whole()
         return self._whole_variables[declared]
 
+    def list_variables(self, owner: Any) -> dict[str, Variable]:
+        """Return the declared variables of the model or a node, and those of its processes."""
+        names = (place.name for place in self.process_places if place.owner is owner)
+        return variables_of(type(owner)) | {name: getattr(type(owner), name) for name in names}
+
     def check_mutable_member(self, collection: Collection, element: Any) -> None:
         """Raise NeedsPrecision for a member or key that a state can hold, but that can have no place."""
         if collection.universe is None and is_packed(element):
@@ -303,6 +313,8 @@ class Layout:
         """Return the declared initial value, to which a crash resets a volatile place."""
         if place in self._builtin_defaults:
             return self._builtin_defaults[place]
+        if place in self.process_places:
+            return self.process_places[place]
         return self.variable(place.owner, place.name).initial_at(place)
 
     def is_durable(self, target: Place | Collection) -> bool:
@@ -324,7 +336,20 @@ class Layout:
                 self.up[node] = self._add_builtin("up", node, True)
                 places.append(self.up[node])
             places += self._add_variables(node)
-        return places
+        return places + self._add_processes()
+
+    def _add_processes(self) -> list[Place]:
+        for declared in declared_in(type(self.model)):
+            if declared.is_process:
+                from dscheck.checker.notation.processes.instances import Process
+
+                self.processes.append(process := Process(declared, self))
+                for place in process.list_places(self.model):
+                    self.process_places[self._add_place(place)] = process.initial
+                    if process.is_table:
+                        table = place.owner, place.name
+                        self._keys[table] = (*self._keys.get(table, ()), place.key)
+        return list(self.process_places)
 
     def _add_budgets(self) -> list[Place]:
         for name, variable in variables_of(type(self.model)).items():
@@ -385,8 +410,11 @@ class Layout:
         return [self._add_member(collection, element) for element in members]
 
     def _add(self, owner: Any, name: str, key: Hashable = None) -> Place:
-        self._identical[id(owner), name, id(key)] = place = Place(owner, name, key)
-        return self._register(place, owner, name)
+        return self._add_place(Place(owner, name, key))
+
+    def _add_place(self, place: Place) -> Place:
+        self._identical[id(place.owner), place.name, id(place.key)] = place
+        return self._register(place, place.owner, place.name)
 
     def _add_member(self, collection: Collection, element: Hashable) -> Place:
         if not values.is_value(element):

@@ -38,9 +38,7 @@ For example, a second `def safe` replaces the first, which would then never be c
 these.
 """
 _MARK = "_dscheck_mark"
-_ATOMICITY_ADVICE = (
-    "must run atomically; write it without `yield`, `async` and `await`, as several actions if necessary"
-)
+_ATOMICITY_ADVICE = "must run atomically; write it without `yield`, `async` and `await`, as several actions or a @process if necessary"
 _COMBINED_KINDS = {
     ("always", "always"): "always",
     ("always", "every_step"): "every_step",
@@ -81,6 +79,11 @@ class Declared:
         """Whether it is a handler that takes a tuple of messages; its options then list their classes."""
         return "messages" in self.options
 
+    @property
+    def is_process(self) -> bool:
+        """A process is marked as an action. A model's `Behaviour` replaces it by its steps."""
+        return self.options.get("decorator") == "process"
+
     def __str__(self) -> str:
         return f"{self.owner.__name__}.{self.name}"
 
@@ -117,9 +120,10 @@ def check_returns_none(method: object, result: object) -> None:
 
 
 def mark(function: F, kind: str, **options: Any) -> F:
+    decorator = options.get("decorator", kind)
     if not inspect.isfunction(function):
         raise ModelError(
-            f"@{kind}: {function!r} is not a method; write `@{kind}` right above `def name(self, ...)`"
+            f"@{decorator}: {function!r} is not a method; write `@{decorator}` right above `def name(self, ...)`"
         )
     code = function.__code__
     if code.co_name == "<lambda>" and getline(code.co_filename, code.co_firstlineno).lstrip().startswith("@"):
@@ -128,13 +132,20 @@ def mark(function: F, kind: str, **options: Any) -> F:
             f"@{kind} takes no function as an argument; write `@{kind}` right above `def name(self, ...)`, "
             "and the condition in that method"
         )
-    if inspect.isgeneratorfunction(function) or inspect.iscoroutinefunction(function):
+    if decorator == "process":
+        if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
+            raise ModelError(
+                f"{function.__qualname__}: write a process with `def` and `yield`, without `async`"
+            )
+    elif inspect.isgeneratorfunction(function) or inspect.iscoroutinefunction(function):
         raise ModelError(f"{function.__qualname__}: a method marked @{kind} {_ATOMICITY_ADVICE}")
     if (other := mark_of(function)) is not None:
         advice = "write two methods"
         if combined := _COMBINED_KINDS.get((kind, other.kind)):
             advice = f"decorators do not nest: write @{combined} alone, two methods, or a @temporal formula"
-        raise ModelError(f"{function.__qualname__} is marked @{other.kind} and @{kind}; {advice}")
+        raise ModelError(
+            f"{function.__qualname__} is marked @{other.options.get('decorator', other.kind)} and @{decorator}; {advice}"
+        )
     # Inside a class body, the function is recorded, so that its loss can be detected. Elsewhere it may still
     # be attached to a class later, but not once steps run: the methods are collected by then.
     if (namespace := _find_class_body(function)) is not None:

@@ -194,6 +194,8 @@ class Variable(VariableBase):
     """Whether reading it returns the value at its place, instead of a proxy."""
     is_declared_durable = False
     """Whether it was declared with `durable` instead of `var`, which suggests that nodes should crash."""
+    is_hidden = False
+    """Whether it is that of a process, which only a layout lists."""
     empty: dict[Any, Any] | None = None
     """For a dict: an empty dict of its class."""
     declared_as: Any = None
@@ -536,4 +538,6 @@ def variables_of(cls: type) -> dict[str, Variable]:
     """Return the variables of a class by name, inherited first. A subclass may redeclare or hide one."""
     names = [name for _, name, value in list_members(cls) if isinstance(value, Variable)]
     members = {name: getattr(cls, name) for name in names}
-    return {name: value for name, value in members.items() if isinstance(value, Variable)}
+    return {
+        name: value for name, value in members.items() if isinstance(value, Variable) and not value.is_hidden
+    }

@@ -268,6 +268,11 @@ def _create_abstract_model(declared: Declared, model: Model) -> Model:
             f"{declared}: the function of @refines must return an instance of a model; "
             f"{_suggest_refines(abstract)}"
         )
+    if abstract.layout.processes:
+        raise ModelError(
+            f"{declared}: a mapping cannot assign the position and the locals of the process "
+            f"{abstract.layout.processes[0].declared}; write the abstract model with actions"
+        )
     return abstract
 
 

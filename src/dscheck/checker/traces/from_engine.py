@@ -11,12 +11,12 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
-from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.codec import pack_whole, unpack
 from dscheck.checker.notation.entries import join_entries
 from dscheck.checker.notation.messages import format_route
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.operations import Abandoned, Failed, Invoked, Responded
-from dscheck.checker.notation.values import format_value
+from dscheck.checker.notation.values import format_value, key
 from dscheck.checker.rules.slot import state_at
 from dscheck.checker.traces.hidden_changes import format_completely, hides_change
 from dscheck.checker.traces.itf_values import (
@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.operations import Event
+    from dscheck.checker.notation.processes.instances import ProcessPlace
     from dscheck.checker.notation.run import Collection, Place
     from dscheck.checker.rules.instances import Instance, Occurrence
     from dscheck.checker.rules.slot import State
@@ -74,7 +75,7 @@ def build_step(
     system: System, occurrence: Occurrence, before: State, after: State, picks: Sequence[int]
 ) -> Step:
     old, new = (list(map(describe_message, system.view(state).messages())) for state in (before, after))
-    instance, changes = occurrence.instance, tuple(diff_variables(system, before, after))
+    instance, changes = occurrence.instance, tuple(diff_variables(system, before, after, occurrence.instance))
     return Step(
         label=occurrence.label,
         kind=instance.kind,
@@ -173,17 +174,33 @@ def describe_event(event: Event) -> OperationEvent:
             return OperationEvent("abandon", event.process.name, "", on)
 
 
-def diff_variables(system: System, before: State, after: State) -> Iterator[Change]:
+def diff_variables(
+    system: System, before: State, after: State, step: Instance | None = None
+) -> Iterator[Change]:
     old, new = format_variables(system, before), format_variables(system, after)
     earlier, later = (
         {str(variable): value for variable, value in read_variables(system, state).items()}
         for state in (before, after)
     )
+    processes: dict[str, Any] = {str(place): place for place in system.model.layout.process_places}
     for name, text in new.items():
-        if hides_change(earlier[name], later[name]):
+        if name in processes:
+            if key(pack_whole(earlier[name])) != key(pack_whole(later[name])):
+                summary = later[name].describe_step(
+                    earlier[name], [*map(format_value, processes[name].arguments)]
+                )
+                is_own = step is not None and _is_step_of(step, processes[name])
+                yield Change(name, old[name], text, summary if is_own else f"{name} is {summary}")
+        elif hides_change(earlier[name], later[name]):
             yield Change(name, format_completely(earlier[name]), format_completely(later[name]))
         elif old[name] != text:
             yield Change(name, old[name], text)
+
+
+def _is_step_of(step: Instance, place: ProcessPlace) -> bool:
+    """Return whether the label of a step shows that it belongs to this instance of a process."""
+    is_of_one = len(vars(step.source).get("processes", ())) == 1
+    return is_of_one and step.args[: len(place.arguments)] == place.arguments
 
 
 def read_variables(system: System, state: State) -> dict[Place | Collection, Any]:

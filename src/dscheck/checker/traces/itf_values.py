@@ -61,7 +61,9 @@ class EncodedValues:
 
 
 def encode_variables(variables: Iterable[tuple[Place | Collection, Any]]) -> dict[str, Entry]:
-    return {str(cell): make_entry(cell, encode_value(value)) for cell, value in variables}
+    """Those of processes are left out, since an implementation has no counterpart to them."""
+    declared = ((cell, value) for cell, value in variables if cell not in cell.owner.layout.process_places)
+    return {str(cell): make_entry(cell, encode_value(value)) for cell, value in declared}
 
 
 def make_entry(cell: Place | Collection, encoded: Any) -> Entry:

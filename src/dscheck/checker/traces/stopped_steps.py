@@ -114,7 +114,7 @@ def _describe(instance: Instance, run: TrackedRun, raised: BaseException) -> Dis
     if run.chosen and instance.kind == "action":
         label += f" with {', '.join(map(format_value, run.chosen))} chosen"
     if not own:
-        obstacle = _find_fault(instance, run)
+        obstacle = _find_fault(instance, run) or _find_wait(instance, run)
         return DisabledStep(label, instance.name, (Reason(obstacle),)) if obstacle else None
     frame, line = own[-1].tb_frame, own[-1].tb_lineno
     reasons = _explain_requirement(frame, line) or explain_empty_choice(frame, line)
@@ -150,6 +150,22 @@ def _find_fault(instance: Instance, run: TrackedRun) -> str:
     if message is not None and is_cut_off(run, layout, message):
         return f"the end of the partition between {message.src} and {message.dst}"
     return ""
+
+
+def _find_wait(instance: Instance, run: TrackedRun) -> str:
+    """Return what a step needs of a process that does not wait for it; empty if that is done."""
+    processes = vars(instance.source).get("processes", ())
+    if instance.kind == "receive":
+        return f"a process of {instance.args[0]} that waits for it" if processes and run.delivered else ""
+    paused = processes[0].read(run.model, instance.args) if processes else None
+    if (
+        paused is None
+        or paused.position.may_step
+        or paused.frame is None
+        or instance.name != processes[0].name
+    ):
+        return ""
+    return f"a message, since it is {paused}"
 
 
 def _walk(raised: BaseException) -> Iterator[TracebackType]:

@@ -14,33 +14,29 @@ identity: only its `__code__` is replaced, until the audit ends. One without sou
 """
 
 from __future__ import annotations
-import __future__
 
 import ast
 import sys
-import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from copy import copy
 from functools import cached_property, lru_cache, partial, partialmethod
 from types import CodeType, FunctionType, MethodType
-from typing import Any, Final, cast
+from typing import Any, Final
 
 from dscheck.checker.notation.adapters import original_codes
 from dscheck.checker.rules.audits.set_iteration import Site, may_consume
 from dscheck.common.annotations import list_attributes
-from dscheck.common.syntax import Function, find_definition
-from dscheck.common.user_frames import is_user_code, nested_codes
+from dscheck.common.generated_code import compile_function
+from dscheck.common.syntax import Function, find_definition, is_generated
+from dscheck.common.user_frames import is_user_code
 
-_PLACEHOLDER: Final = "<dscheck: constant {}>"
-"""A string that stands for an object during compilation."""
 _REDUCTIONS: Final = ("any", "all", "sum", "len", "min", "max", "sorted", "set", "frozenset")
 """With one argument, these give the same result for any order of it."""
 _COMPREHENSIONS: Final = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 _UNCHANGED: Final = (ast.Name, ast.Constant, ast.expr_context, ast.pattern)
 _is_user_code: Final = lru_cache(maxsize=256)(is_user_code)
-_FUTURE_FLAGS: Final = __future__.annotations.compiler_flag
 _WRAPPERS: Final[dict[type, tuple[str, ...]]] = {
     MethodType: ("__func__", "__self__"),
     property: ("fget", "fset"),
@@ -89,9 +85,12 @@ class Instrumentation:
             return
         self._seen.add(function)
         self.add(vars(function).get("__wrapped__"))
+        for process in vars(function).get("processes", ()):  # it is a step of these
+            self.add(process.find_body())
         code = function.__code__
         # A function that instrumented code has defined is instrumented already.
-        if not is_model_code(function.__globals__.get("__name__")) or is_instrumented(code):
+        is_own = is_model_code(function.__globals__.get("__name__")) or is_generated(code)
+        if not is_own or is_instrumented(code):
             return
         if (instrumented := _instrument(code, code.co_filename)) is not None:
             self.originals[function] = code
@@ -142,18 +141,11 @@ def _instrument(code: CodeType, file: str) -> CodeType | None:
     if (found := find_definition(code)) is None:
         return None
     definition, class_name = found
-    rewriter = _Rewriter(file)
     try:
-        module = _enclose(rewriter.rewrite_function(definition), code.co_freevars, class_name)
-        with warnings.catch_warnings(action="ignore"):  # they were shown when the file was loaded
-            compiled = compile(module, file, "exec", code.co_flags & _FUTURE_FLAGS, dont_inherit=True)
+        instrumented = compile_function(_Rewriter(file).rewrite_function(definition), code, class_name)
     except (SyntaxError, RecursionError):
         return None
-    # The first three are those of the module, and of the class and function that `_enclose` has added.
-    inner = [*nested_codes(compiled)][3]
-    if inner.co_freevars != code.co_freevars:  # it gets the function's closure
-        return None
-    return _insert(inner, rewriter.constants).replace(co_name=code.co_name, co_qualname=code.co_qualname)
+    return instrumented if instrumented.co_freevars == code.co_freevars else None  # it gets the closure
 
 
 def list_site_kinds(function: Function) -> frozenset[str]:
@@ -164,50 +156,16 @@ def list_site_kinds(function: Function) -> frozenset[str]:
     return frozenset(rewriter.kinds)
 
 
-def _enclose(function: ast.stmt, free_names: tuple[str, ...], class_name: str) -> ast.Module:
-    """Put a function into scopes in which it has these free variables, and its private names their class."""
-    # The name `_` mangles nothing.
-    module: Any = ast.parse(f"class {class_name or '_'}:\n def outer({', '.join(free_names)}): pass")
-    module.body[0].body[0].body = [function]
-    return cast(ast.Module, module)
-
-
-def _insert(code: CodeType, constants: dict[str, object]) -> CodeType:
-    def convert(constant: object) -> object:
-        if isinstance(constant, CodeType):
-            return _insert(constant, constants)
-        return constants.get(constant, constant) if type(constant) is str else constant
-
-    return code.replace(co_consts=tuple(map(convert, code.co_consts)))
-
-
 class _Rewriter:
     """Builds the instrumented syntax of one function. The original is shared, and stays as it is."""
 
     def __init__(self, file: str) -> None:
         self._file = file
-        self.constants: dict[str, object] = {_PLACEHOLDER.format("see"): _see}
         self.kinds: set[str] = set()
 
-    def rewrite_function(self, function: Function) -> ast.stmt:
-        """Leave out what the function object has already: its decorators, defaults and annotations."""
-        new, old = copy(function), function.args
-        new.args = ast.arguments(
-            posonlyargs=list(map(_strip_annotation, old.posonlyargs)),
-            args=list(map(_strip_annotation, old.args)),
-            vararg=old.vararg and _strip_annotation(old.vararg),
-            kwonlyargs=list(map(_strip_annotation, old.kwonlyargs)),
-            kw_defaults=[None] * len(old.kwonlyargs),
-            kwarg=old.kwarg and _strip_annotation(old.kwarg),
-            defaults=[],
-        )
+    def rewrite_function(self, function: Function) -> Function:
+        new = copy(function)
         new.body = self._rewrite(function.body)
-        if isinstance(new, ast.Lambda):
-            return ast.copy_location(ast.Expr(new), new)
-        # A decorator decides the first line, by which other threads may look for the function's source.
-        decorators = [_locate(ast.Constant(None), first) for first in new.decorator_list[:1]]
-        # With its own name, a recursive call would refer to the enclosing scope instead of the global one.
-        vars(new).update(name="<function>", decorator_list=decorators, returns=None, type_params=[])
         return new
 
     def _rewrite(self, node: Any) -> Any:
@@ -283,14 +241,16 @@ class _Rewriter:
         return self._see(node) if isinstance(node, ast.Name) else node
 
     def _see(self, node: ast.expr) -> ast.expr:
-        return _call(_locate(ast.Constant(_PLACEHOLDER.format("see")), node), node)
+        return _call(_make_constant(_see, node), node)
 
     def _call_site(self, method: str, node: ast.expr, line: int = 0) -> ast.expr:
         self.kinds.add(method)
-        name = _PLACEHOLDER.format(len(self.constants))
-        self.constants[name] = Site(self._file, line or node.lineno)
-        site = _locate(ast.Constant(name), node)
+        site = _make_constant(Site(self._file, line or node.lineno), node)
         return _call(_locate(ast.Attribute(site, method, ast.Load()), node), self._see_name(node))
+
+
+def _make_constant(value: Any, place: ast.expr) -> ast.expr:
+    return _locate(ast.Constant(value), place)
 
 
 def _call(function: ast.expr, argument: ast.expr) -> ast.expr:
@@ -301,7 +261,3 @@ def _locate(new: ast.expr, old: ast.expr) -> ast.expr:
     new.lineno, new.col_offset = old.lineno, old.col_offset
     new.end_lineno, new.end_col_offset = old.end_lineno, old.end_col_offset
     return new
-
-
-def _strip_annotation(parameter: ast.arg) -> ast.arg:
-    return ast.copy_location(ast.arg(parameter.arg), parameter)

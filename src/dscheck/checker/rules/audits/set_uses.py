@@ -158,7 +158,7 @@ def _list_parts(value: Any) -> Iterable[Any]:
     if cls is Packed:
         return [value.thaw()]
     if cls is FunctionType:  # a decorator of Python or dscheck
-        return [vars(value).get("__wrapped__")]
+        return [vars(value).get("__wrapped__"), *(one.function for one in vars(value).get("processes", ()))]
     if issubclass(cls, type):
         bases = () if issubclass(value, Model | Node) else value.__mro__
         return [member for base in bases for _, member in _list_members(base)]

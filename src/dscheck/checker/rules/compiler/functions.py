@@ -24,6 +24,8 @@ from dscheck.checker.notation.actions import choose, require
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.network import InFlight
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.processes import generators, instances
+from dscheck.checker.notation.processes.declaration import find_test
 from dscheck.checker.notation.properties import before
 from dscheck.checker.rules.compiler.objects import NUMBERS_AND_TEXTS, is_plain_enum
 
@@ -75,8 +77,28 @@ BUILTINS: Final[dict[Any, str]] = {
 }
 """With their names in `Builtin` in code.rs."""
 
-TRANSLATED: Final = (Model.is_majority, Node.reply, Node.broadcast)
-"""The functions of dscheck that are compiled like a model's."""
+
+def is_at(position: Any, model: Any, method: str, /, *args: Any) -> bool:
+    """Implement `at`, whose method the engine could not pass to a callout."""
+    process, names = _find_test(position, model, method, args)
+    return process.read_whether_at(model, args, names)
+
+
+def _find_test(position: Any, model: Any, method: str, args: tuple[Any, ...]) -> Any:
+    return find_test(position, getattr(model, method), args)
+
+
+TRANSLATED: Final = (Model.is_majority, Node.reply, Node.broadcast, is_at)
+"""The functions of dscheck that are compiled like a model's, besides those of `TRANSLATED_MODULES`."""
+TRANSLATED_MODULES: Final = (generators.__name__, instances.__name__)
+
+
+SUBSTITUTES: Final[dict[Any, Any]] = {
+    instances.Process.is_at: instances.Process.read_whether_at,
+    generators.make_copyable: generators.open_unstarted,
+    generators.find_generator: generators.find_unstarted,
+}
+"""What is compiled in place of a function that examines a run or a generator."""
 
 _OPERATORS: Final[dict[str, Callable[..., Any]]] = {
     "Not": operator.not_,
@@ -168,7 +190,11 @@ KNOWN: Final[dict[str, Any]] = {
 }
 """By their names in `Known` in code.rs."""
 
-_PURE_ON_ANY: Final = (Model.all, Model.pairs, Model.in_flight, vars(Node)["peers"].fget, _is_subclass, super)
+_PURE_ON_ANY: Final = (
+    *(Model.all, Model.pairs, Model.in_flight, vars(Node)["peers"].fget, _is_subclass, super),
+    *(generators.find_reference, generators.find_resume, generators.find_iterator),
+    *(instances.find_position, _find_test),
+)
 _PURE_ON_DATA: Final = (
     *(_operate, _call_method, _iterate, _measure, _find_magnitude, format_field),
     *(ascii, bin, chr, divmod, float, format, hex, int, ord, pow, repr, round, str, Fraction),

@@ -40,7 +40,7 @@ from dscheck.checker.notation.values import in_order
 from dscheck.checker.notation.variables import Variable
 from dscheck.checker.rules.compiler import functions, objects
 from dscheck.checker.rules.compiler.code import Function, Locations
-from dscheck.checker.rules.compiler.lowering import lower_function
+from dscheck.checker.rules.compiler.lowering import lower_function, lower_generator_call
 from dscheck.checker.rules.compiler.stored_values import CompiledValues, unpack_stored
 from dscheck.checker.rules.direct.calls import returns_bool
 from dscheck.checker.rules.instances import STEPS, begin_step
@@ -145,7 +145,11 @@ class Linker:
         if type(function) is FunctionType:
             if function.__module__ == "collections" and function.__name__ == "_replace":
                 return "ReplaceInTuple"
-            if function in functions.TRANSLATED or not _is_of_library(function.__code__.co_filename):
+            if function in functions.SUBSTITUTES:
+                return lower_function(functions.SUBSTITUTES[function], self._locations)
+            if _is_translated(function):
+                if inspect.isgeneratorfunction(function) and self._system.model.layout.processes:
+                    return lower_generator_call(function, self._locations)
                 return lower_function(function, self._locations)
         name = getattr(function, "__qualname__", type(function).__name__)
         raise NotCompiled(f"it calls {name}, which is not compiled")
@@ -304,6 +308,14 @@ def _bind(member: Any, cls: type) -> tuple[str, Any] | None:
     if type(member) in (classmethod, staticmethod):
         return "constant", member.__get__(None, cls)
     return None if member is _ABSENT or hasattr(type(member), "__get__") else ("constant", member)
+
+
+def _is_translated(function: FunctionType) -> bool:
+    is_listed = (
+        function in functions.TRANSLATED
+        or function.__globals__.get("__name__") in functions.TRANSLATED_MODULES
+    )
+    return is_listed or not _is_of_library(function.__code__.co_filename)
 
 
 def _is_of_library(file: str) -> bool:

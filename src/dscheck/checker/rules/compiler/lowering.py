@@ -15,13 +15,16 @@ from types import FunctionType
 from typing import Any, Final
 
 from dscheck._engine import NotCompiled
+from dscheck.checker.notation.processes.declaration import at
+from dscheck.checker.notation.processes.generators import Unstarted, find_reference
 from dscheck.checker.notation.properties import before
 from dscheck.checker.notation.type_calls import restore_builtin
 from dscheck.checker.rules.compiler.code import Function, Locations, Node, call, constant
-from dscheck.checker.rules.compiler.functions import format_field
+from dscheck.checker.rules.compiler.functions import format_field, is_at
 from dscheck.checker.rules.compiler.patterns import Pattern
-from dscheck.checker.rules.compiler.scopes import Comprehension, Scope, list_bound_names
-from dscheck.common.syntax import find_definition
+from dscheck.checker.rules.compiler.scopes import Comprehension, Scope
+from dscheck.common.generated_code import fill, redefine
+from dscheck.common.syntax import find_definition, list_bound_names, list_parameters
 
 _MAX_NESTING: Final = 60
 """The interpreter is recursive, and runs on a thread's small stack."""
@@ -38,16 +41,36 @@ _COMPREHENSIONS: Final = {
 
 def lower_function(function: FunctionType, locations: Locations) -> Function:
     """Raises NotCompiled if no run of the function can be compiled."""
-    code = function.__code__
-    if code.co_flags & _NOT_PLAIN:
+    if function.__code__.co_flags & _NOT_PLAIN:
         raise NotCompiled(f"{function.__qualname__} is a generator or a coroutine")
-    definition, class_name = find_definition(code) or (None, "")
+    definition, class_name = _find_definition(function)
+    return _Lowering(function, class_name, locations).lower_function(definition, _list_defaults(function))
+
+
+def lower_generator_call(function: FunctionType, locations: Locations) -> Function:
+    """Return the function that gives an `Unstarted`, for a process to run. Any other use of that falls back."""
+    definition, class_name = _find_definition(function)
+    if not isinstance(definition, ast.FunctionDef):
+        raise NotCompiled("a lambda is a generator")
+    names = list_parameters(definition)
+    start = f"_FIND(_FUNCTION, _TYPE({next(iter(names), None)})), (0, {', '.join(names)})"
+    parts = {"_UNSTARTED": Unstarted, "_FIND": find_reference, "_FUNCTION": function, "_TYPE": type}
+    body = fill(f"return _UNSTARTED(lambda: ({start}))", definition, **parts)
+    lowering = _Lowering(function, class_name, locations)
+    return lowering.lower_function(redefine(definition, definition.args, body), _list_defaults(function))
+
+
+def _find_definition(function: FunctionType) -> tuple[ast.FunctionDef | ast.Lambda, str]:
+    definition, class_name = find_definition(function.__code__) or (None, "")
     if not isinstance(definition, ast.FunctionDef | ast.Lambda):
         raise NotCompiled(f"the source of {function.__qualname__} is not available")
-    positional = reversed(code.co_varnames[: code.co_argcount])
+    return definition, class_name
+
+
+def _list_defaults(function: FunctionType) -> dict[str, Any]:
+    positional = reversed(function.__code__.co_varnames[: function.__code__.co_argcount])
     defaults = dict(zip(positional, reversed(function.__defaults__ or ()), strict=False))
-    lowering = _Lowering(function, class_name, locations)
-    return lowering.lower_function(definition, defaults | (function.__kwdefaults__ or {}))
+    return defaults | (function.__kwdefaults__ or {})
 
 
 class _Lowering:
@@ -115,6 +138,12 @@ class _Lowering:
         match node:
             case ast.Pass() | ast.Expr(value=ast.Constant()) | ast.AnnAssign(target=ast.Name(), value=None):
                 return Node("Block")
+            case ast.Expr(
+                ast.Call(ast.Name() as function, [owner, ast.Name() as name, ast.Name() as value], [])
+            ) if attribute := self._find_set_attribute(function, name):
+                return Node(
+                    "Assign", [self._lower(value), Node("Attribute", [self._lower(owner)], attribute)]
+                )
             case ast.Expr(value=value):
                 return Node("Assign", [self._lower(value)])
             case ast.Assign(targets=targets, value=value):
@@ -149,6 +178,13 @@ class _Lowering:
             case ast.Raise():
                 raise NotCompiled("it raises an exception")
         raise NotCompiled(f"this `{type(node).__name__.lower()}` statement is not compiled")
+
+    def _find_set_attribute(self, function: ast.Name, name: ast.Name) -> str:
+        """For a call of `setattr` with a constant name, return that name."""
+        if function.id != "setattr" or self._lower(function).argument is not setattr:
+            return ""
+        lowered = self._lower(name)
+        return lowered.argument if lowered.op == "Constant" and type(lowered.argument) is str else ""
 
     def _lower_target(self, node: ast.expr) -> Node:
         match node:
@@ -306,6 +342,9 @@ class _Lowering:
         known = function.argument if function.op == "Constant" else None
         if known is builtins.super and not node.args:
             return self._lower_super()
+        if known is at and len(node.args) > 1 and isinstance(method := node.args[1], ast.Attribute):
+            position, model, *rest = self._lower_all([node.args[0], method.value, *node.args[2:]])
+            return call(is_at, position, model, constant(method.attr), *rest)
         has_star = any(isinstance(argument, ast.Starred) for argument in node.args)
         if has_star and not all(isinstance(one.value, ast.Constant | ast.Name) for one in node.keywords):
             raise NotCompiled(

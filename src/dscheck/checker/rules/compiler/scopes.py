@@ -7,7 +7,7 @@ A comprehension has no frame of its own: its variables get further positions in 
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from dscheck._engine import NotCompiled
@@ -86,31 +86,3 @@ class Scope:
         """Return an expression that evaluates a value and keeps it, and one that reads it again."""
         position = self.frame.add()
         return Node("Bind", [value], position), Node("Local", (), position)
-
-
-def list_bound_names(nodes: Iterable[ast.AST]) -> Iterator[str]:
-    """Yield the names that some statements or targets bind in their own scope."""
-    for node in nodes:
-        match node:
-            case ast.Name(id=name, ctx=ast.Store() | ast.Del()):
-                yield name
-            case ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name) | ast.ClassDef(name=name):
-                yield name
-            case ast.alias(name=name, asname=alias):
-                yield alias or name.partition(".")[0]
-            case ast.Lambda():
-                yield from list_bound_names([node.args])
-            case ast.comprehension():
-                yield from list_bound_names([node.iter, *node.ifs])
-            case (
-                ast.ExceptHandler(name=str(name))
-                | ast.MatchAs(name=str(name))
-                | ast.MatchStar(name=str(name))
-            ):
-                yield name
-                yield from list_bound_names(ast.iter_child_nodes(node))
-            case ast.MatchMapping(rest=str(name)):
-                yield name
-                yield from list_bound_names(ast.iter_child_nodes(node))
-            case _:
-                yield from list_bound_names(ast.iter_child_nodes(node))

@@ -29,7 +29,6 @@ from dscheck.checker.notation.variables import (
     TableVariable,
     Variable,
     WholeVariable,
-    variables_of,
 )
 from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
 from dscheck.common.errors import ControlFlow
@@ -146,7 +145,7 @@ class Cells:
         """The slots that may have values that the engine does not know of yet."""
         for owner in (layout.model, *layout.nodes):
             self.writers[owner] = {}
-            for name, declared in variables_of(type(owner)).items():
+            for name, declared in layout.list_variables(owner).items():
                 variable = layout.variable(owner, name)
                 # A counter is no `int`, and the table with a stored order has a further place.
                 if (owner, name) in layout.table_orders:

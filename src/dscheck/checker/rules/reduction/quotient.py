@@ -64,7 +64,8 @@ class Quotient:
         self._covers_messages = len(of_variables) < len(model.declared(VIEW))
         monitors = (monitored.place for monitored in system.encoding.monitored)
         self._built_in = {*layout.budgets.values(), *layout.up.values(), layout.partition, *monitors}
-        """The places of faults and of properties such as @linearizable, which no view hides."""
+        """The places of faults, processes and properties such as @linearizable, which no view hides."""
+        self._built_in.update(layout.process_places)
         self._slot_count = 0
         self._kept_slots: list[int] = []
         """The slots that distinguish states, whatever the view returns."""

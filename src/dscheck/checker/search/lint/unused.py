@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Collection, Iterator, Sequence
-from inspect import isfunction
+from inspect import isfunction, isgeneratorfunction
 from typing import Final
 
 from dscheck.checker.notation.formula_building import is_formula
@@ -50,6 +50,13 @@ def check_statements(method: Method) -> Iterator[str]:
                 yield method.warn(node, f"`{name} = ...` sets a local name that is never read; {advice}")
 
 
+def _is_generator(method: Method, function: ast.expr) -> bool:
+    if not isinstance(function, ast.Attribute):
+        return isgeneratorfunction(method.find_global(function))
+    classes = method.list_owner_classes(function)
+    return bool(classes) and all(isgeneratorfunction(getattr(cls, function.attr, None)) for cls in classes)
+
+
 def _advise_on_dropped(method: Method, value: ast.expr) -> str:
     """Return the probable fix for an expression that is used as a statement; empty if it may be right."""
     match value:
@@ -61,6 +68,8 @@ def _advise_on_dropped(method: Method, value: ast.expr) -> str:
             # A method of the model or a node that merely has the same name may have an effect.
             is_own = any(name in vars(cls) for cls in list_classes(method.model))
             return "" if is_own else f"assign the result to {quote(function.value)}"
+        case ast.Call(func=function) if _is_generator(method, function):
+            return "it is a generator, which a process runs with `yield from`"
         case ast.Call(func=function):
             cls = method.find_global(function)
             return "pass it to send(...)" if isinstance(cls, type) and issubclass(cls, Message) else ""

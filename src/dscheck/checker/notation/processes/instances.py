@@ -1,0 +1,253 @@
+"""A process in one model: the variable of each instance, and the functions that advance it.
+
+The variable is where a model with a hand-written program counter would have it, so a crash and symmetry need no
+case for it:
+
+    the process        its variable
+    run(self)          one of the model
+    run(self, w)       a volatile one of the node `w`
+    run(self, w, n)    an entry of a table of `w`, with the key `(n,)`
+
+The compiler (rules/compiler/) translates the functions of this file like a model's.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import dataclass
+from functools import partial
+from inspect import isgeneratorfunction
+from itertools import product
+from types import FunctionType
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from dscheck.checker.notation.actions import choose, require
+from dscheck.checker.notation.codec import is_packed, unpack
+from dscheck.checker.notation.constants import VariableOwner
+from dscheck.checker.notation.marks import Declared, check_returns_none
+from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.processes.generators import find_reference, find_resume, find_translation
+from dscheck.checker.notation.processes.positions import DONE, UNNAMED, Paused, Position, parse_position
+from dscheck.checker.notation.processes.yields import evaluate_position, find_yields
+from dscheck.checker.notation.ranges import Ranges, list_arguments
+from dscheck.checker.notation.run import Place, current_run
+from dscheck.checker.notation.values import format_value
+from dscheck.checker.notation.variables import TableVariable, Variable
+from dscheck.common.errors import ModelError
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
+    from dscheck.checker.notation.model import Model
+
+Arguments = tuple[Any, ...]
+
+_START: Final = (0,)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class ProcessPlace(Place):
+    """The variable of one instance."""
+
+    label: str = ""
+    """As that of its steps: `run(w1)`."""
+    arguments: Arguments = ()
+
+    def __str__(self) -> str:
+        return self.label
+
+    @property
+    def variable(self) -> str:
+        return self.label
+
+
+class Process:
+    def __init__(self, declared: Declared, layout: Layout) -> None:
+        self.declared, self.name, model = declared, declared.name, type(layout.model)
+        self.function = function = cast(FunctionType, declared.function)
+        ranges = Ranges(model, layout)
+        self.ranges = ranges.list_ranges(declared, ranges.resolve_annotations(declared))
+        self.instances: list[Arguments] = list(product(*list_arguments(declared, self.ranges)))
+        if any(is_packed(unpack(argument)) for arguments in self.instances for argument in arguments):
+            raise ModelError(
+                f"{declared}: the arguments of a process must be immutable, such as nodes or tuples"
+            )
+        of_nodes = (all(isinstance(one, Node) for one in members or ()) for _, _, members in self.ranges)
+        self.node_index = next((index for index, is_node in enumerate(of_nodes) if is_node), None)
+        """That of the parameter on whose node it runs."""
+        self.is_table = len(self.ranges) > (self.node_index is not None)
+        self.variable = _declare_variable(self.name, is_table=self.is_table)
+        self.is_generator = isgeneratorfunction(function)
+        if function.__code__.co_argcount != 1 + len(self.ranges):
+            raise ModelError(f"{declared}: a decorator has wrapped this process; put it on a helper instead")
+        self.reference = find_reference(function, model)
+        self.yields = find_yields(function, model)
+        self.initial = self._find_initial(layout.model)
+        self.read, self.write = _make_accessors(self.variable.name, self.node_index, self.is_table)
+
+    def _find_initial(self, model: Model) -> Paused:
+        """A `yield` that nothing precedes is the start, and takes no step."""
+        first = find_translation(self.function, True).first_yield if self.is_generator else None
+        if first is None or (position := evaluate_position(first, self.function)) is None:
+            return Paused(UNNAMED, self.reference, _START)
+        _, frame = find_resume(self.reference, True)(*[model] * (2 + len(self.ranges)), _START, None, None)
+        return Paused(position, self.reference, frame)
+
+    def find_body(self) -> Callable[..., Any]:
+        """Return the function that its steps call."""
+        return find_resume(self.reference, True) if self.is_generator else self.function
+
+    def list_places(self, model: Model) -> Iterator[ProcessPlace]:
+        for arguments in self.instances:
+            owner, key = _locate(model, arguments, self.node_index)
+            label = f"{self.name}({', '.join(map(format_value, arguments))})"
+            yield ProcessPlace(
+                owner, self.variable.name, key if self.is_table else None, None, label, arguments
+            )
+
+    def advance(self, model: Model, arguments: Arguments, paused: Paused, message: Message | None) -> None:
+        """Take one step of an instance."""
+        if self.is_generator:
+            resume = find_resume(self.reference, True)
+            value, frame = resume(model, *arguments, model, paused.frame, message, None)
+        else:
+            value, frame = self.function(model, *arguments), None
+        if frame is not None:
+            node = None if self.node_index is None else arguments[self.node_index]
+            position = UNNAMED if value is None else find_position(self, node, value)
+        else:
+            position = DONE
+            if value is not None:
+                check_returns_none(self.declared, value)
+        self.write(model, arguments, Paused(position, self.reference, frame))
+
+    def restart(self, node: Node) -> None:
+        for arguments in self.instances if self.node_index is not None else ():
+            if arguments[self.node_index] is node:
+                self.write(node.layout.model, arguments, self.initial)
+
+    def is_at(self, model: Model, arguments: Arguments, names: frozenset[str]) -> bool:
+        """Observe only the answer, so that a footprint serves all other positions and locals."""
+        run, layout = current_run(), model.layout
+        if run is None or run.layout is not layout or layout.links is not None:
+            return self.read_whether_at(model, arguments, names)
+        owner, key = _locate(model, arguments, self.node_index)
+        place = layout.place(owner, self.variable.name, key if self.is_table else None)
+        return bool(run.view(place, f"is at {' or '.join(sorted(names))}", partial(_has_name, names)))
+
+    def read_whether_at(self, model: Model, arguments: Arguments, names: frozenset[str]) -> bool:
+        return self.read(model, arguments).position.name in names
+
+
+def _has_name(names: frozenset[str], stored: Any) -> bool:
+    return unpack(stored).position.name in names
+
+
+def _declare_variable(process: str, *, is_table: bool) -> Variable:
+    """All models and nodes have the attribute, since a class of nodes may serve several models.
+
+    Only a layout with the process has places for it. No attribute of the user's can have such a name.
+    """
+    name = f"{process}(...)" if is_table else f"{process}()"
+    if name not in vars(VariableOwner):
+        variable = Variable(None, durable=False)
+        variable = TableVariable(variable) if is_table else variable
+        variable.is_hidden = True
+        variable.__set_name__(VariableOwner, name)
+        setattr(VariableOwner, name, variable)
+    return cast(Variable, vars(VariableOwner)[name])
+
+
+def _locate(model: Model, arguments: Arguments, index: int | None) -> tuple[Any, Arguments]:
+    """Return the owner of an instance's variable, and its key."""
+    if index is None:
+        return model, arguments
+    return arguments[index], arguments[:index] + arguments[index + 1 :]
+
+
+def _make_accessors(
+    name: str, index: int | None, is_table: bool
+) -> tuple[Callable[[Model, Arguments], Paused], Callable[[Model, Arguments, Paused], None]]:
+    def read(model: Model, arguments: Arguments) -> Any:
+        return getattr(model if index is None else arguments[index], name)
+
+    def write(model: Model, arguments: Arguments, paused: Paused) -> None:
+        setattr(model if index is None else arguments[index], name, paused)
+
+    def read_entry(model: Model, arguments: Arguments) -> Any:
+        owner, key = _locate(model, arguments, index)
+        return getattr(owner, name)[key]
+
+    def write_entry(model: Model, arguments: Arguments, paused: Paused) -> None:
+        owner, key = _locate(model, arguments, index)
+        getattr(owner, name)[key] = paused
+
+    return (read_entry, write_entry) if is_table else (read, write)
+
+
+def find_position(process: Process, node: Node | None, yielded: Any) -> Position:
+    """Return the position for the value of a `yield`. Raises ModelError if the process could wait forever."""
+    if (position := parse_position(yielded)) is None:
+        raise ModelError(
+            f'{process.declared} yields {format_value(yielded)}; write `yield`, `yield "name"`, or '
+            "`m = yield Vote` to wait for a message"
+        )
+    if position.name is not None and position.name not in process.yields.names:
+        raise ModelError(
+            f"{process.declared} yields the computed name {position.name!r}; write it as a literal"
+        )
+    for cls in position.awaited:
+        if node is None:
+            raise ModelError(
+                f"{process.declared} waits for {cls.__name__}, but only nodes receive messages; give it a "
+                "parameter such as `c: Client`"
+            )
+        handler = node.layout.model._behaviour.find_handler(cls, type(node))
+        if handler is None or process not in handler.options.get("processes", ()):
+            advice = f"{handler} receives it; remove one of the two" if handler else "its code never names it"
+            raise ModelError(f"{process.declared} waits for {cls.__name__} at {node}, but {advice}")
+    return position
+
+
+def make_step(process: Process, names: Collection[str], *, is_listed: bool) -> Callable[..., None]:
+    """Return the action for the positions with these names, or else for all others."""
+    read, advance, names = process.read, process.advance, frozenset(names)
+
+    def step(model: Model, *arguments: Any) -> None:
+        paused = read(model, arguments)
+        require(paused.position.may_step and (paused.position.name in names) == is_listed)
+        advance(model, arguments, paused, None)
+
+    return step
+
+
+def make_handler(processes: Sequence[Process]) -> Callable[..., None]:
+    """Return the handler that gives a message to one of the instances that wait for it at its destination."""
+    by_node: dict[Node, tuple[tuple[Process, Arguments], ...]] = {}
+    for process in processes:
+        assert process.node_index is not None
+        for arguments in process.instances:
+            node = arguments[process.node_index]
+            by_node[node] = (*by_node.get(node, ()), (process, arguments))
+
+    def receive(model: Model, node: Node, message: Message) -> None:
+        waiting = [
+            (process, arguments)
+            for process, arguments in by_node.get(node, ())
+            if isinstance(message, process.read(model, arguments).position.awaited)
+        ]
+        require(len(waiting) > 0)
+        process, arguments = waiting[choose(range(len(waiting))) if len(waiting) > 1 else 0]
+        process.advance(model, arguments, process.read(model, arguments), message)
+
+    return receive
+
+
+def make_end_test(processes: Sequence[Process]) -> Callable[[Model], bool]:
+    instances = tuple((process, arguments) for process in processes for arguments in process.instances)
+    done = frozenset(["done"])
+
+    def processes_are_done(model: Model) -> bool:
+        return all(process.is_at(model, arguments, done) for process, arguments in instances)
+
+    return processes_are_done

@@ -1,0 +1,97 @@
+"""The actions and handlers into which a model's processes are turned.
+
+@process(fair_at={"idle": False})       client         the action that resumes it
+def client(self, c: Client):            client_idle    the same at "idle", which has its own fairness
+    yield "idle"                        client_receive the handler of Reply at a Client
+    c.send(self.server, Request())
+    reply = yield Reply
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import update_wrapper
+from inspect import Parameter, Signature
+from typing import Any
+
+from dscheck.checker.notation.marks import Declared
+from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.processes.instances import Process, make_end_test, make_handler, make_step
+from dscheck.common.errors import ModelError
+from dscheck.common.formatting import join_with_and
+
+Route = tuple[type[Message], type[Node]]
+
+
+def list_actions(process: Process) -> Iterator[Declared]:
+    declared, fair_at = process.declared, process.declared.options["fair_at"]
+    check_names(process, fair_at, f"{declared}, fair_at")
+    options = {"fair": declared.options["fair"], "processes": (process,)}
+    if process.initial.position.may_step or process.yields.may_step:
+        yield _declare(process, make_step(process, fair_at, is_listed=False), options=options)
+    for position, fair in fair_at.items():
+        name = re.sub(r"\W", "_", f"{process.name}_{position}")
+        step = make_step(process, [position], is_listed=True)
+        yield _declare(process, step, name=name, options={**options, "fair": fair})
+
+
+def check_names(process: Process, names: Any, context: str) -> None:
+    known = sorted({*process.yields.names, "done"})
+    if unknown := [name for name in names if name not in known]:
+        raise ModelError(
+            f"{context}: {process.name} has no position {unknown[0]!r}; it has {join_with_and(map(repr, known))}"
+        )
+
+
+def list_handlers(
+    processes: Sequence[Process], is_handled: Callable[[type[Message], type[Node]], object]
+) -> Iterator[tuple[Declared, list[Route]]]:
+    """Yield a handler for each group of processes that wait for the same messages at the same nodes."""
+    receivers = {
+        process: dict.fromkeys(type(arguments[process.node_index]) for arguments in process.instances)
+        for process in processes
+        if process.node_index is not None
+    }
+    routes = ((cls, node) for one, nodes in receivers.items() for cls in one.yields.awaited for node in nodes)
+    groups: dict[tuple[Process, ...], list[Route]] = {}
+    for cls, node in dict.fromkeys(routes):
+        if not is_handled(cls, node):
+            group = (
+                one
+                for one, nodes in receivers.items()
+                if node in nodes and issubclass(cls, one.yields.awaited)
+            )
+            groups.setdefault(tuple(group), []).append((cls, node))
+    for group, own in groups.items():
+        name = f"{'_or_'.join(process.name for process in group)}_receive"
+        fairs = {process.declared.options["fair"] for process in group}
+        if len({"weak" if fair is True else fair for fair in fairs}) > 1:
+            raise ModelError(
+                f"{join_with_and(str(process.declared) for process in group)} wait for {own[0][0].__name__} at "
+                "one node, so they need the same `fair`; or give each its own class of messages"
+            )
+        options = {"fair": group[0].declared.options["fair"], "processes": group}
+        handler = _declare(group[0], make_handler(group), kind="receive", name=name, options=options)
+        node_name = group[0].ranges[group[0].node_index or 0].name
+        parameters = (
+            Parameter(one, Parameter.POSITIONAL_OR_KEYWORD) for one in ("self", node_name, "message")
+        )
+        vars(handler.function)["__signature__"] = Signature(list(parameters))
+        yield handler, own
+
+
+def declare_end(processes: Sequence[Process]) -> Declared:
+    """Return the @ends of a model that has none: it is no deadlock if all its processes are done."""
+    test = make_end_test(processes)
+    return Declared("ends", test.__name__, test, {}, processes[0].declared.owner)
+
+
+def _declare(process: Process, function: Callable[..., None], **changes: Any) -> Declared:
+    """The function gets the name and the signature of the process. Audits find its code by `processes`."""
+    vars(update_wrapper(function, process.function, updated=()))["processes"] = changes["options"][
+        "processes"
+    ]
+    return replace(process.declared, function=function, **changes)

@@ -1,0 +1,75 @@
+"""Finds the names and the classes of messages that the `yield`s of a process and its helpers may have.
+
+If some `yield` has a computed value, every string and class that their code names counts.
+"""
+
+from __future__ import annotations
+
+import ast
+import inspect
+from collections.abc import Iterator
+from types import FunctionType, ModuleType
+from typing import Any, NamedTuple
+
+from dscheck.checker.notation.closures import list_captured
+from dscheck.checker.notation.code_names import used_names
+from dscheck.checker.notation.find_globals import find_named_objects
+from dscheck.checker.notation.processes.positions import Position, parse_position
+from dscheck.common.syntax import list_syntax
+from dscheck.common.user_frames import nested_codes
+
+
+class Yields(NamedTuple):
+    names: frozenset[str]
+    awaited: tuple[type[Any], ...]
+    may_step: bool
+    """Whether one of them can go on without a message."""
+
+
+def find_yields(function: FunctionType, model: type) -> Yields:
+    functions = find_named_objects(model).list_called(function)
+    found = [position for one in functions for position in _list_positions(one)]
+    if None in found:
+        found += [parse_position(value) for one in functions for value in _list_named_values(one)]
+        found.append(Position(None))
+    positions = [position for position in found if position is not None]
+    return Yields(
+        frozenset(position.name for position in positions if position.name is not None),
+        tuple(dict.fromkeys(cls for position in positions for cls in position.awaited)),
+        any(position.may_step for position in positions),
+    )
+
+
+def evaluate_position(value: ast.expr | None, function: FunctionType) -> Position | None:
+    """Return the position that a `yield` of this function gives; None unless it is constant and valid."""
+    if value is None:
+        return Position(None)
+    local = {
+        name for code in nested_codes(function.__code__) for name in (*code.co_varnames, *code.co_cellvars)
+    }
+    if any(isinstance(part, ast.Call) or getattr(part, "id", None) in local for part in ast.walk(value)):
+        return None
+    try:
+        return parse_position(eval(ast.unparse(value), function.__globals__, list_captured(function)))
+    except Exception:  # the step that gets there reports it
+        return None
+
+
+def _list_positions(function: FunctionType) -> Iterator[Position | None]:
+    if any(code.co_flags & inspect.CO_GENERATOR for code in nested_codes(function.__code__)):
+        nodes = list_syntax(function.__code__) or ()
+        yield from (evaluate_position(node.value, function) for node in nodes if isinstance(node, ast.Yield))
+
+
+def _list_named_values(function: FunctionType) -> Iterator[object]:
+    names = sorted(used_names(function.__code__))
+    values = [*map(function.__globals__.get, names), *list_captured(function).values()]
+    values += function.__defaults__ or ()
+    values += [constant for code in nested_codes(function.__code__) for constant in code.co_consts]
+    for value in values:  # it grows
+        if type(value) in (tuple, list, frozenset):
+            values += value
+        elif type(value) is ModuleType:
+            yield from map(vars(value).get, names)
+        else:
+            yield value
