@@ -26,7 +26,11 @@ class Inspection:
 
     @cached_property
     def statuses(self) -> list[PropertyStatus]:
-        return list_statuses(self.position, self._selected)
+        statuses = list_statuses(self.position, self._selected)
+        # The audit takes longer than the properties. So it is a sample, as in a search, besides violations.
+        if self.position.number.bit_count() <= 1 or any(status.is_violated for status in statuses):
+            self.position.audit_properties()
+        return statuses
 
     @cached_property
     def violations(self) -> list[Violation]:

@@ -48,7 +48,8 @@ class Position:
         """Return the position after an enabled step, and make it the following one."""
         after, occurrence = self.system.apply_step(tree, self.state, picks)
         entry = tree, list(picks), after
-        self.system.audit_precision([self.entry, entry], 2, Budget(Limits()))
+        self.system.stand_in_audit.check_step(tree, self.state, picks)
+        self.system.dict_order_audit.check([(tree, self.state)])
         return self.add(entry, build_step(self.system, occurrence, self.state, after, picks))
 
     def add(self, entry: EngineStep, step: Step) -> Position:
@@ -58,6 +59,11 @@ class Position:
             (tree, tuple(picks)), Position(self.system, entry, self, step)
         )
         return self.following
+
+    def audit_properties(self) -> None:
+        """Raise NeedsPrecision if a property depends on what the states lack. `take` audits each step."""
+        path = [position.entry for position in self.list_history()[-2:]]
+        self.system.audit_precision(path, len(path), Budget(Limits()))
 
     def evaluate(self, tree: int) -> Footprint:
         """Run a predicate in this state, unless it has run before."""

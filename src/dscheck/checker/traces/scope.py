@@ -25,6 +25,7 @@ from dscheck.common.user_frames import is_user_code, nested_codes
 
 _FILE = "<explanation>"
 _is_user_code = cache(is_user_code)
+_has_effects = lru_cache(maxsize=1024)(has_effects)
 
 
 class NotRepeatable(Exception):  # noqa: N818 - it names a property of the code
@@ -74,7 +75,7 @@ class Scope:
 
     def has_effects(self, node: ast.expr) -> bool:
         """A helper counts by its source, since a second call may skip the branch that had the effect."""
-        return has_effects(node, () if self.is_read_only else _list_changing_helpers(self.source))
+        return _has_effects(node, () if self.is_read_only else _list_changing_helpers(self.source))
 
     def evaluate(self, node: ast.expr) -> Any:
         """Return the value of an expression. Raise NotRepeatable if it may have a side effect."""

@@ -82,6 +82,10 @@ class StandInAudit:
                 return
             self._compare(subject)
 
+    def check_step(self, tree: int, state: State, picks: Sequence[int]) -> None:
+        """As `run`, for one step alone."""
+        self._compare(_Subject(tree, state, state, picks))
+
     def _compare(self, subject: _Subject) -> None:
         tree, before, state, picks = subject
         if self._calls_model(tree):
