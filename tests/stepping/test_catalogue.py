@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
-
 import pytest
 
 from dscheck import Stepper, explore, models, replay
@@ -72,7 +70,7 @@ def test_a_correct_model_shows_no_violation(name):
     assert stepper.violations == ()
     outcome = stepper.find_violation(states=200, time=None)
     assert outcome.trace is None, outcome
-    session = Session(stepper, Sources(stepper.model, load(name)), partial(located_errors, None))
+    session = Session(stepper, Sources(stepper.model, load(name)), located_errors)
     view = session.answer({"command": "show"})["view"]
     opened = {section["key"]: True for section in (*view["groups"], *view["properties"])}
     view = session.answer({"command": "show", "opened": opened})["view"]

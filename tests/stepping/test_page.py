@@ -28,6 +28,10 @@ class Odd(Model):
         require(self.text != {MARKUP!r})
         self.text = choose(({MARKUP!r}, "plain"))
 
+    @action
+    def check(self):
+        assert self.start == 1, {MARKUP!r}
+
     @always
     def is_plain(self):
         {MARKUP!r}
@@ -152,6 +156,7 @@ def test_the_strings_of_a_model_stay_text(tab, file):
         tab.open(client.url, dark=True)
         click(tab, "#initial .move", "start = 2")
         assert MARKUP in read(tab, ".move.action")
+        assert "check() raises AssertionError" in read(tab, "#steps")
         click(tab, ".move.action", "onerror")
         click(tab, "#properties summary")
         for selector in ("#params", "#state table", "#steps .entry", "#properties .note", "#messages"):

@@ -134,15 +134,33 @@ def test_an_imported_file_is_reloaded_too(file):
         assert view["notice"]["details"] == ["step 2, write(c1): likes becomes 5 instead of 1"]
         assert view["params"] == "clients 1"
 
+        file.with_name("later.py").write_text("STEP = (\n")
+        file.with_name("amounts.py").write_text("from later import STEP\n")
+        assert "later.py, line 1" in client.send("show")["fileError"]
+        file.with_name("later.py").write_text("STEP = 1\n")
+        assert client.send("show")["fileError"] == ""
+
 
 def test_a_saved_result_names_its_model_and_parameters(file):
     assert dscheck("explore", file, "--clients", 3, "--json", "saved.json").exit_code == 1
     with serve("saved.json") as client:
         view = client.send("show")
         assert (view["params"], view["position"], len(view["violations"])) == ("clients 3", 4, 1)
+        file.write_text(LIKES + "\n")
+        client.send("show")
+        file.write_text(LIKES.replace("self.make(", "1 / 0, self.make("))
+        assert "line 14, in setup: ZeroDivisionError" in client.send("show")["fileError"]
+    file.write_text(LIKES)
     with serve(file, "saved.json", "--clients", 2) as client:
         view = client.send("load", name="saved.json", text=file.with_name("saved.json").read_text())
         assert "it was saved with clients 3, and not 2" in view["notice"]["details"]
+
+
+def test_one_of_several_violations_can_be_selected(file):
+    file.write_text(LIKES + "\n    @always\n    def is_zero(self):\n        return self.likes == 0\n")
+    assert dscheck("explore", file, "--keep-going", "--json", "saved.json").exit_code == 1
+    with serve("saved.json", "--violation", "every_like_counts") as client:
+        assert "violates every_like_counts" in client.send("show")["violations"][0]["headline"]
 
 
 def test_wrong_arguments_are_refused(file, monkeypatch):

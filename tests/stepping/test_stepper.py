@@ -408,7 +408,8 @@ def test_a_search_starts_at_the_current_state():
     stepper = take(Likes, "read(c2)", "write(c2)")
     outcome = stepper.find_violation()
     assert not outcome
-    assert (outcome.sentence, stepper.position) == ("No violation in the 3 states reachable from here", 2)
+    assert outcome.sentence == "No violation of every_like_counts among the 3 states reachable from here"
+    assert stepper.position == 2
     stepper.back()
     assert stepper.find_violation().sentence == "Found a violation of every_like_counts 3 steps further on"
     assert list_labels(stepper)[:2] == ["read(c2)", "read(c1)"]

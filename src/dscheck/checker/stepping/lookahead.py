@@ -89,7 +89,10 @@ class Searcher:
                 f"not checked, since liveness needs all states: {join_first(result.unchecked_liveness)}"
             )
         notes += (f"{name} is undecided: {reason}" for name, reason in result.undecided.items())
-        subject = f"No violation of {selected[0]}" if selected and len(selected) == 1 else "No violation"
+        if deadlock:
+            subject = "No violation or deadlock" if checked else "No deadlock"
+        else:
+            subject = f"No violation of {checked[0]}" if len(checked) == 1 else "No violation"
         return self._report_nothing(result, subject, notes)
 
     def find_goal(self, name: str) -> Lookahead:
@@ -101,7 +104,7 @@ class Searcher:
             )
         if result.trace is not None:
             return self._report_finding(result, is_wanted=False)
-        return self._report_nothing(result, f"{name} is not reached", [])
+        return self._report_nothing(result, f"No state with {name}", [])
 
     def _list_undecidable(self) -> Iterator[tuple[str, str]]:
         """Yield the properties whose counterexample from here need not be one after the steps so far."""
@@ -170,7 +173,7 @@ class Searcher:
                 " within the bound" if result.pruned else "",
                 " under the view" if result.merged else "",
             ]
-            sentence = f"{subject} in the {states} reachable from here{''.join(limits)}"
+            sentence = f"{subject} among the {states} reachable from here{''.join(limits)}"
         else:
             depth = result.depth or 0
             extent = f"within {plural(depth, 'step')} from here ({states})" if depth >= 0 else "so far"

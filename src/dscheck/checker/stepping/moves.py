@@ -52,8 +52,8 @@ class EnabledStep:
         return f"{self.label} with {', '.join(self.chosen)} chosen" if self.chosen else self.label
 
 
-class _Stopped(NamedTuple):
-    """A run of a step that has not completed."""
+class _Disabled(NamedTuple):
+    """A run of a step that a guard has stopped."""
 
     tree: int
     picks: list[int]
@@ -67,9 +67,10 @@ class Moves:
         self.enabled: list[EnabledStep] = []
         self.unlisted: list[str] = []
         """The steps with more than MAX_OUTCOMES outcomes, of which the later ones were not tried."""
-        self._disabled: dict[str, list[_Stopped]] = {}
+        self._disabled: dict[str, list[_Disabled]] = {}
         """By actor."""
-        self._raising: list[_Stopped] = []
+        self._raising: dict[int, Footprint] = {}
+        """By tree, the first of its runs that has raised an exception."""
         self._with_message: set[tuple[str, str]] = set()
         """The name and the node of each handler for which a message is in flight."""
         for tree in self._system.trees(*STEPS):
@@ -88,9 +89,9 @@ class Moves:
         actor, disabled = find_actor(instance), []
         for footprint in islice(runs, MAX_OUTCOMES):
             if footprint.error is not None:
-                self._raising.append(_Stopped(tree, footprint.run.picks))
+                self._raising.setdefault(tree, footprint)
             elif footprint.leaf == DISABLED:
-                disabled.append(_Stopped(tree, footprint.run.picks))
+                disabled.append(_Disabled(tree, footprint.run.picks))
             else:
                 self.enabled.append(self._describe(tree, footprint))
         if next(runs, None) is not None:
@@ -153,11 +154,17 @@ class Moves:
 
     def explain_exceptions(self) -> list[Finding]:
         """Return the first exception of each step that raises one."""
-        first_picks: dict[int, list[int]] = {}
-        for tree, picks in self._raising:
-            first_picks.setdefault(tree, picks)
         path = [self._position.entry]
-        return [build_finding(self._system, path, ("fault", *run)) for run in first_picks.items()]
+        return [
+            build_finding(self._system, path, ("fault", tree, footprint.run.picks))
+            for tree, footprint in self._raising.items()
+        ]
+
+    def describe_raising(self, actor: str) -> Iterator[str]:
+        for tree, footprint in self._raising.items():
+            instance = self._system.instances[tree]
+            if find_actor(instance) == actor:
+                yield f"{instance.label(footprint.run.delivered)} raises {type(footprint.error).__name__}"
 
     def count_disabled(self, actor: str) -> int:
         return len(self._disabled.get(actor, ())) + len(list(self._list_idle_handlers(actor)))

@@ -83,7 +83,8 @@ class Stepper:
         model: a name or class, as in ``Stepper("raft", nodes=3)``, or an instance.
         properties: check only these properties.
         deadlock: whether a state without an enabled step is a violation, as for `explore`.
-        params: the parameters of a model that is given by name or class.
+        params: the parameters of a model that is given by name or class. If one is named like another
+            argument, pass an instance.
 
     Raises:
         DscheckError: the model is invalid. Any method that runs the model may raise that too.
@@ -404,12 +405,11 @@ class Stepper:
             try:
                 return function(self._current)
             except NeedsPrecision as error:
-                precision, position = (
-                    raise_precision(self._system.model.layout.precision, error),
-                    self.position,
-                )
+                precision = raise_precision(self._system.model.layout.precision, error)
+                position, unabridged = self.position, self._unabridged
                 self._adopt(self._model, self._save_run(), self._selected, precision)
                 self.go_to(min(position, self.length))
+                self._unabridged = unabridged
 
     def _advance(self, select: Callable[[Moves], EnabledStep]) -> None:
         def take(current: Inspection) -> Position:

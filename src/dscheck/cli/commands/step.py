@@ -5,7 +5,6 @@ from __future__ import annotations
 import webbrowser
 from collections.abc import Mapping
 from contextlib import suppress
-from functools import partial
 from pathlib import Path
 from threading import Thread
 from typing import Any
@@ -90,11 +89,10 @@ def step(ctx: click.Context, /, file: Path | None, port: int, no_browser: bool, 
         except click.UsageError as error:  # the mutant is gone
             raise DscheckError(error.message) from None
 
-    locate_errors = partial(located_errors, cls)
-    with locate_errors():
+    with located_errors(cls):
         properties = resolve_properties(cls, options["properties"])
         stepper = Stepper(_set_up(cls, params), properties=properties, deadlock=options["deadlock"])
-        session = Session(stepper, Sources(stepper.model, load_again), locate_errors)
+        session = Session(stepper, Sources(stepper.model, load_again), located_errors)
         if file is not None and saved is not None:
             read_saved_trace(saved, file)  # so that an error names the file
             session.announce(f"Opened {file.name}", stepper.load(saved))

@@ -165,9 +165,10 @@ const listMoves = () => [...byId('steps').querySelectorAll('.move')];
 function drawSteps() {
   const words = byId('filter').value.toLowerCase().split(/\s+/);
   const matches = text => words.every(word => text.toLowerCase().includes(word));
-  const groups = (view.groups ?? []).map(({ actor, enabled, key, count, disabled }) => [
+  const groups = (view.groups ?? []).map(({ actor, enabled, raising, key, count, disabled }) => [
     create('h3', {}, actor || (view.groups.length > 1 ? 'model and network' : 'model')),
     enabled.filter(step => matches(`${step.label} ${step.chosen}`)).map(drawMove),
+    raising.filter(matches).map(text => create('div', { class: 'entry' }, line(text, 'bad'))),
     count > 0 && drawSection(key, disabled !== null, {}, `${count} disabled`,
       disabled?.filter(step => matches(step.label)).map(drawDisabled))]);
   fill('steps', view.initial && drawInitialStates(view.initial, matches), groups);
@@ -217,7 +218,7 @@ function drawPreview(step) {
   const keys = (names, text) => [names.map(name => [create('kbd', {}, name), ' ']), `${text} `];
   fill('preview', note('Point at a step to see what it would do.'),
     note(keys(['↑', '↓'], 'select,'), keys(['Enter'], 'take,'), keys(['←', '→'], 'back and forward,'), keys(['R'], 'random step')),
-    note(view.isEditable ? 'The model is reloaded when you save its file.' : 'To edit this model, copy it with dscheck new.'));
+    note(view.isEditable ? 'Saving the model\'s file reloads it.' : 'dscheck new makes a copy to edit.'));
 }
 
 const drawEffects = ({ effects }) => effects.length ? effects.map(({ text, role }) => line(text, role)) : line('no change', 'soft');

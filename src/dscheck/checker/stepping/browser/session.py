@@ -8,7 +8,7 @@ names that are looked up in the model; none is evaluated. The reply is the new v
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from threading import Event
 from typing import TYPE_CHECKING, Any, Final
@@ -22,6 +22,7 @@ from dscheck.common.limits import LimitReached, enforce_limits
 from dscheck.common.stored import Shape, find_mismatch
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
     from dscheck.checker.stepping.browser.sources import Sources
     from dscheck.checker.stepping.browser.view import Json
     from dscheck.checker.stepping.inspection import Inspection
@@ -55,7 +56,10 @@ class BadCommand(DscheckError):  # noqa: N818
 
 class Session:
     def __init__(
-        self, stepper: Stepper, sources: Sources, locate_errors: Callable[[], AbstractContextManager[None]]
+        self,
+        stepper: Stepper,
+        sources: Sources,
+        locate_errors: Callable[[type[Model]], AbstractContextManager[object]],
     ) -> None:
         """`locate_errors` turns an exception of the user's code into a DscheckError with its line."""
         self._stepper, self._sources, self._locate_errors = stepper, sources, locate_errors
@@ -106,13 +110,13 @@ class Session:
             details.append(f"and {hidden:,} more differences")
         self._notify("note" if replay.obstacle is None and not details else "warning", text, details)
 
-    def _notify(self, role: str, text: str, details: list[str] | tuple[str, ...] = ()) -> None:
+    def _notify(self, role: str, text: str, details: Sequence[str] = ()) -> None:
         self._notice = {"role": role, "text": text, "details": details}
 
     @contextmanager
     def _limited(self, seconds: float = _MAX_SECONDS) -> Iterator[None]:
         try:
-            with self._locate_errors(), enforce_limits(seconds):
+            with self._locate_errors(type(self._stepper.model)), enforce_limits(seconds):
                 yield
         except LimitReached:
             limit = format_duration(seconds)

@@ -36,20 +36,23 @@ class Sources:
 
     @property
     def has_changed(self) -> bool:
-        return any(_read(file) != content for file, content in self._contents.items())
+        return bool(self._list_changed())
+
+    def _list_changed(self) -> list[Path]:
+        return [file for file, content in self._contents.items() if _read(file) != content]
 
     @contextmanager
     def reloading(self) -> Iterator[Model]:
         """Yield the model as the files now define it. If that or the block fails, the former one remains."""
-        self._contents = {file: _read(file) for file in self._contents}
+        for file in self._list_changed():
+            self._contents[file] = _read(file)
+            # Python trusts this cache if the file has the same size, and was changed in the same second.
+            with suppress(OSError):
+                Path(cache_from_source(str(file))).unlink()
         modules = {name: module for name, module in sys.modules.items() if self._is_own(module)}
         pinned = {str(file): linecache.cache.pop(str(file), None) for file in self._contents}
         for name in modules:
             del sys.modules[name]
-        for file in self._contents:
-            # Python trusts this cache if the file has the same size, and was changed in the same second.
-            with suppress(OSError):
-                Path(cache_from_source(str(file))).unlink()
         invalidate_caches()
         try:
             model = self._load()
@@ -57,6 +60,9 @@ class Sources:
         except BaseException:
             sys.modules.update(modules)
             linecache.cache.update({name: entry for name, entry in pinned.items() if entry is not None})
+            # The error may be in a file that the model did not import before.
+            for folder in {file.parent for file in self._contents}:
+                self._contents = {file: _read(file) for file in folder.glob("*.py")} | self._contents
             raise
         self._watch(type(model))
 

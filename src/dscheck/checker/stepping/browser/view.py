@@ -99,11 +99,13 @@ def describe_groups(current: Inspection, opened: Mapping[str, bool]) -> list[Jso
         key = f"disabled {actor}"
         is_open = opened.get(key, is_small or moves.is_terminal)
         disabled = list(map(_describe_disabled, moves.explain_disabled(actor))) if is_open else None
-        if enabled[actor] or counts[actor]:
+        raising = list(moves.describe_raising(actor))
+        if enabled[actor] or raising or counts[actor]:
             groups.append(
                 {
                     "actor": actor,
                     "enabled": enabled[actor],
+                    "raising": raising,
                     "key": key,
                     "count": counts[actor],
                     "disabled": disabled,
@@ -129,7 +131,7 @@ def list_remarks(current: Inspection) -> Iterator[str]:
         yield f"This run has left a @bound {describe_moment(beyond.number)}, where explore stops."
     if moves.is_terminal and current.may_end:
         yield "No step is enabled, and @ends allows the run to end here."
-    elif moves.is_terminal and not current.checks_deadlock:
+    elif moves.is_terminal and not current.checks_deadlock and not current.violations:
         yield "No step is enabled. That is no violation, since deadlocks are not checked."
     if moves.unlisted:
         yield f"Only the first {MAX_OUTCOMES:,} outcomes of {join_first(moves.unlisted)} were tried."
