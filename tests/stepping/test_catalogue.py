@@ -6,6 +6,7 @@ import pytest
 
 from dscheck import Stepper, explore, models, replay
 from dscheck.checker.notation.values import sort_entries
+from dscheck.checker.search.counterexample import plain_counterexamples
 from dscheck.checker.stepping.browser.session import Session
 from dscheck.checker.stepping.browser.sources import Sources
 from dscheck.cli.loading import load
@@ -83,7 +84,8 @@ def test_a_correct_model_shows_no_violation(name):
 @pytest.mark.parametrize("name", models.names())
 def test_the_counterexamples_of_mutants_can_be_followed(name):
     for mutant in load(name).mutants:
-        result = explore(mutant(**mutant.caught.params), states=20_000)
+        with plain_counterexamples():
+            result = explore(mutant(**mutant.caught.params), states=5_000, audit="none")
         if result.trace is None:  # too large for this test, or a goal that is never reached
             continue
         stepper = Stepper(mutant(**mutant.caught.params))

@@ -37,6 +37,30 @@ class Odd(Model):
         {MARKUP!r}
         return self.text != {MARKUP!r}
 """
+ADDERS = """\
+from dscheck import Model, Node, process, require, var
+
+
+class Worker(Node):
+    pass
+
+
+class Adders(Model):
+    total: int = var(0)
+
+    def setup(self):
+        self.make(Worker, 2, "w")
+
+    def store(self, seen):
+        yield
+        require(self.total == seen)
+        self.total = seen + 1
+
+    @process
+    def add(self, w: Worker):
+        seen = self.total
+        yield from self.store(seen)
+"""
 
 
 @pytest.fixture(scope="module")
@@ -165,3 +189,24 @@ def test_the_strings_of_a_model_stay_text(tab, file):
         assert "</text><img" in tab.evaluate("document.querySelector('#diagram').textContent")
         assert tab.read("img, parsererror") == []
     wait_for(tab, "#messages", "dscheck step does not reply")
+
+
+@needs_browser
+def test_the_code_shows_where_each_process_is(tab, file):
+    def list_marked():
+        return [" ".join(line.split()) for line in read(tab, "#code .current").split("\n")]
+
+    file.write_text(ADDERS)
+    with serve(file, "--deadlock") as client:
+        tab.open(client.url)
+        click(tab, ".move", "add(w1)")
+        assert list_marked() == ["w1 ▸ 16 require(self.total == seen)", "w2 ▸ 21 seen = self.total"]
+        file.write_text("\n" + ADDERS)
+        wait_for(tab, "#messages", "Reloaded the model")
+        assert read(tab, "#messages") == "Reloaded the model, with the run of 1 step"
+        click(tab, ".move", "add(w2)")
+        click(tab, ".move", "add(w2)")
+        assert list_marked() == ["w1 ▸ 17 require(self.total == seen)"]
+        assert "requires self.total == seen\nself.total = 1\nseen = 0" in read(tab, "#steps")
+        assert "it is done" in read(tab, "#steps")
+        assert "Adders deadlocks after 3 steps" in read(tab, "#messages")

@@ -22,6 +22,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import join_first
 
 if TYPE_CHECKING:
+    from dscheck.checker.rules.instances import Instance
     from dscheck.checker.rules.runs.footprint import Footprint
     from dscheck.checker.stepping.positions import Position
 
@@ -125,7 +126,8 @@ class Moves:
             same = [one for one in self.enabled if one == step]
             if same:
                 return next((one for one in same if one.picks == step.picks), same[0])
-            step, chosen = step.label, step.chosen
+            chosen = step.chosen
+            step = step.label
         named = [one for one in self.enabled if step in (one.label, str(one))]
         stopped = [] if named else list(self._explain_stopped(step))
         if stopped:
@@ -173,13 +175,22 @@ class Moves:
         """Return the disabled steps of a node, or with "" those of the model and the network."""
         steps = []
         for tree, picks in self._disabled.get(actor, ()):
-            instance = self._system.instances[tree]
             explained = explain_disabled(self._system, tree, self._position.state, picks)
-            steps.append(explained or _lack_message(instance.label(), instance.name))
+            steps.append(explained or self._explain_idle(self._system.instances[tree]))
         return [
             *steps,
             *(_lack_message(f"{name}({actor})", name) for name in self._list_idle_handlers(actor)),
         ]
+
+    def _explain_idle(self, instance: Instance) -> DisabledStep:
+        """Explain what the report of a deadlock omits: a handler without a message, or a finished process."""
+        if instance.kind == "receive":
+            return _lack_message(instance.label(), instance.name)
+        with self._system.reading(self._position.state):
+            processes = vars(instance.source).get("processes", ())
+            places = [str(process.read(self._system.model, instance.args)) for process in processes]
+        needed = f"a process that can go on here, but it is {places[0]}" if places else "an unknown guard"
+        return DisabledStep(instance.label(), instance.name, (Reason(needed),))
 
     def _list_idle_handlers(self, actor: str) -> Iterator[str]:
         """A handler has an instance for each message, and so none to run if no message is in flight."""

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
 from inspect import getdoc
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -42,6 +42,7 @@ from dscheck.checker.traces.formulas import find_condition_trees, format_formula
 from dscheck.checker.traces.liveness import evaluate_formula, explain_liveness, is_violation
 from dscheck.checker.traces.operations import explain_operations
 from dscheck.checker.traces.reproduce import reproduce_finding
+from dscheck.common.user_frames import is_dscheck
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
@@ -50,6 +51,7 @@ if TYPE_CHECKING:
 _CONDITIONS: Final = ("bound", "ends", COUNTED)
 """The kinds of predicates that may be false without a violation."""
 _KINDS: Final = (*SAFETY, *LEMMAS, *LIVENESS, "sometimes", *_CONDITIONS)
+_is_dscheck: Final = cache(is_dscheck)
 
 
 class Violation(NamedTuple):
@@ -89,7 +91,8 @@ class PropertyStatus:
     cases: tuple[Case, ...] = field(repr=False)
     """One for each combination of its arguments, the deciding ones first."""
     description: str = field(repr=False)
-    location: Location = field(repr=False)
+    location: Location | None = field(repr=False)
+    """None for the @ends that dscheck adds to a model with processes."""
 
     @property
     def reasons(self) -> tuple[Reason, ...]:
@@ -141,7 +144,7 @@ class _Evaluator:
             else f"{first.text}, for {first.arguments_text}",
             cases=tuple(cases),
             description=getdoc(method.function) or "",
-            location=locate(method.function),
+            location=None if _is_built_in(method.function) else locate(method.function),
         )
 
     def _evaluate(self, trees: Sequence[int]) -> Iterator[Case]:
@@ -173,11 +176,12 @@ class _Evaluator:
 
     def _evaluate_state(self, tree: int) -> Case:
         instance = self._system.instances[tree]
-        if self._position.evaluate(tree).result:
-            subject = "for the operations so far" if instance.kind in MONITORED else "in this state"
-            return Case(True, f"true {subject}", partial(self._explain_state, tree))
+        holds, explain = bool(self._position.evaluate(tree).result), partial(self._explain_state, tree)
         if instance.kind in _CONDITIONS:
-            return Case(False, "false in this state", partial(self._explain_state, tree))
+            return Case(holds, f"@{instance.kind}, {str(holds).lower()} in this state", explain)
+        if holds:
+            subject = "for the operations so far" if instance.kind in MONITORED else "in this state"
+            return Case(True, f"true {subject}", explain)
         finding = explain_state(self._system, instance, self._position.state)
         return _violate(explain_operations(finding, self._position.build_trace()), "false in this state")
 
@@ -275,7 +279,7 @@ class _Evaluator:
 
     def _explain_state(self, tree: int, position: Position | None = None) -> tuple[Reason, ...]:
         position, instance = position or self._position, self._system.instances[tree]
-        if instance.kind in MONITORED:
+        if instance.kind in MONITORED or _is_built_in(instance.source):
             return ()
         if not position.evaluate(tree).result and instance.kind != "leads_to":
             reasons = explain_state(self._system, instance, position.state).reasons
@@ -293,6 +297,10 @@ class _Evaluator:
                 values = list_condition_values(condition.function, value=value)
             reasons.append(Reason(f"{format_formula(condition)} is {str(value).lower()}", values))
         return tuple(reasons)
+
+
+def _is_built_in(function: Callable[..., object]) -> bool:
+    return _is_dscheck(locate(function).file)
 
 
 def _violate(finding: Finding, text: str, loop: int | None = None) -> Case:

@@ -50,7 +50,7 @@ from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget, Limits, Progress
 from dscheck.common.outcome import render_frame
 from dscheck.common.report.text import render_lines
-from dscheck.common.report.tree import Figure, Preformatted, Report, Section
+from dscheck.common.report.tree import Block, Figure, Preformatted, Report, Section
 from dscheck.common.text import Line, join_lines
 
 if TYPE_CHECKING:
@@ -377,7 +377,7 @@ class Stepper:
             fallback=[Preformatted(format_counterexample(trace, finding))],
         )
         steps = [Line("plain", f"     {step}") for step in self.enabled or ["nothing"]]
-        blocks = [evidence, Section("enabled", [Preformatted(steps)])]
+        blocks: list[Block] = [evidence, Section("enabled", [Preformatted(steps)])]
         return Report(self.sentence(), result.verdict if finding else None, blocks), trace
 
     def __repr__(self) -> str:

@@ -20,7 +20,7 @@ from collections.abc import Callable, Iterator, Sequence
 from enum import IntEnum
 from typing import TYPE_CHECKING
 
-from dscheck.checker.notation.formulas import Atom, Compound, Condition, Formula, StepTest
+from dscheck.checker.notation.formulas import Compound, Condition, Formula, StepTest
 from dscheck.checker.rules.instances import CONDITION
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.runs.tracked_run import observe_state
@@ -35,9 +35,9 @@ if TYPE_CHECKING:
 _SYMBOLS = {"and": " & ", "or": " | "}
 
 
-def find_condition_trees(system: System, tree: int) -> dict[Atom, int]:
+def find_condition_trees(system: System, tree: int) -> dict[Condition, int]:
     """Return the tree of each condition of a @temporal instance. They are numbered right after `tree`."""
-    trees: dict[Atom, int] = {}
+    trees: dict[Condition, int] = {}
     for later in range(tree + 1, len(system.instances)):
         instance = system.instances[later]
         if instance.kind != CONDITION:

@@ -215,9 +215,15 @@ class Retraced:
         self.differences: list[str] = []
         self.obstacle: str | None = None
         """The reason why the next step could not be taken; None if all could."""
+        self._processes = set(map(str, system.model.layout.process_places))
+        """Their variables are not compared, since any edit above them changes their line numbers."""
         current = format_variables(system, start)
         for name, value in trace.start.items():
-            if name in current and sort_entries(current[name]) != sort_entries(value):
+            if (
+                name in current
+                and name not in self._processes
+                and sort_entries(current[name]) != sort_entries(value)
+            ):
                 self.differences.append(f"at the start {name} is {current[name]} instead of {value}")
         for saved in trace.steps:
             self.obstacle = self._take_step(saved)
@@ -286,7 +292,9 @@ class Retraced:
 
     def _record_differences(self, saved: Step, current: Step) -> None:
         number = len(self.path) - 1
-        self.differences += (f"step {number}, {saved.label}: {text}" for text in _diff_steps(saved, current))
+        self.differences += (
+            f"step {number}, {saved.label}: {text}" for text in _diff_steps(saved, current, self._processes)
+        )
 
 
 def _select_properties(model: Model, finding: Finding | None, selected: Collection[str] | None) -> list[str]:
@@ -309,9 +317,9 @@ def _select_properties(model: Model, finding: Finding | None, selected: Collecti
     return properties
 
 
-def _diff_steps(saved: Step, current: Step) -> Iterator[str]:
-    old_changes = {change.variable: change for change in saved.changes}
-    new_changes = {change.variable: change for change in current.changes}
+def _diff_steps(saved: Step, current: Step, ignored: Collection[str]) -> Iterator[str]:
+    old_changes = {change.variable: change for change in saved.changes if change.variable not in ignored}
+    new_changes = {change.variable: change for change in current.changes if change.variable not in ignored}
     for variable in old_changes | new_changes:
         old, new = old_changes.get(variable), new_changes.get(variable)
         if new is None:

@@ -114,6 +114,7 @@ function draw(next) {
   drawMessages();
   drawSteps();
   drawState();
+  drawCode();
   drawPreview(null);
   fill('properties', (view.properties ?? []).map(drawProperty),
     view.properties?.length === 0 && note('The model has none. Mark a method with @always.'));
@@ -242,13 +243,23 @@ function drawState() {
     last && [create('h3', {}, 'the last step'), drawEffects(last)]);
 }
 
+function drawCode() {
+  byId('code-panel').hidden = view.code.length === 0;
+  const row = file => ({ number, text, marks, hasMoved }, index) =>
+    create('tr', { class: `${marks.length ? 'current' : ''} ${hasMoved ? 'moved' : ''} ${index ? '' : 'gap'}` },
+      create('td', { class: 'marks' }, marks.length > 0 && `${marks.join(' ')} ▸`),
+      create('td', { class: 'soft', title: file }, String(number)), create('td', {}, text));
+  fill('code', create('table', {}, view.code.map(({ file, lines }) => lines.map(row(file)))));
+  reveal(byId('code'), byId('code').querySelector('.moved') ?? byId('code').querySelector('.current'), 0);
+}
+
 function drawProperty({ key, name, kind, holds, isViolated, text, description, place, cases, moreCases }) {
   const [mark, role] = isViolated ? ['✕', 'bad'] : holds ? ['✓', 'good'] : holds === null ? ['○', 'soft'] : ['–', 'soft'];
   const summary = [create('b', { class: role }, mark),
     create('span', {}, create('code', {}, name), ' ', create('span', { class: 'soft' }, text))];
   const drawCase = one => create('div', { class: 'entry' }, one.arguments && line(`${one.arguments}: ${one.text}`, 'name'),
     one.reasons.map(({ condition, values }) => [line(condition), drawValues(values)]));
-  const content = cases && [note(`@${kind}, ${place}. ${description}`), cases.map(drawCase), moreCases > 0 && note(`and ${moreCases} more`)];
+  const content = cases && [note(`@${kind}, ${place ?? 'built in'}. ${description}`), cases.map(drawCase), moreCases > 0 && note(`and ${moreCases} more`)];
   return drawSection(key, cases !== null, { class: isViolated && 'violated' }, summary, content);
 }
 

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.rules.instances import STEPS
+from dscheck.checker.stepping.browser.listing import list_process_code
 from dscheck.checker.stepping.moves import MAX_OUTCOMES
 from dscheck.checker.stepping.statuses import describe_moment
 from dscheck.checker.traces.pictures import sequence
@@ -44,6 +45,7 @@ def describe_state(position: Position) -> Json:
         "position": position.number,
         "length": position.find_end().number,
         "repeats": "" if repeated is None else f"same as {describe_moment(repeated.number)}",
+        "code": list_process_code(position),
         "tables": list(build_tables(trace.end.items())),
         "last": None if step is None else describe_step(step),
         "inFlight": [str(message) for message in trace.in_flight_at_end],
@@ -153,7 +155,7 @@ def describe_properties(statuses: Sequence[PropertyStatus], opened: Mapping[str,
                 "isViolated": status.is_violated,
                 "text": status.text,
                 "description": status.description,
-                "place": _format_location(status.location),
+                "place": status.location and _format_location(status.location),
                 "cases": list(map(_describe_case, status.cases[:_MAX_CASES])) if opened.get(key) else None,
                 "moreCases": len(status.cases[_MAX_CASES:]),
             }

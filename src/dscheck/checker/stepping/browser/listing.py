@@ -1,0 +1,63 @@
+"""The source code of a model's processes, with a mark at the next statement of each instance.
+
+      22  self.turn = other
+      23  yield
+t1    24  me.wants = True
+
+It has the method of every process, and the helpers in which an instance is paused.
+"""
+
+from __future__ import annotations
+
+import ast
+import linecache
+from pathlib import Path
+from textwrap import dedent
+from typing import TYPE_CHECKING, Any
+
+from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.source import first_line, read_source
+from dscheck.checker.notation.values import format_value
+from dscheck.checker.traces.finding import Location, locate
+
+if TYPE_CHECKING:
+    from dscheck.checker.stepping.positions import Position
+
+
+def list_process_code(position: Position) -> list[dict[str, Any]]:
+    """Return a listing of each function; none if the model has no processes."""
+    layout, state = position.system.model.layout, position.system.view(position.state)
+    marks: dict[Location, list[str]] = {}
+    moved: set[Location] = set()
+    changed = {change.variable for change in position.step.changes} if position.step else set()
+    places: Any = layout.process_places
+    for place in places:
+        if line := unpack(state.value(place)).find_line():
+            name = ", ".join(map(format_value, place.arguments)) or str(place)
+            marks.setdefault(Location(*line), []).append(name)
+            if str(place) in changed:
+                moved.add(Location(*line))
+    locations = (*(locate(process.function) for process in layout.processes), *marks)
+    listings = []
+    for file, first, last in sorted(set(filter(None, map(_find_function, locations)))):
+        texts = dedent("".join(linecache.getlines(file)[first - 1 : last])).split("\n")
+        lines = [
+            {
+                "number": number,
+                "text": text.expandtabs(4),
+                "marks": marks.get(Location(file, number), []),
+                "hasMoved": (file, number) in moved,
+            }
+            for number, text in zip(range(first, last + 1), texts, strict=False)
+        ]
+        listings.append({"file": Path(file).name, "lines": lines})
+    return listings
+
+
+def _find_function(location: Location) -> tuple[str, int, int] | None:
+    """Return the file, the first and the last line of the innermost function around a line."""
+    source = read_source(location.file)
+    for node in reversed(source.definitions) if source else ():
+        if isinstance(node, ast.FunctionDef) and first_line(node) <= location.line <= (node.end_lineno or 0):
+            return location.file, first_line(node), node.end_lineno or 0
+    return None
