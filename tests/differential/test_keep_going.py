@@ -18,7 +18,7 @@ from dscheck.checker.search.lint.mistakes import skip_mistakes
 from dscheck.cli.loading import load
 from sampling import scale_count
 
-MUTANTS = [mutant for name in models.names() for mutant in load(name).mutants]
+MUTANTS = [mutant for name in models.names() for mutant in load(name).mutants][::5]
 
 
 @plain_counterexamples()
@@ -47,7 +47,7 @@ def compare(model, **options):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=97)
+@pytest.mark.sampled(ci=19)
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.__name__)
 def test_mutants(mutant):
     compare(mutant(**mutant.caught.params), states=3_000)

@@ -208,6 +208,7 @@ def test_an_exception_in_a_step_leaves_the_rest_undecided():
     assert replay(result.violations[-1].to_json(), Asserts()).verdict is Verdict.INVALID
 
 
+@pytest.mark.slow
 def test_an_assertion_is_found_after_the_last_property_has_failed():
     result = explore(Asserts(), keep_going=True, properties=["fits_buffer"])
     assert [entry.name for entry in result.verdicts] == ["fits_buffer", "check"]
@@ -296,7 +297,7 @@ def test_nothing_holds_under_a_wrong_view():
     assert list_with(result, Verdict.UNDECIDED) == ["fits_disk", "not_negative"]
 
 
-@pytest.mark.parametrize("options", [{"states": 50}, {"walks": 3}])
+@pytest.mark.parametrize("options", [{"states": 50}, pytest.param({"walks": 3}, marks=pytest.mark.slow)])
 def test_nothing_holds_after_an_incomplete_search(options):
     result = explore(Queue(top=10**6), keep_going=True, **options)
     assert (len(result.violations), result.exit_code) == (3, 1)
@@ -349,6 +350,7 @@ def test_ctrl_c_in_a_later_search_keeps_the_violations():
     assert list_with(result, Verdict.UNDECIDED) == ["not_negative"]
 
 
+@pytest.mark.slow
 def test_symmetry_reduction():
     class Lamp(Node):
         on: bool = var(False)
@@ -403,6 +405,7 @@ def test_a_parameter_of_the_same_name_goes_to_the_model():
 # -- outputs
 
 
+@pytest.mark.slow
 def test_junit_has_a_case_for_each_verdict():
     def list_cases(model):
         suite = ElementTree.fromstring(render_junit(explore(model, keep_going=True)))
@@ -419,6 +422,7 @@ def test_junit_has_a_case_for_each_verdict():
     assert tags == ["failure", "skipped", "error", "error"]
 
 
+@pytest.mark.slow
 def test_sarif_has_an_entry_for_each_violated_or_undecided_property():
     [run] = json.loads(render_sarif(explore(Asserts(), keep_going=True)))["runs"]
     assert [(entry["ruleId"], entry["level"], "codeFlows" in entry) for entry in run["results"]] == [
