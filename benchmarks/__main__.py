@@ -85,6 +85,7 @@ PARTS: Final = {
     "spin": Part(f"explore --one-thread {_only(*_SPACES)}", "spin cc cargo"),
     "spin-large": Part("explore --one-thread --runs 1 --only two_phase_commit-9", "spin cc cargo"),
     "tlc": Part("specifications --tlc {tlc} --examples {examples} --runs 1", "java unshare"),
+    "pluscal": Part("pluscal --tlc {tlc} --examples {examples}", "java unshare"),
 }
 
 

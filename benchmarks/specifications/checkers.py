@@ -37,18 +37,22 @@ def parse_dscheck(printed: str) -> SearchStats:
 
 
 def build_tlc(case: Case, size: Size, jar: Path, examples: Path, folder: Path) -> Checker:
-    """Configure TLC in an empty folder. That is also its home, with the file that turns statistics off."""
+    command = build_tlc_command(jar, case.locate_module(examples), case.configure(**size.params), folder)
+    return Checker(tlc.NAME, command, parse_tlc)
+
+
+def build_tlc_command(jar: Path, module: Path, configuration: str, folder: Path) -> list[str]:
+    """Configure TLC in a new folder. That is also its home, with the file that turns statistics off."""
     (folder / ".tlaplus").mkdir()
     (folder / ".tlaplus" / "esc.txt").write_text("NO_STATISTICS\n")
     config = folder / "model.cfg"
-    config.write_text(case.configure(**size.params))
+    config.write_text(configuration)
     program = [*WITHOUT_NETWORK, *tlc.JAVA, f"-Duser.home={folder}", "-cp", str(jar), "tlc2.TLC"]
     # -deadlock turns deadlock checking off. Without -noGenerateSpecTE, an error would write to the checkout.
     options = ["-workers", "1", "-deadlock", "-noGenerateSpecTE"]
-    files = ["-metadir", str(folder / "states"), "-config", str(config), str(case.locate_module(examples))]
-    return Checker(tlc.NAME, [*program, *options, *files], _parse_tlc)
+    return [*program, *options, "-metadir", str(folder / "states"), "-config", str(config), str(module)]
 
 
-def _parse_tlc(printed: str) -> SearchStats:
+def parse_tlc(printed: str) -> SearchStats:
     """Leave out the transitions, because a port may reach the same successor in fewer or more ways."""
     return SearchStats(tlc.parse_output(printed).states)

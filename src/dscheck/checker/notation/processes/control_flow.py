@@ -134,6 +134,7 @@ class ControlFlowGraph(BlockWriter):
     def _add_augmented(self, node: ast.AugAssign) -> None:
         new = copy(node)
         if isinstance(node.target, ast.Name):
+            self._write("A = NAME", node, NAME=node.target.id)  # if it is unbound, that shows now
             new.value = self._split(node.value)
             self._add(new)
             return
