@@ -15,6 +15,7 @@ DEPTHS: Final = {"raft": 12}
 
 LARGE_SIZES: Final[dict[str, tuple[dict[str, int], int | None]]] = {
     "abd_register": ({"servers": 4, "writers": 2}, 19),
+    "bakery": ({"nodes": 3, "turns": 3}, None),
     "batch_transactions": ({"items": 3, "refusals": 2, "timeouts": 2}, None),
     "bulkhead": ({"orders": 6, "reviews": 6}, None),
     "byzantine_broadcast": ({"processes": 7}, 18),
@@ -70,6 +71,7 @@ LARGE_SIZES: Final[dict[str, tuple[dict[str, int], int | None]]] = {
     "read_repair": ({"writes": 25}, None),
     "read_replica_cache": ({"readers": 4, "writes": 4}, None),
     "resharding": ({"rows": 5, "writes": 5}, 21),
+    "ricart_agrawala": ({"nodes": 3, "turns": 3}, None),
     "ring_election": ({"nodes": 6}, None),
     "saga": ({"services": 3}, None),
     "saga_orchestrator": ({"services": 4}, None),

@@ -34,6 +34,7 @@ MARKER_TIERS = {"slow": Tier.CI, "exhaustive": Tier.FULL, "server": Tier.FULL, "
 ON_BOTH_VERSIONS = (
     "notation/*",
     "rules/*",
+    "processes/*",
     "testing/test_bytecode.py",
     "testing/test_correct_objects.py",
     "testing/test_object_shapes.py",

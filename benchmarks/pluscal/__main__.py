@@ -48,7 +48,7 @@ def _run_tlc(case: Case, size: Size, checked: str, args: argparse.Namespace) -> 
     """Return its output, its CPU seconds and its exit code."""
     with tempfile.TemporaryDirectory() as name:
         module = case.write_module(args.examples, folder := Path(name))
-        config = f"SPECIFICATION Fair CONSTANTS {case.constants.format_map(size.params)} {checked}"
+        config = f"SPECIFICATION Fair CONSTANTS {case.format_constants(size)} {checked}"
         printed, cost = measure(build_tlc_command(args.tlc.resolve(), module, config, folder), (0, _LIVENESS_VIOLATED))
     return printed, cost.cpu, cost.exit_code
 

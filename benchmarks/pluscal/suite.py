@@ -21,7 +21,7 @@ class Case:
     name: str
     module: str
     constants: str
-    """TLC's, with the model's parameters in braces."""
+    """TLC's, with the model's parameters in braces; `model_values` is a set of `n` of these."""
     definitions: str
     """TLA+ for each property under its name in the port, for `Fair`, and for the view `Live`."""
     invariants: tuple[str, ...]
@@ -33,6 +33,10 @@ class Case:
     @property
     def model(self) -> Path:
         return _FOLDER / "models" / f"{self.name}.py"
+
+    def format_constants(self, size: Size) -> str:
+        names = ", ".join(f"p{index}" for index in range(size.params["n"]))
+        return self.constants.format(**size.params, model_values=f"{{{names}}}")
 
     def write_module(self, examples: Path, folder: Path) -> Path:
         """Copy the original up to its proofs, which need the libraries of a prover."""
@@ -47,10 +51,8 @@ CASES: Final = (
     Case(
         "dijkstra",
         "dijkstra-mutex/DijkstraMutex.tla",
-        "N = {n} Proc <- Procs defaultInitValue = none",
+        "Proc = {model_values} defaultInitValue = none",
         r"""
-CONSTANT N
-Procs == 1..N
 Fair == Init /\ [][Next]_vars /\ \A p \in Proc : WF_vars(pc[p] # "ncs" /\ P(p))
 Live == <<b, c, k, pc, [p \in Proc |-> IF pc[p] \in {"Li3b", "Li4b"} THEN temp[p] ELSE 0]>>
 InCs == {p \in Proc : pc[p] = "cs"}

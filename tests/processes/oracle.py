@@ -11,7 +11,7 @@ from dscheck import Verdict, explore
 from dscheck.checker.catalogue import load_class
 from dscheck.checker.traces.from_engine import read_variables
 
-DEPTH = 7
+
 TEMPLATE = """
 import itertools
 from contextlib import contextmanager, suppress
@@ -122,12 +122,12 @@ def list_real_steps(namespace, schedule, name, picks=()):
         yield picks, run.values
 
 
-def compare(methods, path, *, paths=150, **options):
+def compare(methods, path, *, paths=150, depth=7, **options):
     """Return the result of the search, after it has agreed with Python on this many paths."""
     changes = {"items": "self.items[:] = [self.x, *self.items][:3]", "table": 'self.table["b"] = self.x'}
     disturb = "; ".join(line for name, line in changes.items() if f"self.{name}" in methods) or "pass"
     path.write_text(text := TEMPLATE.format(methods=indent(dedent(methods), "    "), disturb=disturb))
-    result = explore(load_class(path, "Subject")(), depth=DEPTH, **options)
+    result = explore(load_class(path, "Subject")(), depth=depth, **options)
     assert result.verdict is Verdict.HOLDS, str(result)
     system, search = result.graph.system, result.graph.search
     namespace = {"__name__": __name__}
@@ -149,6 +149,6 @@ def compare(methods, path, *, paths=150, **options):
             real = dict(list_real_steps(namespace, schedule, name))
             found = {tuple(picks): read(target) for picks, target in own}
             assert found == real, f"{name} after {schedule}: {found} != {real}\n{methods}"
-            if len(schedule) + 1 < DEPTH:
+            if len(schedule) + 1 < depth:
                 pending += [([*schedule, (name, tuple(picks))], target) for picks, target in own]
     return result

@@ -1,0 +1,511 @@
+"""The states, positions, messages and traces of processes, and their errors."""
+
+from __future__ import annotations
+
+import functools
+from typing import Literal
+
+import pytest
+
+from dscheck import (
+    Message,
+    Model,
+    ModelError,
+    Node,
+    Verdict,
+    action,
+    always,
+    at,
+    budget,
+    choose,
+    explore,
+    process,
+    receive,
+    refines,
+    require,
+    sometimes,
+    var,
+)
+
+
+class Worker(Node):
+    result: object = var(None)
+
+
+class Server(Node):
+    pass
+
+
+class Ask(Message):
+    n: int = 0
+
+
+class Answer(Message):
+    n: int = 0
+
+
+class Base(Model):
+    x: int = var(0)
+
+    def setup(self):
+        self.w, self.other = self.make(Worker, 2, "w")
+        [self.server] = self.make(Server, 1, "s")
+
+
+def search(model, **options):
+    return explore(model(), allow_vacuous=True, **options)
+
+
+def list_lines(result):
+    return [(step.label, [str(change) for change in step.changes]) for step in result.trace.steps]
+
+
+# -- states
+
+
+def test_a_dead_local_distinguishes_no_states():
+    class Dead(Base):
+        @process
+        def run(self):
+            live, dead = choose((0, 1)), choose((0, 1, 2))
+            yield
+            dead = self.x = live
+            yield
+            self.x = dead
+
+    assert search(Dead).levels == (1, 2, 2, 2)
+
+
+def test_yields_that_go_on_alike_are_one_position():
+    class Loop(Base):
+        @process
+        def run(self):
+            while True:
+                if choose((True, False)):
+                    yield
+                    continue
+                yield
+
+    assert (search(Loop).states, search(Loop).transitions) == (1, 2)
+
+
+def test_a_leading_yield_names_the_start_and_takes_no_step():
+    class Named(Base):
+        @process
+        def run(self):
+            """It has two states."""
+            while True:
+                yield "first"
+                yield "second"
+
+        @always
+        def is_somewhere(self):
+            return at("first", self.run) != at({"second", "done"}, self.run)
+
+    result = search(Named)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, 2)
+
+
+@pytest.mark.parametrize("direct", ["off", "on"])
+def test_each_combination_of_arguments_is_an_instance(direct):
+    class Many(Base):
+        @process
+        def run(self, i: Literal[0, None], w: Worker):
+            yield "inside"
+            i = 5
+            yield
+            w.result = i
+
+        @process
+        def once(self, flag: bool):
+            require(flag)
+
+        @sometimes
+        def differ(self):
+            return at("done", self.run, None, self.w) and at("inside", self.run, 0, self.w)
+
+    result = search(Many, direct=direct, symmetry="off")
+    assert (result.verdict, result.states) == (Verdict.HOLDS, 3**4 * 2)
+
+
+def test_an_override_is_a_process_and_may_call_super():
+    class Parent(Base):
+        @process
+        def run(self, w: Worker):
+            self.x += 1
+            yield "between"
+            w.result = self.x
+
+    class Child(Parent):
+        def run(self, w):
+            require(w is self.w)
+            yield
+            yield from super().run(w)
+
+        @always
+        def has_no_result(self):
+            return self.w.result is None or not at("done", self.run, self.w)
+
+    assert [step.label for step in search(Child).trace.steps] == ["run(w1)"] * 3
+
+
+def test_a_helper_may_be_a_function_or_a_method_of_a_node():
+    class Helpful(Node):
+        def increment(self, model):
+            seen = model.x
+            yield "read"
+            model.x = seen + 1
+
+    def twice(model, node):
+        for _ in range(2):
+            yield from node.increment(model)
+
+    class Counting(Model):
+        x: int = var(0)
+
+        def setup(self):
+            self.make(Helpful, 2, "n")
+
+        @process
+        def run(self, node: Helpful):
+            yield from twice(self, node)
+
+        @always
+        def counts(self):
+            return self.x > 2 or not all(at("done", self.run, node) for node in self.all(Helpful))
+
+    assert search(Counting).trace.end["x"] == "2"
+
+
+# -- traces
+
+
+def test_a_trace_shows_the_line_and_the_changed_locals():
+    class Traced(Base):
+        def pause(self, w, amount):
+            yield "paused"
+            return amount
+
+        @process
+        def run(self, w: Worker):
+            first = second = self.x
+            yield
+            second = yield from self.pause(w, 4)
+            yield
+            self.x = first + second
+
+        @always
+        def is_zero(self):
+            return self.x == 0
+
+    line = Traced.run.__code__.co_firstlineno
+    assert list_lines(result := search(Traced)) == [
+        ("run(w1)", [f"at line {line + 4}; first = 0"]),
+        ("run(w1)", [f"at paused (line {line - 2} in pause); amount = 4"]),
+        ("run(w1)", [f"at line {line + 6}; second = 4"]),
+        ("run(w1)", ["x: 0 => 4", "done"]),
+    ]
+    assert list(result.trace.states())[3]["run(w1)"] == f"at line {line + 6}, first=0, second=4"
+
+
+def test_an_exception_has_the_line_and_the_values_of_the_process():
+    class Failing(Base):
+        @process
+        def run(self):
+            divisor = self.x
+            yield
+            self.x = 1 // divisor
+
+    text = str(search(Failing))
+    assert "self.x = 1 // divisor" in text
+    assert "divisor = 0" in text
+
+
+def test_it_is_no_deadlock_if_all_processes_are_done():
+    class Ending(Base):
+        @process
+        def run(self, w: Worker):
+            self.x += 1
+
+    class Stuck(Ending):
+        @process
+        def wait(self, s: Server):
+            self.x += 1
+            yield Ask
+
+        @process
+        def block(self):
+            limit = 7
+            yield
+            require(self.x == limit)
+
+    assert search(Ending, deadlock=True).verdict is Verdict.HOLDS
+    assert search(Stuck).verdict is Verdict.HOLDS
+    text = str(search(Stuck, deadlock=True))
+    assert "block() requires self.x == limit" in text
+    assert "wait(s1) requires a message, since it is waiting for Ask at line" in text
+
+
+# -- messages and crashes
+
+
+class Calls(Base):
+    @process
+    def call(self, w: Worker):
+        w.send(self.server, Ask(n=1))
+        answer = yield "waiting", Answer
+        w.result = answer.n
+
+    @process
+    def serve(self, s: Server):
+        while True:
+            ask = yield Ask
+            self.x += ask.n
+            s.reply(ask, Answer(n=self.x))
+
+
+class CallsWithActions(Base):
+    @action
+    def call(self, w: Worker):
+        require(w.result is None)
+        w.send(self.server, Ask(n=1))
+        w.result = 0
+
+    @receive
+    def on_answer(self, w: Worker, answer: Answer):
+        w.result = answer.n
+
+    @receive
+    def on_ask(self, s: Server, ask: Ask):
+        self.x += ask.n
+        s.reply(ask, Answer(n=self.x))
+
+
+@pytest.mark.parametrize("network", ["set", "bag", "fifo"])
+@pytest.mark.parametrize("direct", ["off", "on"])
+def test_waiting_for_a_message_is_a_handler(network, direct):
+    ours, theirs = (
+        search(type("M", (cls,), {"network": network}), direct=direct) for cls in (Calls, CallsWithActions)
+    )
+    assert (ours.levels, ours.transitions) == (theirs.levels, theirs.transitions)
+    assert (list(ours.actions), ours.never_enabled) == (["call", "call_receive", "serve_receive"], ())
+
+
+def test_a_process_may_time_out_and_leave_a_message_in_flight():
+    class Choosy(Calls):
+        def receive_one(self, kind):
+            return (yield kind | None)
+
+        def call(self, w):
+            w.send(self.server, Ask(n=1))
+            answer = yield from self.receive_one(Answer)
+            require(answer is None or answer.n == 2)
+            w.result = answer and answer.n
+
+        @always
+        def accepts_only_two(self, w: Worker):
+            return w.result in (None, 2)
+
+        @sometimes
+        def one_times_out(self):
+            is_done = at("done", self.call, self.other)
+            return self.w.result == 2 and is_done and len(self.in_flight(Answer, n=1)) == 1
+
+    assert search(Choosy).verdict is Verdict.HOLDS
+
+
+def test_any_process_that_waits_for_a_message_may_get_it():
+    class Rivals(Base):
+        @process
+        def ask(self, w: Worker):
+            w.send(self.server, Ask(n=1))
+
+        @process
+        def first(self, s: Server, slot: Literal[1, 2]):
+            yield Ask
+            self.x = slot
+
+        @process
+        def second(self, s: Server):
+            yield Ask | Answer
+            self.x = 3
+
+    graph = search(Rivals).to_networkx()
+    assert {node["variables"]["x"] for node in graph.nodes.values()} == {"0", "1", "2", "3"}
+
+
+@pytest.mark.parametrize("shares", [False, True])
+def test_a_crash_restarts_the_processes_of_its_node(shares):
+    class Crashing(Base):
+        crashes: int = budget("crash", 1)
+        log: list[str] = var([])
+
+        @process
+        def run(self, w: Worker):
+            require(w is self.w)
+            log = self.log if shares else []
+            log.append("begun")
+            self.x += 1
+            try:
+                yield "working"
+                log.append("ended")
+            finally:
+                w.result = "ended"
+
+        @always
+        def begins_once(self):
+            return self.x < 2 or self.w.result is not None
+
+    result = search(Crashing)
+    assert [step.label for step in result.trace.steps] == ["run(w1)", "crash(w1)", "run(w1)"]
+    assert any(str(change).startswith("run(w1) is at line") for change in result.trace.steps[1].changes)
+    assert result.trace.end["log"] == ("['begun', 'begun']" if shares else "[]")
+
+
+# -- errors
+
+
+def wrapped(function):
+    @functools.wraps(function)
+    def wrapper(*args):
+        return function(*args)
+
+    return wrapper
+
+
+class Mistakes(Base):
+    def number(self):
+        self.x = 1
+        yield 5
+
+    def result(self):
+        yield
+        return 5
+
+    def lazy(self):
+        for w in (w for w in self.all(Worker)):
+            yield
+            w.result = 1
+
+    def zipped(self):
+        for _ in zip((1, 2), (3, 4), strict=True):
+            yield
+
+    def plain_helper(self):
+        yield from self.all(Worker)[0].peers.clear()
+
+    def stale(self):
+        votes = 0
+
+        def is_enough():
+            return votes > 0
+
+        yield
+        votes += 1
+        require(is_enough())
+
+    def in_target(self):
+        {}[(yield)] = 1
+
+    def nodeless(self):
+        self.x = 1
+        yield Ask
+
+    def computed(self):
+        yield f"phase {self.x}"
+
+    def infinite(self, n: int):
+        yield
+
+    @wrapped
+    def decorated(self):
+        yield
+
+
+@pytest.mark.parametrize(
+    ("name", "message"),
+    [
+        ("number", 'yields 5; write `yield`, `yield "name"`'),
+        ("result", "returned 5, which would be ignored"),
+        ("lazy", "cannot keep a generator expression across a `yield`; write list"),
+        ("zipped", "cannot keep a zip object"),
+        ("plain_helper", "`yield from` got a NoneType"),
+        ("stale", r"stale \(test_notation.py, line \d+\): this function uses `votes`"),
+        ("in_target", r"line \d+\): a process cannot pause here"),
+        ("nodeless", "only nodes receive messages"),
+        ("computed", "computed name 'phase 0'; write it as a literal"),
+        ("infinite", "parameter `n`"),
+        ("decorated", "a decorator has wrapped this process"),
+    ],
+)
+def test_a_process_that_cannot_be_checked_is_refused(name, message):
+    with pytest.raises(ModelError, match=message):
+        search(type("Wrong", (Base,), {name: process(vars(Mistakes)[name])}))
+
+
+@pytest.mark.parametrize(
+    ("test", "message"),
+    [
+        (lambda m: at("wating", m.call, m.w), "call has no position 'wating'; it has 'done' and 'waiting'"),
+        (lambda m: at("waiting", m.serve, m.server), "serve has no position 'waiting'"),
+        (
+            lambda m: at("waiting", m.call),
+            r"call has no instance \(\); write all its arguments, such as \(w1\)",
+        ),
+        (lambda m: at("waiting", m.call(m.w)), "was given a call"),
+        (lambda m: at(m.call, m.w), "was given w1"),
+    ],
+)
+def test_a_wrong_position_is_an_error_and_not_false(test, message):
+    with pytest.raises(ModelError, match=message):
+        search(type("Wrong", (Calls,), {"checked": always(lambda self: not test(self))}))
+
+
+def test_declarations_that_conflict_with_a_process_are_refused():
+    class Handled(Calls):
+        @receive
+        def on_answer(self, w: Worker, m: Answer):
+            pass
+
+    class Named(Calls):
+        @action
+        def call_receive(self):
+            pass
+
+    class Misspelt(Base):
+        @process(fair_at={"idel": False})
+        def run(self):
+            yield "idle"
+
+    class Refining(Calls):
+        @refines(lambda self: Calls())
+        def mapping(self, spec):
+            spec.x = self.x
+
+    for model, message in [
+        (Handled, "waits for Answer at w1, but Handled.on_answer receives it"),
+        (Named, "call_receive: a process needs this name"),
+        (Misspelt, "fair_at: run has no position 'idel'"),
+        (Refining, "write the abstract model with actions"),
+    ]:
+        with pytest.raises(ModelError, match=message):
+            search(model)
+
+
+def test_a_process_needs_its_source():
+    namespace = {}
+    exec("def run(self):\n    yield", namespace)
+    with pytest.raises(ModelError, match="translated from their source"):
+        type("Typed", (Base,), {"run": process(namespace["run"])})()
+
+
+def test_a_helper_without_yield_from_gets_a_warning():
+    class Forgetful(Base):
+        def pause(self):
+            yield
+
+        @process
+        def run(self):
+            self.pause()
+
+    assert any("`yield from`" in warning for warning in search(Forgetful).warnings)
