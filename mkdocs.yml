@@ -101,6 +101,7 @@ nav:
       - continuous-integration.md
   - Models:
       - models/notation.md
+      - models/processes.md
       - models/real-code.md
       - models/networks-and-faults.md
       - models/properties.md

@@ -4,6 +4,6 @@
     suite.py      their sizes, and TLC's modules
     __main__.py   compares verdicts, numbers of states and times
 
-A state of a process has only the live locals, whereas TLC keeps the last value of each. So TLC gets a VIEW that
-hides the dead ones, and must then count the same states.
+A state of a process has only the live locals, whereas TLC keeps the last value of each. So TLC gets a VIEW
+that hides the dead ones, and must then count the same states.
 """

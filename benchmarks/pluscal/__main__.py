@@ -41,7 +41,9 @@ def _parse_arguments() -> argparse.Namespace:
 def _build_dscheck(case: Case, size: Size, model: str, properties: tuple[str, ...]) -> list[str]:
     command = [*DSCHECK, "explore", f"{case.model}:{model}", "--workers", "1", "--symmetry", "off"]
     command += [word for name in properties for word in ("--property", name)]
-    return command + [word for name, n in size.params.items() for word in (f"--{name.replace('_', '-')}", str(n))]
+    return command + [
+        word for name, n in size.params.items() for word in (f"--{name.replace('_', '-')}", str(n))
+    ]
 
 
 def _run_tlc(case: Case, size: Size, checked: str, args: argparse.Namespace) -> tuple[str, float, int]:
@@ -49,28 +51,29 @@ def _run_tlc(case: Case, size: Size, checked: str, args: argparse.Namespace) -> 
     with tempfile.TemporaryDirectory() as name:
         module = case.write_module(args.examples, folder := Path(name))
         config = f"SPECIFICATION Fair CONSTANTS {case.format_constants(size)} {checked}"
-        printed, cost = measure(build_tlc_command(args.tlc.resolve(), module, config, folder), (0, _LIVENESS_VIOLATED))
+        printed, cost = measure(
+            build_tlc_command(args.tlc.resolve(), module, config, folder), (0, _LIVENESS_VIOLATED)
+        )
     return printed, cost.cpu, cost.exit_code
 
 
 def _compare_with_tlc(case: Case, size: Size, args: argparse.Namespace) -> Iterator[str]:
-    """Yield TLC's number of states without the view, and its time with it. Raises BenchmarkError."""
+    """Yield the states at the small size with and without the view, and TLC's time. Raises BenchmarkError."""
     invariants = f"INVARIANTS {' '.join(case.invariants)}"
     printed, cpu, _ = _run_tlc(case, size, f"{invariants} VIEW Live", args)
     if (states := parse_tlc(printed).states) != size.states:
         raise BenchmarkError(f"{case.name}: TLC has {states:,} states, and not {size.states:,}")
-    if "Live == vars" not in case.definitions:
-        states = parse_tlc(_run_tlc(case, size, invariants, args)[0]).states
+    with_dead_locals = parse_tlc(_run_tlc(case, case.small, invariants, args)[0]).states
     for name, holds in case.liveness.items():
         measure(_build_dscheck(case, case.small, "WithProcesses", (name,)), (0 if holds else 1,))
         if (_run_tlc(case, case.small, f"PROPERTY {name}", args)[2] == 0) != holds:
             raise BenchmarkError(f"{case.name}: {tlc.NAME} has another verdict on {name}")
-    yield from (f"{states:,}", f"{cpu:.1f}")
+    yield from (f"{case.small.states:,} / {with_dead_locals:,}", f"{cpu:.1f}")
 
 
 def main() -> None:
     args = _parse_arguments()
-    print("| algorithm | states | TLC's, with dead locals | TLC | processes | actions | ratio |")
+    print("| algorithm | states | small size: live / all locals | TLC | processes | actions | ratio |")
     print("|---|--:|--:|--:|--:|--:|--:|")
     for case in (case for case in CASES if case.name in (args.only or [case.name])):
         size = case.small if args.small else case.full
@@ -79,7 +82,9 @@ def main() -> None:
             for model in ("WithProcesses", "WithActions")
         ]
         try:
-            ours, theirs = run_comparison(Comparison(case.name, case.module, checkers, size.states), args.runs, log)
+            ours, theirs = run_comparison(
+                Comparison(case.name, case.module, checkers, size.states), args.runs, log
+            )
             of_tlc = list(_compare_with_tlc(case, size, args)) if args.tlc else ["", ""]
         except BenchmarkError as error:
             sys.exit(str(error))

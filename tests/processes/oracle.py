@@ -11,7 +11,6 @@ from dscheck import Verdict, explore
 from dscheck.checker.catalogue import load_class
 from dscheck.checker.traces.from_engine import read_variables
 
-
 TEMPLATE = """
 import itertools
 from contextlib import contextmanager, suppress

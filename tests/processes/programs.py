@@ -18,6 +18,8 @@ ITERABLES = (
 )
 PAIRS = ("enumerate(own)", "enumerate(self.items, 1)", "itertools.product((0, 1), (E,))")
 
+MANAGERS = ("Scope(E) as N", "self.scope(E) as N", "suppress(ValueError), self.scope(E)")
+
 
 class Writer:
     def __init__(self, seed):
@@ -105,13 +107,14 @@ class Writer:
             "while True:\n    yield\n    LOOP\n    if E: break",
             f"for N in {choice(ITERABLES)}:\n    LOOP{otherwise}",
             f"for N, N in {choice(PAIRS)}:\n    LOOP{otherwise}",
-            f"try:\n    BLOCK\nexcept KeyError as e{depth}:\n    HANDLER\n    self.note(len(e{depth}.args)){otherwise}",
+            f"try:\n    BLOCK\nexcept KeyError as e{depth}:\n    HANDLER\n"
+            f"    self.note(len(e{depth}.args)){otherwise}",
             "try:\n    BLOCK\nexcept (ValueError, NameError):\n    HANDLER\nexcept Exception:\n    HANDLER",
             "try:\n    BLOCK\nfinally:\n    BLOCK",
             "try:\n    BLOCK\nexcept ValueError:\n    HANDLER\nfinally:\n    BLOCK",
-            f"with {choice(['Scope(E) as N', 'self.scope(E) as N', 'suppress(ValueError), self.scope(E)'])}:\n    BLOCK",
-            "match E, Point(E):\n    case 0, Point(N):\n        BLOCK\n    case (N, _) if self.x:\n        BLOCK"
-            + choice(["", "\n    case _:\n        BLOCK"]),
+            f"with {choice(MANAGERS)}:\n    BLOCK",
+            "match E, Point(E):\n    case 0, Point(N):\n        BLOCK\n"
+            "    case (N, _) if self.x:\n        BLOCK" + choice(["", "\n    case _:\n        BLOCK"]),
         ]
         is_simple = depth > 2 or self.random.random() < 0.45 + 0.15 * depth
         return self.fill(choice(simple if is_simple else compound), depth, is_in_loop, is_in_handler)

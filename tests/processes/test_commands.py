@@ -249,3 +249,28 @@ def test_the_audits_see_the_code_of_a_process():
     assert f"line {line}): the outcome depends on the order of a set" in warning
     with pytest.raises(HiddenState, match="random"):
         explore(Drawing())
+
+
+def test_symmetry_renames_all_arguments_of_a_process():
+    class Pairs(Model):
+        last: Thread | None = var(None)
+
+        def setup(self):
+            self.make(Thread, 3, "t")
+
+        @process
+        def greet(self, me: Thread, other: Thread):
+            require(me is not other)
+            seen = self.last
+            yield
+            self.last = other if seen is None else seen
+
+    reduced, plain = (explore(Pairs(), symmetry=mode, allow_vacuous=True, depth=4) for mode in ("on", "off"))
+    assert reduced.levels == plain.levels
+    assert "differ only by a renaming" in str(reduced)
+
+
+@pytest.mark.slow
+def test_walks_in_other_processes_find_a_violation():
+    model = model_class("ricart_agrawala").mutants[0]
+    assert explore(model(), walks=2_000, workers=2, seed=1).finding.name == "mutual_exclusion"

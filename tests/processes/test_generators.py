@@ -17,7 +17,7 @@ def test_a_generated_process_agrees_with_python(seed, tmp_path):
 
 CASES = {
     "a local survives": "seen = self.x\nyield\nself.note(seen)",
-    "an operand is read before the yield": "self.out += self.x + int((yield) is None) - self.x\nself.out %= 5",
+    "an operand is read first": "self.out += self.x + int((yield) is None) - self.x\nself.out %= 5",
     "a local is unbound on one path": """
 if self.x: found = 1
 yield
@@ -25,8 +25,8 @@ try:
     self.note(found + ((yield) or 0))
 except NameError:
     self.note(7)""",
-    "a loop sees a change of its list": "self.note(0)\nfor item in self.items:\n    self.note(item)\n    yield",
-    "a loop sees a change of a value": "self.note(0)\nfor _, v in self.table.items():\n    self.note(v)\n    yield",
+    "a loop sees a new item": "self.note(0)\nfor item in self.items:\n    self.note(item)\n    yield",
+    "a loop sees a new value": "self.note(0)\nfor _, v in self.table.items():\n    self.note(v)\n    yield",
     "a local is an alias of a variable": "own = self.items\nyield\nown[0] = 0\nyield\nself.note(len(own))",
     "two locals are one list": "a = b = [self.x]\nyield\na.append(1)\nyield\nself.note(len(b))",
     "finally runs after a return": """

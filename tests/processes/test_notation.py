@@ -391,6 +391,11 @@ class Mistakes(Base):
         for _ in zip((1, 2), (3, 4), strict=True):
             yield
 
+    def stored_view(self):
+        values = {1: 2}.items()
+        for _ in values:
+            yield
+
     def plain_helper(self):
         yield from self.all(Worker)[0].peers.clear()
 
@@ -429,6 +434,7 @@ class Mistakes(Base):
         ("result", "returned 5, which would be ignored"),
         ("lazy", "cannot keep a generator expression across a `yield`; write list"),
         ("zipped", "cannot keep a zip object"),
+        ("stored_view", "cannot keep a dict_items object"),
         ("plain_helper", "`yield from` got a NoneType"),
         ("stale", r"stale \(test_notation.py, line \d+\): this function uses `votes`"),
         ("in_target", r"line \d+\): a process cannot pause here"),
@@ -477,6 +483,16 @@ def test_declarations_that_conflict_with_a_process_are_refused():
         def run(self):
             yield "idle"
 
+    class HandledAtTheStart(Calls):
+        @receive
+        def on_ask(self, s: Server, m: Ask):
+            pass
+
+    class Unfair(Base):
+        @process(fair_at={"waiting": False})
+        def run(self, w: Worker):
+            yield "waiting", Answer
+
     class Refining(Calls):
         @refines(lambda self: Calls())
         def mapping(self, spec):
@@ -484,6 +500,8 @@ def test_declarations_that_conflict_with_a_process_are_refused():
 
     for model, message in [
         (Handled, "waits for Answer at w1, but Handled.on_answer receives it"),
+        (HandledAtTheStart, "waits for Ask at s1, but HandledAtTheStart.on_ask receives it"),
+        (Unfair, "at 'waiting' it only waits for a message"),
         (Named, "call_receive: a process needs this name"),
         (Misspelt, "fair_at: run has no position 'idel'"),
         (Refining, "write the abstract model with actions"),
@@ -509,3 +527,29 @@ def test_a_helper_without_yield_from_gets_a_warning():
             self.pause()
 
     assert any("`yield from`" in warning for warning in search(Forgetful).warnings)
+
+
+@pytest.mark.parametrize(
+    "options", [{}, {"direct": "on"}, pytest.param({"engine": "symbolic"}, marks=pytest.mark.slow)], ids=str
+)
+def test_a_tested_position_that_is_never_reached_gets_a_warning(options):
+    class Blocked(Base):
+        @process
+        def run(self, w: Worker):
+            yield "outside"
+            self.x += 1
+            yield "waiting"
+            require(self.x == 3)
+            yield "critical"
+
+        @always
+        def is_safe(self, w: Worker):
+            return not at("critical", self.run, w) or at("waiting", self.run, self.other)
+
+        @always
+        def has_started(self):
+            return at("waiting", self.run, self.w) <= self.x
+
+    assert search(Blocked, **options).warnings == (
+        "at('critical', ...) is false in every state: no instance of run gets there",
+    )

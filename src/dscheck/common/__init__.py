@@ -32,6 +32,7 @@
     minimization.py      minimises a failing set
     exports.py           lazy imports of public names
     syntax.py            the source of running code
+    generated_code.py    compiles syntax trees that stand in for a user's function
     interpreter.py       whether the bytecode of the running Python is known
     version.py           the installed version
 

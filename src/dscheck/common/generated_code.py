@@ -1,6 +1,6 @@
 """Builds and compiles syntax trees that stand in for a user's function.
 
-A `Constant` of such a tree may be any object, so the code can call dscheck without a name in the user's module:
+A `Constant` of such a tree may be any object, so the code can call dscheck without a global name:
 
 >>> [statement] = fill("TARGET = CALL(1, 2)", ast.parse("pass").body[0], TARGET="x", CALL=max)
 >>> statement.targets[0].id, statement.value.func.value
@@ -43,7 +43,7 @@ def map_children(node: N, convert: Callable[[Any], Any]) -> N:
 def fill(template: str, place: ast.stmt | ast.expr, /, **parts: object) -> list[ast.stmt]:
     """Parse some statements, which get the first line of `place`, and replace the names in `parts`.
 
-    A string gives another name, a node itself, and a list its statements. Any other object becomes a constant.
+    A string gives another name, a node itself, and a list its statements. Anything else becomes a constant.
     """
 
     def convert(node: Any) -> Any:
@@ -139,6 +139,6 @@ def insert_constants(code: CodeType, constants: Mapping[str, object]) -> CodeTyp
 
 
 def bind_code(code: CodeType, function: FunctionType) -> FunctionType:
-    """Return a function with the result of `compile_function`, and the globals and closure of the original."""
+    """Return a function with code from `compile_function`, and the globals and closure of the original."""
     cells = dict(zip(function.__code__.co_freevars, function.__closure__ or (), strict=True))
     return FunctionType(code, function.__globals__, closure=tuple(cells[name] for name in code.co_freevars))

@@ -75,6 +75,7 @@ class Behaviour:
 
     def _replace_processes(self) -> None:
         from dscheck.checker.notation.processes import steps
+        from dscheck.checker.notation.processes.instances import check_awaited
 
         processes = {process.name: process for process in self._layout.processes}
         methods, self._declared = self._declared, []
@@ -86,6 +87,9 @@ class Behaviour:
         for handler, routes in list(steps.list_handlers(self._layout.processes, self.find_handler)):
             self._declared.append(handler)
             self._handlers.update(dict.fromkeys(routes, handler))
+        for process in self._layout.processes:
+            for arguments in process.instances:
+                check_awaited(process, process.find_node(arguments), process.initial.position, self)
         if not self.declared("ends"):
             self._declared.append(end := steps.declare_end(self._layout.processes))
             self._ranges.setdefault(end.name, [])

@@ -38,7 +38,10 @@ For example, a second `def safe` replaces the first, which would then never be c
 these.
 """
 _MARK = "_dscheck_mark"
-_ATOMICITY_ADVICE = "must run atomically; write it without `yield`, `async` and `await`, as several actions or a @process if necessary"
+_ATOMICITY_ADVICE = (
+    "must run atomically; write it without `yield`, `async` and `await`, as several actions if necessary, or "
+    "as a @process"
+)
 _COMBINED_KINDS = {
     ("always", "always"): "always",
     ("always", "every_step"): "every_step",
@@ -123,7 +126,8 @@ def mark(function: F, kind: str, **options: Any) -> F:
     decorator = options.get("decorator", kind)
     if not inspect.isfunction(function):
         raise ModelError(
-            f"@{decorator}: {function!r} is not a method; write `@{decorator}` right above `def name(self, ...)`"
+            f"@{decorator}: {function!r} is not a method; write `@{decorator}` right above "
+            "`def name(self, ...)`"
         )
     code = function.__code__
     if code.co_name == "<lambda>" and getline(code.co_filename, code.co_firstlineno).lstrip().startswith("@"):
@@ -143,9 +147,8 @@ def mark(function: F, kind: str, **options: Any) -> F:
         advice = "write two methods"
         if combined := _COMBINED_KINDS.get((kind, other.kind)):
             advice = f"decorators do not nest: write @{combined} alone, two methods, or a @temporal formula"
-        raise ModelError(
-            f"{function.__qualname__} is marked @{other.options.get('decorator', other.kind)} and @{decorator}; {advice}"
-        )
+        earlier = other.options.get("decorator", other.kind)
+        raise ModelError(f"{function.__qualname__} is marked @{earlier} and @{decorator}; {advice}")
     # Inside a class body, the function is recorded, so that its loss can be detected. Elsewhere it may still
     # be attached to a class later, but not once steps run: the methods are collected by then.
     if (namespace := _find_class_body(function)) is not None:

@@ -44,8 +44,8 @@ def view(function: View) -> View:
     all its arguments, form one view.
 
     Messages in flight, crashed nodes, partitions, fault budgets, processes and recorded operations still
-    distinguish states. A method whose one parameter is a message gives the value that stands for the fields of such a
-    message in flight, or None to leave the message out.
+    distinguish states. A method whose one parameter is a message gives the value that stands for the fields
+    of such a message in flight, or None to leave the message out.
     """
     return mark(function, VIEW)
 

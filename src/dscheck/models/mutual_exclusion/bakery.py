@@ -4,8 +4,8 @@ A thread reads the others' numbers one by one, and takes a higher one. Two threa
 and then the one with the lower id goes first. While a thread is choosing, the others wait for it, since its
 number may turn out lower than theirs.
 
-After the PlusCal algorithm `Bakery` (Lamport) of the TLA+ examples, with atomic reads and writes. A step reads
-or writes one shared variable. Numbers grow without limit, so each thread enters only a few times.
+After the PlusCal algorithm `Bakery` (Lamport) of the TLA+ examples, with atomic reads and writes. A step
+reads or writes one shared variable. Numbers grow without limit, so each thread enters only a few times.
 """
 
 from __future__ import annotations
@@ -13,7 +13,21 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar
 
-from dscheck import Count, Model, Node, always, at, ends, leads_to, mutant, param, process, require, sometimes, var
+from dscheck import (
+    Count,
+    Model,
+    Node,
+    always,
+    at,
+    ends,
+    leads_to,
+    mutant,
+    param,
+    process,
+    require,
+    sometimes,
+    var,
+)
 
 
 class Thread(Node):
@@ -86,7 +100,7 @@ class Bakery(Model):
 
 @mutant(of=Bakery, breaks="mutual_exclusion", steps=12)
 class IgnoresChoosing(Bakery):
-    """A thread does not wait for one that is choosing, which then gets the same number and has the lower id."""
+    """A thread does not wait for one that is choosing, which then gets the same number with a lower id."""
 
     def has_chosen(self, other: Thread) -> bool:
         return True

@@ -1,7 +1,7 @@
 """The Ricart-Agrawala algorithm: a node enters once all others have permitted its request.
 
-A request has the sender's logical clock. A node permits it at once, unless it is in the critical section or has
-an earlier request itself. It then defers its reply until it leaves. So an entry takes two messages for each other
+A request has the sender's logical clock. A node permits it at once, unless it has an earlier request itself.
+It then defers its reply until it has left the critical section. So an entry takes two messages for each other
 node, where Lamport's algorithm takes three. Channels are reliable but may reorder, and crashes are left out.
 """
 
@@ -120,7 +120,7 @@ class NoTieBreak(RicartAgrawala):
 
 @mutant(of=RicartAgrawala, breaks="mutual_exclusion", steps=6)
 class IgnoresTimestamps(RicartAgrawala):
-    """A node does not advance its clock, so its next request can be earlier than one that it has permitted."""
+    """A node does not advance its clock, so its request can be earlier than one that it has permitted."""
 
     def update_clock(self, me: Peer, m: Request) -> None:
         pass

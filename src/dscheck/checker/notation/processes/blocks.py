@@ -1,6 +1,6 @@
 """The blocks of a generator, and the splitting of an expression at its `yield`s.
 
-A *block* is a list of statements without a `yield`. It is left by `Goto`, `Suspend`, `return` or an exception.
+A *block* is a list of statements without `yield`. It is left by `Goto`, `Suspend`, `return` or an exception.
 What an expression has evaluated before a `yield` is kept in temporary variables:
 
     self.total + (yield Amount)       first block:   t1 = self.total; Suspend(Amount, second block)
@@ -20,7 +20,9 @@ from dscheck.common.generated_code import fill, map_children
 
 HIDDEN: Final = "_dscheck_"
 """The prefix of the variables that the translation adds."""
-REGISTERS: Final = {name: HIDDEN + name.lower() for name in "MODEL FRAME SENT THROWN BLOCK A B".split()}
+REGISTERS: Final = {
+    name: HIDDEN + name.lower() for name in ("MODEL", "FRAME", "SENT", "THROWN", "BLOCK", "A", "B")
+}
 """Those of them that no frame has. `A` and `B` hold a value from one statement to the next."""
 _SCOPES: Final = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ClassDef)
 

@@ -1,7 +1,7 @@
 """Splits the statements of a generator into blocks.
 
-Only a statement with a `yield` is taken apart. Any other stays as it is, except for the `break`, `continue` and
-`return` that leave it. As in CPython, the code of a `finally` is repeated for each way of reaching it.
+Only a statement with a `yield` is taken apart. Any other stays as it is, except for the `break`, `continue`
+and `return` that leave it. As in CPython, the code of a `finally` is repeated for each way of reaching it.
 """
 
 from __future__ import annotations
@@ -205,7 +205,7 @@ class ControlFlowGraph(BlockWriter):
                 write("A = VALUE", iterable, VALUE=call)
             case _:
                 write("A = VALUE", iterable, VALUE=iterable)
-        # A set is copied in this function, and not in `begin_loop`, so that the audit of its order names this line.
+        # A set is copied here, and not in `begin_loop`, so that the audit of its order names this line.
         write("if isinstance(A, UNORDERED): A = (*A,)\nG = begin_loop(A)", iterable)
         return generator
 

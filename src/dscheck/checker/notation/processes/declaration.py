@@ -71,7 +71,7 @@ def find_test(position: Any, method: Any, args: tuple[Any, ...]) -> tuple[Proces
     if found is None:
         given = "a call" if inspect.isgenerator(method) else getattr(method, "__name__", format_value(method))
         raise ModelError(
-            f'at(...) was given {given}; write a process without calling it, as in at("critical", self.run, t)'
+            f'at(...) was given {given}; write a process without a call, as in at("critical", self.run, t)'
         )
     is_name = isinstance(position, str) or not isinstance(position, Collection)
     check_names(found, names := [position] if is_name else list(position), "at(...)")
@@ -81,4 +81,5 @@ def find_test(position: Any, method: Any, args: tuple[Any, ...]) -> tuple[Proces
             f"at(...): {found.name} has no instance ({', '.join(map(format_value, args))}); write all its "
             f"arguments, such as ({example})"
         )
+    found.tested_names.update(names)
     return found, frozenset(names)

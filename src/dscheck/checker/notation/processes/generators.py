@@ -12,14 +12,16 @@ import gc
 import inspect
 import itertools
 from collections import deque
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, ItemsView, Iterator, Mapping, Sequence, Set
 from contextlib import _GeneratorContextManager
 from dataclasses import dataclass
+from enum import EnumType
 from functools import lru_cache
 from types import CodeType, FunctionType, GeneratorType
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from dscheck.checker.notation.adapters import original_codes
+from dscheck.checker.notation.introspection import is_internal
 from dscheck.checker.notation.processes.translation import Translation, translate
 from dscheck.checker.notation.values import is_global_function
 from dscheck.common.errors import ModelError
@@ -46,8 +48,7 @@ def find_reference(function: FunctionType, cls: type) -> Reference:
 
 
 def find_function(reference: Reference) -> FunctionType:
-    function: FunctionType = vars(reference[0])[reference[1]] if type(reference) is tuple else reference
-    return function
+    return cast(FunctionType, vars(reference[0])[reference[1]]) if isinstance(reference, tuple) else reference
 
 
 def find_translation(function: FunctionType, is_process: bool = False) -> Translation:
@@ -65,7 +66,7 @@ def find_resume(reference: Reference, is_process: bool = False) -> Resume:
     function = find_function(reference)
     code = find_translation(function, is_process).code
     # Each state has its own copy of an inner function.
-    is_lasting = type(reference) is tuple or not function.__closure__ or is_global_function(function)
+    is_lasting = type(reference) is tuple or is_global_function(function)
     return _bind_once(id(code), code, function) if is_lasting else bind_code(code, function)
 
 
@@ -124,18 +125,15 @@ def begin_loop(items: Any) -> Copyable:
 
 
 def find_generator(items: Any) -> Any:
+    """Only what cannot change is copied, and the keys of a set or dict, whose change Python refuses."""
     if type(items) is GeneratorType:
         return items
-    if inspect.isgeneratorfunction(type(items).__dict__.get("__iter__")) and not _is_of_dscheck(items):
-        return iter(items)
-    if isinstance(items, (Collection, *_EAGER)) or isinstance(items, type):  # a class may be an enum
+    if isinstance(items, (Set, Mapping, EnumType, *_EAGER)) and not isinstance(items, ItemsView):
         return _iterate_copy(tuple(items))
-    iter(items)  # raises Python's TypeError
-    raise _describe_iterator(f"{with_article(type(items).__name__)} object")
-
-
-def _is_of_dscheck(value: object) -> bool:
-    return type(value).__module__.startswith("dscheck.checker.")
+    cls: Any = type(items)
+    if type(iterator := iter(items)) is GeneratorType and not is_internal(cls):
+        return iterator
+    raise _describe_iterator(f"{with_article(cls.__name__)} object")
 
 
 def find_unstarted(items: Unstarted) -> Unstarted:
@@ -198,7 +196,7 @@ def find_iterator(function: Any) -> Any:
 
 
 def enter_context(manager: Any, model: object) -> tuple[Any, tuple[Any, Any]]:
-    """Return the value for `as`, and what `exit_context` needs: a copyable generator, or None and a manager."""
+    """Return the value for `as`, and for `exit_context` a copyable generator, or None and the manager."""
     cls = type(manager)
     if cls is not _GeneratorContextManager:
         if not (hasattr(cls, "__enter__") and hasattr(cls, "__exit__")):

@@ -1,7 +1,7 @@
 """A process in one model: the variable of each instance, and the functions that advance it.
 
-The variable is where a model with a hand-written program counter would have it, so a crash and symmetry need no
-case for it:
+The variable is where a model with a hand-written program counter would have it, so a crash and symmetry need
+no case for it:
 
     the process        its variable
     run(self)          one of the model
@@ -37,6 +37,7 @@ from dscheck.checker.notation.variables import TableVariable, Variable
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.behaviour import Behaviour
     from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.model import Model
 
@@ -82,6 +83,8 @@ class Process:
             raise ModelError(f"{declared}: a decorator has wrapped this process; put it on a helper instead")
         self.reference = find_reference(function, model)
         self.yields = find_yields(function, model)
+        self.tested_names: set[str] = set()
+        """Those that `at` has been given."""
         self.initial = self._find_initial(layout.model)
         self.read, self.write = _make_accessors(self.variable.name, self.node_index, self.is_table)
 
@@ -92,6 +95,9 @@ class Process:
             return Paused(UNNAMED, self.reference, _START)
         _, frame = find_resume(self.reference, True)(*[model] * (2 + len(self.ranges)), _START, None, None)
         return Paused(position, self.reference, frame)
+
+    def find_node(self, arguments: Arguments) -> Node | None:
+        return None if self.node_index is None else arguments[self.node_index]
 
     def find_body(self) -> Callable[..., Any]:
         """Return the function that its steps call."""
@@ -113,8 +119,7 @@ class Process:
         else:
             value, frame = self.function(model, *arguments), None
         if frame is not None:
-            node = None if self.node_index is None else arguments[self.node_index]
-            position = UNNAMED if value is None else find_position(self, node, value)
+            position = UNNAMED if value is None else find_position(self, self.find_node(arguments), value)
         else:
             position = DONE
             if value is not None:
@@ -122,8 +127,8 @@ class Process:
         self.write(model, arguments, Paused(position, self.reference, frame))
 
     def restart(self, node: Node) -> None:
-        for arguments in self.instances if self.node_index is not None else ():
-            if arguments[self.node_index] is node:
+        for arguments in self.instances:
+            if self.find_node(arguments) is node:
                 self.write(node.layout.model, arguments, self.initial)
 
     def is_at(self, model: Model, arguments: Arguments, names: frozenset[str]) -> bool:
@@ -186,7 +191,7 @@ def _make_accessors(
 
 
 def find_position(process: Process, node: Node | None, yielded: Any) -> Position:
-    """Return the position for the value of a `yield`. Raises ModelError if the process could wait forever."""
+    """Return the position for the value of a `yield`. Raises ModelError."""
     if (position := parse_position(yielded)) is None:
         raise ModelError(
             f'{process.declared} yields {format_value(yielded)}; write `yield`, `yield "name"`, or '
@@ -196,17 +201,25 @@ def find_position(process: Process, node: Node | None, yielded: Any) -> Position
         raise ModelError(
             f"{process.declared} yields the computed name {position.name!r}; write it as a literal"
         )
+    if position.awaited:
+        check_awaited(process, node, position, None if node is None else node.layout.model._behaviour)
+    return position
+
+
+def check_awaited(
+    process: Process, node: Node | None, position: Position, behaviour: Behaviour | None
+) -> None:
+    """Raise ModelError if a message that it waits for could never reach it."""
     for cls in position.awaited:
-        if node is None:
+        if node is None or behaviour is None:
             raise ModelError(
                 f"{process.declared} waits for {cls.__name__}, but only nodes receive messages; give it a "
                 "parameter such as `c: Client`"
             )
-        handler = node.layout.model._behaviour.find_handler(cls, type(node))
+        handler = behaviour.find_handler(cls, type(node))
         if handler is None or process not in handler.options.get("processes", ()):
             advice = f"{handler} receives it; remove one of the two" if handler else "its code never names it"
             raise ModelError(f"{process.declared} waits for {cls.__name__} at {node}, but {advice}")
-    return position
 
 
 def make_step(process: Process, names: Collection[str], *, is_listed: bool) -> Callable[..., None]:

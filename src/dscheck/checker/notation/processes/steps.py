@@ -29,6 +29,11 @@ Route = tuple[type[Message], type[Node]]
 def list_actions(process: Process) -> Iterator[Declared]:
     declared, fair_at = process.declared, process.declared.options["fair_at"]
     check_names(process, fair_at, f"{declared}, fair_at")
+    if waiting := sorted(process.yields.waiting_names.intersection(fair_at)):
+        raise ModelError(
+            f"{declared}, fair_at: at {waiting[0]!r} it only waits for a message, whose delivery has the "
+            "fairness of the whole process; write fair=... instead"
+        )
     options = {"fair": declared.options["fair"], "processes": (process,)}
     if process.initial.position.may_step or process.yields.may_step:
         yield _declare(process, make_step(process, fair_at, is_listed=False), options=options)
@@ -39,10 +44,10 @@ def list_actions(process: Process) -> Iterator[Declared]:
 
 
 def check_names(process: Process, names: Any, context: str) -> None:
-    known = sorted({*process.yields.names, "done"})
-    if unknown := [name for name in names if name not in known]:
+    if unknown := [name for name in names if name != "done" and name not in process.yields.names]:
+        known = map(repr, sorted({*process.yields.names, "done"}))
         raise ModelError(
-            f"{context}: {process.name} has no position {unknown[0]!r}; it has {join_with_and(map(repr, known))}"
+            f"{context}: {process.name} has no position {unknown[0]!r}; it has {join_with_and(known)}"
         )
 
 
@@ -59,19 +64,19 @@ def list_handlers(
     groups: dict[tuple[Process, ...], list[Route]] = {}
     for cls, node in dict.fromkeys(routes):
         if not is_handled(cls, node):
-            group = (
+            waiting = (
                 one
                 for one, nodes in receivers.items()
                 if node in nodes and issubclass(cls, one.yields.awaited)
             )
-            groups.setdefault(tuple(group), []).append((cls, node))
+            groups.setdefault(tuple(waiting), []).append((cls, node))
     for group, own in groups.items():
         name = f"{'_or_'.join(process.name for process in group)}_receive"
         fairs = {process.declared.options["fair"] for process in group}
         if len({"weak" if fair is True else fair for fair in fairs}) > 1:
             raise ModelError(
-                f"{join_with_and(str(process.declared) for process in group)} wait for {own[0][0].__name__} at "
-                "one node, so they need the same `fair`; or give each its own class of messages"
+                f"{join_with_and(str(process.declared) for process in group)} wait for "
+                f"{own[0][0].__name__} at one node, so they need the same `fair`"
             )
         options = {"fair": group[0].declared.options["fair"], "processes": group}
         handler = _declare(group[0], make_handler(group), kind="receive", name=name, options=options)
@@ -86,7 +91,7 @@ def list_handlers(
 def declare_end(processes: Sequence[Process]) -> Declared:
     """Return the @ends of a model that has none: it is no deadlock if all its processes are done."""
     test = make_end_test(processes)
-    return Declared("ends", test.__name__, test, {}, processes[0].declared.owner)
+    return Declared("ends", test.__name__, test, {"is_implicit": True}, processes[0].declared.owner)
 
 
 def _declare(process: Process, function: Callable[..., None], **changes: Any) -> Declared:

@@ -6,11 +6,11 @@
             if block == 0:   seen = self.total; return None, (1, seen)
             elif block == 1: seen = frame[1]; self.total = seen + 1; return None, None
 
-It returns what the generator yields and the next frame, or else its result and None. Its statements keep their
-lines, so tracebacks and explanations show the user's code.
+It returns what the generator yields and the next frame, or else its result and None. Its statements keep
+their lines, so tracebacks and explanations show the user's code.
 
-A process gets its arguments with each call, and starts with the frame `(0,)`. Any other generator gets None for
-its first parameter, which `super()` needs to have, and starts with its arguments in the frame.
+A process gets its arguments with each call, and starts with the frame `(0,)`. Any other generator gets None
+for its first parameter, which `super()` needs to have, and starts with its arguments in the frame.
 """
 
 from __future__ import annotations
@@ -82,8 +82,12 @@ def translate(code: CodeType, runtime: Mapping[str, object], *, is_process: bool
 class _Translator:
     def __init__(self, function: ast.FunctionDef, file: str, runtime: Mapping[str, object], is_process: bool):
         self._function, self._is_process = function, is_process
-        constants = {"UNBOUND": Saved.UNBOUND, "THE_MODEL": Saved.MODEL, "UNCATCHABLE": _UNCATCHABLE}
-        constants |= {"NameError": NameError, "BaseException": BaseException}  # type: ignore[dict-item]
+        constants: dict[str, object] = {
+            "UNBOUND": Saved.UNBOUND,
+            "THE_MODEL": Saved.MODEL,
+            "UNCATCHABLE": _UNCATCHABLE,
+        }
+        constants |= {"NameError": NameError, "BaseException": BaseException}
         self.graph = graph = ControlFlowGraph(function, file, {**runtime, **constants})
         self._parameters = list_parameters(function)
         self._declarations = [
@@ -141,7 +145,7 @@ class _Translator:
 
     def _add_site(self, number: int, site: Site, target: Block, thrown_into: Block | None) -> None:
         fill, place = self.graph.fill, target.statements[0]
-        entry = Block(thrown_into and thrown_into.handler)
+        entry = Block(None if thrown_into is None else thrown_into.handler)
         for index, name in enumerate(site.names, 1):
             if name.startswith(HIDDEN) or number == 0:
                 template = f"NAME = FRAME[{index}]"

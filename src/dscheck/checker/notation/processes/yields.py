@@ -21,6 +21,8 @@ from dscheck.common.user_frames import nested_codes
 
 class Yields(NamedTuple):
     names: frozenset[str]
+    waiting_names: frozenset[str]
+    """Those at which it can only take a message."""
     awaited: tuple[type[Any], ...]
     may_step: bool
     """Whether one of them can go on without a message."""
@@ -33,8 +35,10 @@ def find_yields(function: FunctionType, model: type) -> Yields:
         found += [parse_position(value) for one in functions for value in _list_named_values(one)]
         found.append(Position(None))
     positions = [position for position in found if position is not None]
+    names = frozenset(position.name for position in positions if position.name is not None)
     return Yields(
-        frozenset(position.name for position in positions if position.name is not None),
+        names,
+        names.difference(position.name for position in positions if position.may_step),
         tuple(dict.fromkeys(cls for position in positions for cls in position.awaited)),
         any(position.may_step for position in positions),
     )

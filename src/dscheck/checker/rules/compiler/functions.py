@@ -84,7 +84,9 @@ def is_at(position: Any, model: Any, method: str, /, *args: Any) -> bool:
     return process.read_whether_at(model, args, names)
 
 
-def _find_test(position: Any, model: Any, method: str, args: tuple[Any, ...]) -> Any:
+def _find_test(
+    position: Any, model: Any, method: str, args: tuple[Any, ...]
+) -> tuple[instances.Process, frozenset[str]]:
     return find_test(position, getattr(model, method), args)
 
 

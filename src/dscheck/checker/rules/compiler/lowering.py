@@ -48,7 +48,7 @@ def lower_function(function: FunctionType, locations: Locations) -> Function:
 
 
 def lower_generator_call(function: FunctionType, locations: Locations) -> Function:
-    """Return the function that gives an `Unstarted`, for a process to run. Any other use of that falls back."""
+    """Return the function that gives an `Unstarted`, which only a process can use without a fallback."""
     definition, class_name = _find_definition(function)
     if not isinstance(definition, ast.FunctionDef):
         raise NotCompiled("a lambda is a generator")

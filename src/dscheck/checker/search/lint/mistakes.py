@@ -19,6 +19,7 @@ from dscheck.checker.notation.properties import SELECTABLE
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.search.lint.comparisons import Comparisons
 from dscheck.checker.search.lint.methods import Method, list_classes, list_methods, quote
+from dscheck.checker.search.lint.positions import find_unreached_positions
 from dscheck.checker.search.lint.truth import check_conditions
 from dscheck.checker.search.lint.unused import check_statements, check_unused_methods
 from dscheck.checker.search.lint.values import find_excluded_values
@@ -64,6 +65,8 @@ def find_mistakes(
     yield from describe_namesakes(type(system.model))  # methods that may override by accident
     excluded = find_excluded_values(system, store, stored)
     yield from excluded.values()
+    if is_complete and store is not None:
+        yield from find_unreached_positions(system, store)
     misannotated = {subject.name for subject in excluded}
     yield from find_mistakes_in_source(system, selected, misannotated, is_complete=is_complete)
 
