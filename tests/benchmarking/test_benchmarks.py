@@ -38,6 +38,13 @@ def test_catalogue_row_has_the_mutants_and_the_state_count() -> None:
     assert cells[3] == f"{explore('two_phase_commit').states:,}"
 
 
+@pytest.mark.slow
+def test_stepping_takes_its_steps_through_the_server() -> None:
+    from benchmarks.stepping import measure_walk
+
+    assert len(list(measure_walk(0, 3, nodes=2, explains=True))) == 3
+
+
 def test_promela_has_every_step_of_every_process() -> None:
     command = [sys.executable, "-m", "benchmarks.explore.promela", "two_phase_commit", "5"]
     text = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout

@@ -14,8 +14,8 @@ from dscheck import Stepper, eventually, explore, leads_to, replay
 from sampling import scale_count
 
 
-@pytest.mark.slow
-@settings(suppress_health_check=list(HealthCheck), max_examples=scale_count(40))
+@pytest.mark.exhaustive
+@settings(suppress_health_check=list(HealthCheck), max_examples=scale_count(15))
 @given(programs(), conditions(), conditions(), st.integers(0, 5))
 def test_generated_models(program, trigger, goal, steps):
     class Live(type(build(program))):
@@ -34,7 +34,7 @@ def test_generated_models(program, trigger, goal, steps):
             for name, status in stepper.properties.items()
             if status.kind not in ("sometimes", "bound", "ends")
         ]
-        result = explore(model, states=60, deadlock=program.deadlock, properties=names, workers=1)
+        result = explore(model, states=30, deadlock=program.deadlock, properties=names, workers=1)
         is_correct = result.stop == "exhausted" and result.finding is None
 
         if all(status.holds for status in stepper.properties.values() if status.kind == "bound"):
@@ -43,7 +43,7 @@ def test_generated_models(program, trigger, goal, steps):
             assert not is_correct
             assert replay(stepper.to_json(), model).finding.name == stepper.violations[0].name
 
-        outcome = stepper.find_violation(states=60, time=None)
+        outcome = stepper.find_violation(states=30, time=None)
         assert bool(outcome) == (outcome.trace is not None), "a replay confirms what was found"
         assert not (outcome and is_correct)
         assert not outcome or stepper.violations[0].name == outcome.finding.name

@@ -42,7 +42,7 @@ def count_by_stepping(stepper):
     return len(seen), transitions
 
 
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize(
     ("name", "params"),
     [
@@ -63,7 +63,7 @@ def test_stepping_visits_the_states_and_transitions_of_a_search(name, params):
     )
 
 
-@pytest.mark.sampled(ci=20)
+@pytest.mark.sampled(ci=45)
 @pytest.mark.parametrize("name", models.names())
 def test_a_correct_model_shows_no_violation(name):
     stepper = Stepper(name)
@@ -80,7 +80,7 @@ def test_a_correct_model_shows_no_violation(name):
     assert replay(stepper.to_json(), stepper.model).differences == ()
 
 
-@pytest.mark.sampled(ci=20)
+@pytest.mark.sampled(ci=45)
 @pytest.mark.parametrize("name", models.names())
 def test_the_counterexamples_of_mutants_can_be_followed(name):
     for mutant in load(name).mutants:

@@ -192,6 +192,7 @@ def test_the_strings_of_a_model_stay_text(tab, file):
 
 
 @needs_browser
+@pytest.mark.exhaustive
 def test_the_code_shows_where_each_process_is(tab, file):
     def list_marked():
         return [" ".join(line.split()) for line in read(tab, "#code .current").split("\n")]

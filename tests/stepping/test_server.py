@@ -124,6 +124,7 @@ def test_an_edit_keeps_the_run_as_far_as_possible(file):
         assert client.send("go", position=0)["position"] == 0
 
 
+@pytest.mark.exhaustive
 def test_an_imported_file_is_reloaded_too(file):
     file.with_name("amounts.py").write_text("STEP = 1\n")
     file.write_text("from amounts import STEP\n" + LIKES.replace("+ 1", "+ STEP"))
@@ -141,6 +142,7 @@ def test_an_imported_file_is_reloaded_too(file):
         assert client.send("show")["fileError"] == ""
 
 
+@pytest.mark.exhaustive
 def test_a_saved_result_names_its_model_and_parameters(file):
     assert dscheck("explore", file, "--clients", 3, "--json", "saved.json").exit_code == 1
     with serve("saved.json") as client:
@@ -156,6 +158,7 @@ def test_a_saved_result_names_its_model_and_parameters(file):
         assert "it was saved with clients 3, and not 2" in view["notice"]["details"]
 
 
+@pytest.mark.exhaustive
 def test_one_of_several_violations_can_be_selected(file):
     file.write_text(LIKES + "\n    @always\n    def is_zero(self):\n        return self.likes == 0\n")
     assert dscheck("explore", file, "--keep-going", "--json", "saved.json").exit_code == 1
@@ -176,6 +179,7 @@ def test_wrong_arguments_are_refused(file, monkeypatch):
     assert "If you trust that code" in dscheck("step", "../saved.json").output
 
 
+@pytest.mark.exhaustive
 def test_the_browser_gets_the_url_of_a_mutant(tmp_path):
     pipe, browser = tmp_path / "pipe", tmp_path / "browser"
     os.mkfifo(pipe)

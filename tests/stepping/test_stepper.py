@@ -22,6 +22,7 @@ from dscheck import (
     always_eventually,
     before,
     bound,
+    budget,
     choose,
     ends,
     eventually,
@@ -157,10 +158,18 @@ def test_a_disabled_step_has_its_guard():
 
 
 def test_built_in_guards_are_explained():
-    stepper = take("lease_lock", "crash(c1)")
-    guards = {step.label: step.reasons[0].condition for step in stepper.disabled}
+    class Crashes(Likes):
+        crashes: int = budget("crash", 1)
+        restarts: int = budget("restart", 1)
+
+    def list_guards(model, *steps):
+        return {step.label: step.reasons[0].condition for step in take(model, *steps).disabled}
+
+    guards = list_guards(Crashes, "crash(c1)")
     assert guards["crash(c2)"] == "a budget, but crashes is 0"
-    assert guards["on_lease(c1)"] == "a message that it can receive"
+    assert guards["restart(c2)"] == "a node that is down"
+    assert guards["read(c1)"] == "a restart of c1, which is down"
+    assert list_guards("lease_lock")["on_lease(c1)"] == "a message that it can receive"
 
 
 class Dice(Model):

@@ -142,7 +142,8 @@ def _find_fault(instance: Instance, run: TrackedRun) -> str:
     if instance.delivery is not None and message is None:
         return ""
     if instance.kind == "fault":
-        if (budget := layout.budgets.get(instance.name)) is not None and not run.read(budget):
+        has_spent = any(run.effects())  # the first write of a fault is to its budget
+        if (budget := layout.budgets.get(instance.name)) is not None and not (has_spent or run.read(budget)):
             return f"a budget, but {budget} is 0"
         if needed := _FAULT_GUARDS.get(instance.name):
             return needed
