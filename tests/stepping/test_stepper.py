@@ -6,6 +6,7 @@ import heapq
 import json
 import linecache
 import random
+from dataclasses import dataclass, field
 
 import pytest
 
@@ -423,6 +424,27 @@ def test_a_search_starts_at_the_current_state():
     assert stepper.find_violation().sentence == "Found a violation of every_like_counts 3 steps further on"
     assert list_labels(stepper)[:2] == ["read(c2)", "read(c1)"]
     assert replay(stepper.to_json(), Likes()).verdict is Verdict.VIOLATED
+
+
+def test_a_search_distinguishes_initial_states_that_print_alike():
+    @dataclass(frozen=True)
+    class Secret:
+        value: int = field(repr=False)
+
+    class Hidden(Dial):
+        secret: Secret = var(Secret(0))
+
+        def setup(self):
+            self.secret = Secret(choose((1, 2)))
+
+        @sometimes
+        def matches(self):
+            return self.x == self.secret.value
+
+    stepper = Stepper(Hidden)
+    stepper.restart(1)
+    assert stepper.find_goal("matches")
+    assert (stepper.state["x"], stepper.state["secret"].value) == (2, 2)
 
 
 def test_a_goal_is_found_or_reported_as_missed():

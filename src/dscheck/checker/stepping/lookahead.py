@@ -138,10 +138,10 @@ class Searcher:
         budget = Budget(Limits(seconds=request.time, memory=request.memory))
 
         def search(model: Model) -> tuple[Result, _ExplorationFrom]:
-            exploration = cls(model, request, budget, self._prefix)
+            exploration = cls(model, request, budget, self._position)
             result = exploration.run(self._progress)
             if exploration.needs_tracked_runs:
-                exploration = cls(model, replace(request, direct="off"), budget, self._prefix)
+                exploration = cls(model, replace(request, direct="off"), budget, self._position)
                 result = exploration.run(self._progress)
             return result, exploration
 
@@ -191,22 +191,22 @@ def _describe_distance(trace: Trace) -> str:
 
 
 class _ExplorationFrom(Exploration):
-    """Its only initial state is the last one of `prefix`."""
+    """Its only initial state is that of `position`."""
 
-    def __init__(self, model: Model, request: Request, budget: Budget, prefix: Trace) -> None:
+    def __init__(self, model: Model, request: Request, budget: Budget, position: Position) -> None:
         super().__init__(model, request, budget, default_workers(), None, None)
-        self._prefix = prefix
+        self._position = position
 
     def _reset_system(self) -> None:
         super()._reset_system()
         system = self._system
-        retraced = Retraced(system, self._prefix)
+        retraced = Retraced(system, self._position.build_trace(), self._position.find_initial_index())
         if retraced.obstacle is not None:  # the steps were taken with all dicts in Python's order
             raise NeedsPrecision(retraced.obstacle, Precision(keeps_all_orders=True))
         system.dict_order_audit.check_path(retraced.path)
         state = state_at(retraced.path, -1)
         system.initial = [state]
-        if system.spec is not None and self._prefix.steps:
+        if system.spec is not None and self._position.number:
             system.spec.initial = [system.abstract_state(state)]
 
     def build_goal_trace(self, result: Result) -> Trace | None:

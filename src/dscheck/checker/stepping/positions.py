@@ -78,6 +78,9 @@ class Position:
             history.append(history[-1].parent)
         return history[::-1]
 
+    def find_initial_index(self) -> int:
+        return self.system.initial.index(self.list_history()[0].state)
+
     def find_end(self) -> Position:
         """Return the last position of the run."""
         position = self

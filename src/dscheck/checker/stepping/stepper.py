@@ -438,7 +438,7 @@ class Stepper:
         def retrace(precise: Model) -> tuple[System, Retraced]:
             is_compiled = is_same and precise is self._system.model
             system = self._system if is_compiled else _compile(precise, selected)
-            retraced = Retraced(system, saved.trace)
+            retraced = Retraced(system, saved.trace, self._current.position.find_initial_index())
             system.audit_precision(retraced.path, len(retraced.path), Budget(Limits()))
             return system, retraced
 

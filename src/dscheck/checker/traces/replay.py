@@ -206,9 +206,10 @@ def _replay_once(
 class Retraced:
     """The steps of a trace, taken in a system as far as it allows them."""
 
-    def __init__(self, system: System, trace: Trace) -> None:
+    def __init__(self, system: System, trace: Trace, preferred: int = 0) -> None:
+        """`preferred` is the index of the initial state to take if several print alike."""
         self._system, self._trace = system, trace
-        start = self._find_start()
+        start = self._find_start(preferred)
         self.path: list[EngineStep] = [(-1, [], list(start))]
         self.steps: list[Step] = []
         """The steps of `path`, with their current effects."""
@@ -230,7 +231,7 @@ class Retraced:
             if self.obstacle is not None:
                 break
 
-    def _find_start(self) -> State:
+    def _find_start(self, preferred: int) -> State:
         """Return the initial state that is most similar to the saved one: the model may have changed."""
         saved, sent = (
             {(name, sort_entries(text)) for name, text in self._trace.start.items()},
@@ -243,7 +244,8 @@ class Retraced:
             }
             return len(same), count_messages(self._system, start) == sent
 
-        return max(self._system.initial, key=similarity)
+        initial = self._system.initial
+        return max([*initial[preferred : preferred + 1], *initial], key=similarity)
 
     def _take_step(self, saved: Step) -> str | None:
         """Take a step and return None, or return the reason why it cannot be taken.

@@ -259,6 +259,6 @@ class Session:
         listed = self._stepper.initial_states[:_MAX_INITIAL_STATES]
         return {
             "count": len(states),
-            "current": states.index(current.position.state),
+            "current": current.position.find_initial_index(),
             "states": [", ".join(map(" = ".join, variables.items())) for variables in listed],
         }
