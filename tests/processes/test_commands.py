@@ -127,6 +127,7 @@ def test_a_position_may_have_its_own_fairness():
                 yield "critical"
                 self.owner = None
 
+    assert '@process(fair_at={"idle": "weak"}) on run' in str(explore(Served(), properties=["is_used"]))
     for name in ("is_served", "is_used"):
         assert explore(Served(), properties=[name]).verdict is Verdict.VIOLATED
         assert explore(Strong(), properties=[name]).verdict is Verdict.HOLDS
@@ -202,7 +203,7 @@ def test_mutate_edits_processes_and_their_helpers():
 @pytest.mark.slow
 @pytest.mark.parametrize(("second", "verdict"), [("t1", Verdict.HOLDS), ("t2", Verdict.VIOLATED)])
 def test_follow_takes_the_next_step_of_a_process(second, verdict, tmp_path):
-    steps = [("run_idle", "t1"), ("run_idle", "t2"), ("run", "t1"), ("run", second)]
+    steps = [("run_idle", "t1"), ("run", "t2"), ("run", "t1"), ("run", second)]
     (log := tmp_path / "log.jsonl").write_text(
         "\n".join(json.dumps({"action": a, "me": t}) for a, t in steps)
     )

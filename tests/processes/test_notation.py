@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import functools
+import re
+from copy import deepcopy
 from typing import Literal
 
 import pytest
@@ -242,6 +244,7 @@ def test_it_is_no_deadlock_if_all_processes_are_done():
     assert search(Ending, deadlock=True).verdict is Verdict.HOLDS
     assert search(Stuck).verdict is Verdict.HOLDS
     text = str(search(Stuck, deadlock=True))
+    assert "is false" not in text
     assert "block() requires self.x == limit" in text
     assert "wait(s1) requires a message, since it is waiting for Ask at line" in text
 
@@ -334,6 +337,27 @@ def test_any_process_that_waits_for_a_message_may_get_it():
     assert {node["variables"]["x"] for node in graph.nodes.values()} == {"0", "1", "2", "3"}
 
 
+def test_a_process_receives_nothing_while_one_of_its_nodes_is_down():
+    class Down(Base):
+        crashes: int = budget("crash", 1)
+        restarts: int = budget("restart", 0)
+
+        def setup(self):
+            super().setup()
+            self.server.send(self.w, Answer())
+
+        @process
+        def run(self, w: Worker, s: Server):
+            yield Answer
+            self.x = 1 if s.up else 2
+
+        @always
+        def has_seen_it_up(self):
+            return self.x < 2
+
+    assert search(Down).verdict is Verdict.HOLDS
+
+
 @pytest.mark.parametrize("shares", [False, True])
 def test_a_crash_restarts_the_processes_of_its_node(shares):
     class Crashing(Base):
@@ -363,6 +387,10 @@ def test_a_crash_restarts_the_processes_of_its_node(shares):
 
 
 # -- errors
+
+
+def pause():
+    yield
 
 
 def wrapped(function):
@@ -395,6 +423,27 @@ class Mistakes(Base):
         values = {1: 2}.items()
         for _ in values:
             yield
+
+    def named_done(self):
+        yield "done"
+
+    def without_from(self):
+        yield pause()
+
+    def kept_generator(self):
+        helper = pause()
+        yield
+        yield from helper
+
+    def kept_view(self):
+        keys = {1: 2}.keys()
+        yield
+        self.x = len(keys)
+
+    def kept_copy(self):
+        old = deepcopy(self.w)
+        yield
+        self.x = old.result
 
     def plain_helper(self):
         yield from self.all(Worker)[0].peers.clear()
@@ -435,6 +484,11 @@ class Mistakes(Base):
         ("lazy", "cannot keep a generator expression across a `yield`; write list"),
         ("zipped", "cannot keep a zip object"),
         ("stored_view", "cannot keep a dict_items object"),
+        ("named_done", 'yields "done", which means that it has returned'),
+        ("without_from", "yields a call of pause; run a helper with `yield from`"),
+        ("kept_generator", r"cannot keep a local until test_notation.py, line \d+: helper is a generator"),
+        ("kept_view", r"kept_view\(\) cannot keep a local until .*: keys"),
+        ("kept_copy", "old has a copy of a node"),
         ("plain_helper", "`yield from` got a NoneType"),
         ("stale", r"stale \(test_notation.py, line \d+\): this function uses `votes`"),
         ("in_target", r"line \d+\): a process cannot pause here"),
@@ -521,12 +575,27 @@ def test_a_helper_without_yield_from_gets_a_warning():
     class Forgetful(Base):
         def pause(self):
             yield
+            return True
 
         @process
-        def run(self):
+        def wrong(self):
             self.pause()
+            is_ok = self.pause()
+            assert is_ok
+            if not self.pause():
+                self.x = all([self.pause() for _ in range(2)])  # noqa: C419
 
-    assert any("`yield from`" in warning for warning in search(Forgetful).warnings)
+        @process
+        def right(self):
+            helper = pause() if self.x else self.pause()
+            yield from helper
+            for one in [self.pause()]:
+                require(len(list(one)) == len([*self.pause()]))
+
+    first = Forgetful.wrong.__code__.co_firstlineno
+    warnings = [warning for warning in search(Forgetful).warnings if "write `yield from`" in warning]
+    lines = [int(re.search(r"line (\d+)", warning)[1]) - first for warning in warnings]
+    assert sorted(lines) == [2, 3, 5, 6]
 
 
 @pytest.mark.parametrize(

@@ -16,12 +16,14 @@ def find_first_impossible_step(model, trace):
     system = System(model, properties=())
     expected = list(zip(trace.states(), iter_in_flight(trace), strict=True))
 
+    ignored = {*trace.budgets, *map(str, model.layout.process_places)}
+
     def agrees(state, number):
         variables, messages = expected[number]
         own = format_variables(system, state)
-        return all(
-            own[name] == variables[name] for name in own.keys() & variables.keys() - {*trace.budgets}
-        ) and set(map(str, count_messages(system, state))) == set(messages)
+        return all(own[name] == variables[name] for name in own.keys() & variables.keys() - ignored) and set(
+            map(str, count_messages(system, state))
+        ) == set(messages)
 
     states = [state for state in system.initial if agrees(state, 0)]
     for number, step in enumerate(trace.steps, 1):

@@ -87,6 +87,11 @@ class Declared:
         """A process is marked as an action. A model's `Behaviour` replaces it by its steps."""
         return self.options.get("decorator") == "process"
 
+    @property
+    def is_implicit(self) -> bool:
+        """Whether it is the @ends that a model with processes gets if it has none."""
+        return "is_implicit" in self.options
+
     def __str__(self) -> str:
         return f"{self.owner.__name__}.{self.name}"
 

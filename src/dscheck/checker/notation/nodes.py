@@ -53,8 +53,8 @@ class Node(NodeBase, Ranked, VariableOwner):
                 )
             if mark := mark_of(value):
                 raise ModelError(
-                    f"{cls.__name__}.{name}: @{mark.kind} belongs on a method of the model; "
-                    f"write `def {name}(self, node: {cls.__name__}, ...)` there"
+                    f"{cls.__name__}.{name}: @{mark.options.get('decorator', mark.kind)} belongs on a method "
+                    f"of the model; write `def {name}(self, node: {cls.__name__}, ...)` there"
                 )
 
     def __init__(self) -> None:

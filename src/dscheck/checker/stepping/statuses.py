@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cache, cached_property, partial
+from functools import cached_property, partial
 from inspect import getdoc
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -42,7 +42,6 @@ from dscheck.checker.traces.formulas import find_condition_trees, format_formula
 from dscheck.checker.traces.liveness import evaluate_formula, explain_liveness, is_violation
 from dscheck.checker.traces.operations import explain_operations
 from dscheck.checker.traces.reproduce import reproduce_finding
-from dscheck.common.user_frames import is_dscheck
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
@@ -51,7 +50,6 @@ if TYPE_CHECKING:
 _CONDITIONS: Final = ("bound", "ends", COUNTED)
 """The kinds of predicates that may be false without a violation."""
 _KINDS: Final = (*SAFETY, *LEMMAS, *LIVENESS, "sometimes", *_CONDITIONS)
-_is_dscheck: Final = cache(is_dscheck)
 
 
 class Violation(NamedTuple):
@@ -91,8 +89,7 @@ class PropertyStatus:
     cases: tuple[Case, ...] = field(repr=False)
     """One for each combination of its arguments, the deciding ones first."""
     description: str = field(repr=False)
-    location: Location | None = field(repr=False)
-    """None for the @ends that dscheck adds to a model with processes."""
+    location: Location = field(repr=False)
 
     @property
     def reasons(self) -> tuple[Reason, ...]:
@@ -106,7 +103,7 @@ def list_statuses(position: Position, selected: Sequence[str] | None) -> list[Pr
 
     def is_selected(method: Declared) -> bool:
         if method.kind in ("bound", "ends"):
-            return True
+            return not method.is_implicit
         return method.kind not in LEMMAS if selected is None else method.name in selected
 
     return [
@@ -144,7 +141,7 @@ class _Evaluator:
             else f"{first.text}, for {first.arguments_text}",
             cases=tuple(cases),
             description=getdoc(method.function) or "",
-            location=None if _is_built_in(method.function) else locate(method.function),
+            location=locate(method.function),
         )
 
     def _evaluate(self, trees: Sequence[int]) -> Iterator[Case]:
@@ -279,7 +276,7 @@ class _Evaluator:
 
     def _explain_state(self, tree: int, position: Position | None = None) -> tuple[Reason, ...]:
         position, instance = position or self._position, self._system.instances[tree]
-        if instance.kind in MONITORED or _is_built_in(instance.source):
+        if instance.kind in MONITORED:
             return ()
         if not position.evaluate(tree).result and instance.kind != "leads_to":
             reasons = explain_state(self._system, instance, position.state).reasons
@@ -297,10 +294,6 @@ class _Evaluator:
                 values = list_condition_values(condition.function, value=value)
             reasons.append(Reason(f"{format_formula(condition)} is {str(value).lower()}", values))
         return tuple(reasons)
-
-
-def _is_built_in(function: Callable[..., object]) -> bool:
-    return _is_dscheck(locate(function).file)
 
 
 def _violate(finding: Finding, text: str, loop: int | None = None) -> Case:

@@ -55,7 +55,8 @@ def build_finding(system: System, path: Sequence[EngineStep], engine_finding: En
 def _explain_deadlock(system: System, state: State) -> Finding:
     reasons: list[Reason] = []
     location = None
-    for tree in system.trees("ends"):
+    is_implicit = any(end.is_implicit for end in system.model.declared("ends"))
+    for tree in () if is_implicit else system.trees("ends"):
         if not system.run(tree, observe_state(state), ()).result:
             ends = explain_state(system, system.instances[tree], state)
             suffix = f" for {ends.arguments_text}" if ends.arguments else ""

@@ -16,10 +16,12 @@ from dscheck.checker.rules.instances import STEPS, STRONG, UNFAIR, WEAK, declare
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.slot import State, is_same_state
 from dscheck.checker.traces.finding import Fairness, NeglectedStep
+from dscheck.common.formatting import join_with_and
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.rules.instances import Instance
     from dscheck.checker.rules.system import System
 
 _WORDS: Final = {WEAK: "weak", STRONG: "strong"}
@@ -119,7 +121,15 @@ def find_neglected_steps(
             by_method.setdefault(step.name, []).append(_Candidate(is_unrelated, needed, tree))
     best = sorted(min(candidates) for candidates in by_method.values())
     steps = ((system.instances[candidate.tree], candidate.needed) for candidate in best)
-    return tuple(
-        NeglectedStep(step.label(), step.name, _WORDS[needed], f'@{step.kind}(fair="{_WORDS[needed]}")')
-        for step, needed in steps
+    return tuple(_advise(system.model, step, _WORDS[needed]) for step, needed in steps)
+
+
+def _advise(model: Model, step: Instance, strength: str) -> NeglectedStep:
+    method = next(one for one in model.declared(step.kind) if one.name == step.name)
+    if not (processes := method.options.get("processes")):
+        return NeglectedStep(step.label(), step.name, strength, f'@{step.kind}(fair="{strength}")')
+    position = method.options.get("position")
+    option = f'fair="{strength}"' if position is None else f'fair_at={{"{position}": "{strength}"}}'
+    return NeglectedStep(
+        step.label(), join_with_and(one.name for one in processes), strength, f"@process({option})"
     )

@@ -199,8 +199,8 @@ def diff_variables(
 
 def _is_step_of(step: Instance, place: ProcessPlace) -> bool:
     """Return whether the label of a step shows that it belongs to this instance of a process."""
-    is_of_one = len(vars(step.source).get("processes", ())) == 1
-    return is_of_one and step.args[: len(place.arguments)] == place.arguments
+    variables = [process.variable.name for process in vars(step.source).get("processes", ())]
+    return variables == [place.name] and step.args[: len(place.arguments)] == place.arguments
 
 
 def read_variables(system: System, state: State) -> dict[Place | Collection, Any]:

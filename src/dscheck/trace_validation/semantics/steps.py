@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from dscheck._compat.catalogue import list_class_names
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.processes.steps import merge_actions
 from dscheck.checker.rules import faults
 from dscheck.checker.rules.instances import Instance, action_step, batch_steps
 from dscheck.common.annotations import read_signature
@@ -183,7 +184,8 @@ class Steps:
                 Parameter(name, annotation, members, model.layout)
                 for name, annotation, members in model._behaviour.get_ranges(action)
             ]
-            yield action.name, _Family(parameters, partial(action_step, model, action))
+            # A log need not know which positions of a process have their own fairness.
+            yield action.name, _Family(parameters, partial(action_step, model, merge_actions(action)))
 
     def _list_faults(self) -> Iterator[Instance]:
         layout = self._model.layout

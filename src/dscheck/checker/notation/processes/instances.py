@@ -13,16 +13,16 @@ The compiler (rules/compiler/) translates the functions of this file like a mode
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
-from inspect import isgeneratorfunction
+from inspect import isgenerator, isgeneratorfunction
 from itertools import product
 from types import FunctionType
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 from dscheck.checker.notation.actions import choose, require
-from dscheck.checker.notation.codec import is_packed, unpack
+from dscheck.checker.notation.codec import is_packed, pack, unpack
 from dscheck.checker.notation.constants import VariableOwner
 from dscheck.checker.notation.marks import Declared, check_returns_none
 from dscheck.checker.notation.messages import Message
@@ -31,7 +31,8 @@ from dscheck.checker.notation.processes.generators import find_reference, find_r
 from dscheck.checker.notation.processes.positions import DONE, UNNAMED, Paused, Position, parse_position
 from dscheck.checker.notation.processes.yields import evaluate_position, find_yields
 from dscheck.checker.notation.ranges import Ranges, list_arguments
-from dscheck.checker.notation.run import Place, current_run
+from dscheck.checker.notation.run import Place, Run, current_run, require_run
+from dscheck.checker.notation.source import format_line
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import TableVariable, Variable
 from dscheck.common.errors import ModelError
@@ -60,6 +61,41 @@ class ProcessPlace(Place):
     @property
     def variable(self) -> str:
         return self.label
+
+
+class ProcessVariable(Variable):
+    """Its errors name the local that no state can hold."""
+
+    def set(self, owner: Any, value: Paused, key: Hashable = None) -> None:
+        place = owner.layout.place(owner, self.name, key)
+        run = require_run(place)
+        copies = run.resolved_copies
+        try:
+            super().set(owner, value, key)
+        except ModelError as error:
+            error.args = (_explain_local(run, place, value) or str(error),)
+            raise
+        if run.resolved_copies > copies:  # the state would have the node itself
+            raise ModelError(_explain_local(run, place, value))
+
+
+def _explain_local(run: Run, place: Place, paused: Paused) -> str:
+    file, line = paused.find_line() or ("", 0)
+    for name, value in paused.list_values():
+        copies, problem = run.resolved_copies, ""
+        try:
+            pack(value, name)
+        except ModelError as error:
+            problem = (
+                f"{name} is a generator; call it right after `yield from`"
+                if isgenerator(value)
+                else str(error)
+            )
+        if run.resolved_copies > copies:
+            problem = f"{name} has a copy of a node; keep the values of its variables instead"
+        if problem:
+            return f"{place} cannot keep a local until {format_line(file, line)}: {problem}"
+    return ""
 
 
 class Process:
@@ -91,7 +127,8 @@ class Process:
     def _find_initial(self, model: Model) -> Paused:
         """A `yield` that nothing precedes is the start, and takes no step."""
         first = find_translation(self.function, True).first_yield if self.is_generator else None
-        if first is None or (position := evaluate_position(first, self.function)) is None:
+        position = None if first is None else evaluate_position(first, self.function)
+        if position is None or position.name == DONE.name:  # its first step reports an invalid one
             return Paused(UNNAMED, self.reference, _START)
         _, frame = find_resume(self.reference, True)(*[model] * (2 + len(self.ranges)), _START, None, None)
         return Paused(position, self.reference, frame)
@@ -106,10 +143,11 @@ class Process:
     def list_places(self, model: Model) -> Iterator[ProcessPlace]:
         for arguments in self.instances:
             owner, key = _locate(model, arguments, self.node_index)
-            label = f"{self.name}({', '.join(map(format_value, arguments))})"
-            yield ProcessPlace(
-                owner, self.variable.name, key if self.is_table else None, None, label, arguments
-            )
+            key_in_table, label = key if self.is_table else None, self.format_label(arguments)
+            yield ProcessPlace(owner, self.variable.name, key_in_table, None, label, arguments)
+
+    def format_label(self, arguments: Arguments) -> str:
+        return f"{self.name}({', '.join(map(format_value, arguments))})"
 
     def advance(self, model: Model, arguments: Arguments, paused: Paused, message: Message | None) -> None:
         """Take one step of an instance."""
@@ -155,7 +193,7 @@ def _declare_variable(process: str, *, is_table: bool) -> Variable:
     """
     name = f"{process}(...)" if is_table else f"{process}()"
     if name not in vars(VariableOwner):
-        variable = Variable(None, durable=False)
+        variable: Variable = ProcessVariable(None, durable=False)
         variable = TableVariable(variable) if is_table else variable
         variable.is_hidden = True
         variable.__set_name__(VariableOwner, name)
@@ -192,10 +230,18 @@ def _make_accessors(
 
 def find_position(process: Process, node: Node | None, yielded: Any) -> Position:
     """Return the position for the value of a `yield`. Raises ModelError."""
+    if isgenerator(yielded):
+        raise ModelError(
+            f"{process.declared} yields a call of {yielded.__name__}; run a helper with `yield from`"
+        )
     if (position := parse_position(yielded)) is None:
         raise ModelError(
             f'{process.declared} yields {format_value(yielded)}; write `yield`, `yield "name"`, or '
             "`m = yield Vote` to wait for a message"
+        )
+    if position.name == DONE.name:
+        raise ModelError(
+            f'{process.declared} yields "done", which means that it has returned; choose another name'
         )
     if position.name is not None and position.name not in process.yields.names:
         raise ModelError(
@@ -234,23 +280,38 @@ def make_step(process: Process, names: Collection[str], *, is_listed: bool) -> C
     return step
 
 
+class _Receiver(NamedTuple):
+    process: Process
+    arguments: Arguments
+    label: str
+    nodes: tuple[Node, ...]
+    """Those among the arguments. As for an action, all must be up."""
+
+
 def make_handler(processes: Sequence[Process]) -> Callable[..., None]:
     """Return the handler that gives a message to one of the instances that wait for it at its destination."""
-    by_node: dict[Node, tuple[tuple[Process, Arguments], ...]] = {}
+    by_node: dict[Node | None, tuple[_Receiver, ...]] = {}
     for process in processes:
-        assert process.node_index is not None
         for arguments in process.instances:
-            node = arguments[process.node_index]
-            by_node[node] = (*by_node.get(node, ()), (process, arguments))
+            nodes = tuple(argument for argument in arguments if isinstance(argument, Node))
+            label, others = (
+                process.format_label(arguments),
+                by_node.get(node := process.find_node(arguments), ()),
+            )
+            while any(one.label == label for one in others):  # different arguments may print alike
+                label += "'"
+            by_node[node] = (*others, _Receiver(process, arguments, label, nodes))
 
     def receive(model: Model, node: Node, message: Message) -> None:
-        waiting = [
-            (process, arguments)
-            for process, arguments in by_node.get(node, ())
-            if isinstance(message, process.read(model, arguments).position.awaited)
-        ]
+        waiting = {
+            one.label: one
+            for one in by_node.get(node, ())
+            if isinstance(message, one.process.read(model, one.arguments).position.awaited)
+            if all(argument.up for argument in one.nodes)
+        }
         require(len(waiting) > 0)
-        process, arguments = waiting[choose(range(len(waiting))) if len(waiting) > 1 else 0]
+        labels = tuple(waiting)
+        process, arguments, _, _ = waiting[choose(labels) if len(labels) > 1 else labels[0]]
         process.advance(model, arguments, process.read(model, arguments), message)
 
     return receive

@@ -53,9 +53,13 @@ def parse_position(yielded: Any) -> Position | None:
 
 class Local(NamedTuple):
     name: str
-    text: str
+    value: Any
     is_users: bool
     """False for the progress of a loop, and the other values that Python would keep without a name."""
+
+    @property
+    def text(self) -> str:
+        return format_value(self.value)
 
 
 @dataclass(frozen=True)
@@ -72,14 +76,17 @@ class Paused:
 
     def describe_step(self, before: Paused, arguments: Collection[str]) -> str:
         """Return the position, and the changed locals. A helper's copies of `arguments` are left out."""
-        old, new = before._list_locals(), self._list_locals()
+        old = {key: local.text for key, local in before._list_locals().items()}
         changed = (
             f"{local.name} = {local.text}"
-            for (depth, name), local in new.items()
-            if local.is_users and old.get((depth, name)) != local
+            for (depth, name), local in self._list_locals().items()
+            if local.is_users and old.get((depth, name)) != local.text
             if not (depth and local.text in arguments and name in self._list_parameters(depth))
         )
         return "; ".join([self._locate(), *changed])
+
+    def list_values(self) -> list[tuple[str, Any]]:
+        return [(local.name, local.value) for local in self._list_locals().values()]
 
     def _list_calls(self) -> Iterator[tuple[Any, Site, Frame]]:
         """Yield the process and then its running helpers."""
@@ -130,19 +137,19 @@ def _list_values(function: Any, site: Site, frame: Frame, *, is_process: bool) -
         if name == site.helper or type(value) is Saved:
             continue
         if not name.startswith(HIDDEN):
-            yield name, Local(name, format_value(value), is_users=True)
+            yield name, Local(name, value, is_users=True)
         elif name in find_translation(function, is_process).generators and value[0] is not None:
             inner = find_function(value[0])
             inner_site = _find_site(inner, value[1], is_process=False)
             if not _is_of_dscheck(inner.__code__.co_filename):
-                yield name, Local(inner.__name__, f"line {inner_site.line}", is_users=False)
+                yield name, Local(f"{inner.__name__}.line", inner_site.line, is_users=False)
             for key, local in _list_values(
                 inner, inner_site._replace(helper=None), value[1], is_process=False
             ):
                 yield f"{name}.{key}", local._replace(is_users=False)
         else:
             is_manager = name in find_translation(function, is_process).generators
-            yield name, Local("pending", format_value(value[1] if is_manager else value), is_users=False)
+            yield name, Local("pending", value[1] if is_manager else value, is_users=False)
 
 
 _is_of_dscheck: Final = lru_cache(maxsize=64)(is_dscheck)

@@ -40,7 +40,15 @@ def list_actions(process: Process) -> Iterator[Declared]:
     for position, fair in fair_at.items():
         name = re.sub(r"\W", "_", f"{process.name}_{position}")
         step = make_step(process, [position], is_listed=True)
-        yield _declare(process, step, name=name, options={**options, "fair": fair})
+        yield _declare(process, step, name=name, options={**options, "fair": fair, "position": position})
+
+
+def merge_actions(action: Declared) -> Declared:
+    """Return an action, or if it is the main one of a process, one that also takes those of `fair_at`."""
+    if "processes" not in action.options or "position" in action.options:
+        return action
+    [process] = action.options["processes"]
+    return _declare(process, make_step(process, (), is_listed=False), options=action.options)
 
 
 def check_names(process: Process, names: Any, context: str) -> None:

@@ -68,9 +68,7 @@ def find_vacuous(
         reasons |= liveness.vacuous
     # An @ends method that reads nothing, such as `return False`, describes no particular end. The absence of
     # terminal states is then no surprise, so it is not reported.
-    if terminal_states == 0 and not any(
-        "is_implicit" in end.options for end in system.model.declared("ends")
-    ):
+    if terminal_states == 0 and not any(end.is_implicit for end in system.model.declared("ends")):
         ends = (system.instances[tree].name for tree in system.trees("ends") if _reads_state(system, [tree]))
         reasons |= dict.fromkeys(ends, "there is no terminal state")
     return tuple((name, reason) for name, reason in reasons.items() if reason)

@@ -4,6 +4,7 @@ s.term == m.term             instead of an assignment, or of require(...)
 s.votes.union({m.src})       the result is not assigned
 Vote(term=s.term)            the message is not sent
 term = m.term                instead of s.term = ...
+self.acquire(me)             a generator, without `yield from`
 def timeout(self): ...       @action is missing
 """
 
@@ -11,7 +12,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Collection, Iterator, Sequence
-from inspect import isfunction, isgeneratorfunction
+from inspect import getattr_static, isfunction, isgeneratorfunction
 from typing import Final
 
 from dscheck.checker.notation.formula_building import is_formula
@@ -25,6 +26,17 @@ _PURE_METHODS: Final = ("union", "intersection", "difference", "symmetric_differ
 """Methods of sets and named tuples that return a new value, and change nothing."""
 _REFLECTION: Final = frozenset(("getattr", "methodcaller", "attrgetter"))
 """With one of these, a model may call any method by a computed name."""
+_COLLECTIONS: Final = (ast.Tuple, ast.List, ast.ListComp, ast.GeneratorExp)
+_NEVER_ITERATING: Final = (
+    ast.Expr,
+    ast.If,
+    ast.While,
+    ast.Assert,
+    ast.Match,
+    ast.BoolOp,
+    ast.UnaryOp,
+    ast.Compare,
+)
 
 
 def check_statements(method: Method) -> Iterator[str]:
@@ -41,6 +53,7 @@ def check_statements(method: Method) -> Iterator[str]:
         if isinstance(node, ast.Global | ast.Nonlocal)
         for name in node.names
     )
+    yield from _check_generators(method)
     for node in method.syntax_nodes:
         match node:
             case ast.Expr(value=value) if advice := _advise_on_dropped(method, value):
@@ -50,11 +63,51 @@ def check_statements(method: Method) -> Iterator[str]:
                 yield method.warn(node, f"`{name} = ...` sets a local name that is never read; {advice}")
 
 
+def _check_generators(method: Method) -> Iterator[str]:
+    """Yield a warning for each generator that never runs. As a condition, it is always true."""
+    if not method.model.layout.processes:
+        return
+    parents = {child: node for node in method.syntax_nodes for child in ast.iter_child_nodes(node)}
+
+    def may_run(node: ast.AST, names: frozenset[str] = frozenset()) -> bool:
+        match parent := parents.get(node):
+            case (
+                ast.Assign(targets=[ast.Name(id=name)])
+                | ast.AnnAssign(target=ast.Name(id=name))
+                | ast.NamedExpr(target=ast.Name(id=name))
+            ):
+                uses = (
+                    one
+                    for one in parents
+                    if isinstance(one, ast.Name) and one.id == name and isinstance(one.ctx, ast.Load)
+                )
+                is_used = name not in names and any(may_run(use, names | {name}) for use in uses)
+                return is_used or (isinstance(parent, ast.NamedExpr) and may_run(parent, names))
+            case ast.IfExp():
+                return node is not parent.test and may_run(parent, names)
+            case ast.For() | ast.comprehension():
+                return node is parent.iter
+            case ast.Call(func=ast.Name("all" | "any")):  # these test the items of a list of generators
+                return not isinstance(node, _COLLECTIONS)
+            case ast.Compare(ops=[ast.In() | ast.NotIn()]):
+                return node is not parent.left
+            case _ if isinstance(parent, _COLLECTIONS):
+                return may_run(parent, names)
+        return not isinstance(parent, _NEVER_ITERATING)
+
+    for node in method.syntax_nodes:
+        if isinstance(node, ast.Call) and _is_generator(method, node.func) and not may_run(node):
+            yield method.warn(
+                node, f"{quote(node)} is a generator that never runs; write `yield from` before it"
+            )
+
+
 def _is_generator(method: Method, function: ast.expr) -> bool:
     if not isinstance(function, ast.Attribute):
         return isgeneratorfunction(method.find_global(function))
-    classes = method.list_owner_classes(function)
-    return bool(classes) and all(isgeneratorfunction(getattr(cls, function.attr, None)) for cls in classes)
+    classes = method.list_owner_classes(function) or list_classes(method.model)
+    members = [getattr_static(cls, function.attr, None) for cls in classes]
+    return any(members) and all(map(isgeneratorfunction, filter(None, members)))
 
 
 def _advise_on_dropped(method: Method, value: ast.expr) -> str:
@@ -68,8 +121,6 @@ def _advise_on_dropped(method: Method, value: ast.expr) -> str:
             # A method of the model or a node that merely has the same name may have an effect.
             is_own = any(name in vars(cls) for cls in list_classes(method.model))
             return "" if is_own else f"assign the result to {quote(function.value)}"
-        case ast.Call(func=function) if _is_generator(method, function):
-            return "it is a generator, which a process runs with `yield from`"
         case ast.Call(func=function):
             cls = method.find_global(function)
             return "pass it to send(...)" if isinstance(cls, type) and issubclass(cls, Message) else ""
@@ -115,7 +166,8 @@ def _advise_on_unused(method: Method, inherited: Collection[str]) -> str:
     for node in method.syntax_nodes:
         match node:
             case ast.Call(func=ast.Name("require")) | ast.Attribute(ctx=ast.Store()):
-                return "is @action or @receive missing?"
+                is_generator = isgeneratorfunction(method.function)
+                return "is @process missing?" if is_generator else "is @action or @receive missing?"
             case ast.Return(value=ast.expr() as value) if is_formula(value):
                 return "is @temporal missing?"
             case ast.Return(value=ast.expr() as value) if is_boolean(value):

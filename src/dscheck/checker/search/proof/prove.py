@@ -434,7 +434,7 @@ def _list_unchecked(model: Model, properties: Collection[str]) -> list[tuple[str
     """Return (name, kind) of the properties that the proof does not cover."""
     kinds = (*SAFETY, *LIVENESS)
     declared = [(method.name, f"@{kind}") for kind in kinds for method in model.declared(kind)]
-    ends = [("no deadlock", "@ends")] if model.declared("ends") else []
+    ends = [("no deadlock", "@ends")] if any(not end.is_implicit for end in model.declared("ends")) else []
     return [(name, kind) for name, kind in declared if name not in properties] + ends
 
 

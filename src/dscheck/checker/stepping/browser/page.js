@@ -197,7 +197,7 @@ function drawMove({ index, label, chosen, kind, isStuttering, visit }) {
   const [name] = label.match(/^[^( ]*/), [rest, ...words] = label.slice(name.length).split(' ');
   return create('button', {
     class: `move ${kind} ${visit} ${isStuttering ? 'stuttering' : ''}`, 'data-key': `step ${label} ${chosen}`,
-    onclick: () => send({ command: 'take', index, version }),
+    onclick: () => { byId('filter').value = ''; send({ command: 'take', index, version }); },  // it would hide the next steps
     onmouseenter: preview, onfocus: preview, onmouseleave: () => drawPreview(null), onblur: () => drawPreview(null),
   }, tag && create('span', { class: 'tag' }, tag), create('b', {}, name), rest,
   words.map(word => [' ', create('span', { class: 'word' }, word)]),  // no line break within s1->s2
@@ -259,7 +259,7 @@ function drawProperty({ key, name, kind, holds, isViolated, text, description, p
     create('span', {}, create('code', {}, name), ' ', create('span', { class: 'soft' }, text))];
   const drawCase = one => create('div', { class: 'entry' }, one.arguments && line(`${one.arguments}: ${one.text}`, 'name'),
     one.reasons.map(({ condition, values }) => [line(condition), drawValues(values)]));
-  const content = cases && [note(`@${kind}, ${place ?? 'built in'}. ${description}`), cases.map(drawCase), moreCases > 0 && note(`and ${moreCases} more`)];
+  const content = cases && [note(`@${kind}, ${place}. ${description}`), cases.map(drawCase), moreCases > 0 && note(`and ${moreCases} more`)];
   return drawSection(key, cases !== null, { class: isViolated && 'violated' }, summary, content);
 }
 
