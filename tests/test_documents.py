@@ -116,7 +116,7 @@ def test_readme_is_short_and_has_the_main_examples() -> None:
     ]
     assert "](docs/assets/" in text
     assert any(line.startswith("dscheck verify") for line in command_lines)
-    assert any("@action" in block.text for block in readme_blocks if block.language == "python")
+    assert any("(Model):" in block.text for block in readme_blocks if block.language == "python")
     assert len(text.splitlines()) <= 150
 
 

@@ -153,7 +153,9 @@ def test_the_keyboard_steps_searches_and_saves(tab, file):
         assert press("ArrowDown", "ArrowDown", "Enter") == "1 of 1"
         assert read(tab, "#when code") == "read(c2)"
         assert press("Enter", "ArrowLeft") == "1 of 2", "the focus stays in the list"
-        assert press("/", "r", "e", "a", "Enter", "Escape") == "2 of 2"
+        assert press("/", "r", "e", "a", "Enter") == "2 of 2"
+        assert "write(c1)" in read(tab, ".move"), "the filter must not hide the next steps"
+        press("Escape")
         assert read(tab, "#when code") == "read(c1)"
         assert press("f") == "4 of 4"
         wait_for(tab, "#messages", "Found a violation of every_like_counts 2 steps further on")
