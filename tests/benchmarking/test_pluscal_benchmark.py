@@ -1,16 +1,22 @@
 """The ports of PlusCal algorithms have the numbers of states and the verdicts that TLC has."""
 
 import pytest
-from benchmarks.pluscal.suite import CASES
 
 from dscheck import Verdict, explore
 from dscheck.checker.catalogue import load_class
+from source_tree import ROOT
 
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.parametrize("case", CASES, ids=lambda case: case.name)
-def test_a_port_has_the_states_and_verdicts_of_the_original(case):
+@pytest.mark.parametrize(
+    "port", sorted(file.stem for file in ROOT.glob("benchmarks/pluscal/models/[a-z]*.py"))
+)
+def test_a_port_has_the_states_and_verdicts_of_the_original(port, monkeypatch):
+    monkeypatch.syspath_prepend(ROOT)
+    from benchmarks.pluscal.suite import CASES
+
+    [case] = [case for case in CASES if case.name == port]
     ours, plain = (
         load_class(case.model, name)(**case.small.params) for name in ("WithProcesses", "WithActions")
     )

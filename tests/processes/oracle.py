@@ -13,6 +13,7 @@ from dscheck.checker.traces.from_engine import read_variables
 
 TEMPLATE = """
 import itertools
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import json
 import random
+from contextlib import nullcontext
 
 import pytest
 
+from command import dscheck
 from dscheck import (
     HiddenState,
     Model,
@@ -37,6 +39,7 @@ from dscheck import (
     view,
 )
 from dscheck.checker.catalogue import model_class
+from dscheck.testing import conforms
 
 
 class Thread(Node):
@@ -275,3 +278,34 @@ def test_symmetry_renames_all_arguments_of_a_process():
 def test_walks_in_other_processes_find_a_violation():
     model = model_class("ricart_agrawala").mutants[0]
     assert explore(model(), walks=2_000, workers=2, seed=1).finding.name == "mutual_exclusion"
+
+
+@pytest.mark.slow
+def test_a_trace_is_exported_and_followed(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    model = "ricart_agrawala:NoTieBreak"
+    assert dscheck("explore", model, "--itf", "found.itf.json", "--html", "found.html").exit_code == 1
+    followed = dscheck("follow", model, "found.itf.json", "--itf", "again.itf.json")
+    assert "violates mutual_exclusion" in followed.output
+    found, again = (json.loads((tmp_path / f"{name}.itf.json").read_text()) for name in ("found", "again"))
+    assert found["vars"] == again["vars"]
+    assert not [name for name in found["vars"] if "compete" in name]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("releases", [True, False])
+def test_an_implementation_conforms_to_a_process(releases):
+    class Adapter:
+        owner = None
+
+        def run_idle(self, me):
+            pass
+
+        def run(self, me):
+            self.owner = None if self.owner == me and releases else me
+
+        def state(self):
+            return {"owner": self.owner}
+
+    with nullcontext() if releases else pytest.raises(AssertionError, match="owner"):
+        conforms(Lock, Adapter)

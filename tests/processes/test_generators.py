@@ -10,6 +10,7 @@ COMPILED = {"direct": "on", "compile": "check"}
 
 @pytest.mark.slow
 @pytest.mark.sampled(ci=20)
+@pytest.mark.filterwarnings("ignore:.*finally. block:SyntaxWarning")  # from Python 3.14 on
 @pytest.mark.parametrize("seed", range(160))
 def test_a_generated_process_agrees_with_python(seed, tmp_path):
     compare(write_program(seed), tmp_path / "subject.py", **(COMPILED if seed % 3 == 0 else {}))
@@ -112,3 +113,17 @@ def test_the_oracle_notices_a_wrong_translation(tmp_path, monkeypatch):
     monkeypatch.setattr("dscheck.checker.notation.processes.blocks.BlockWriter._keep", lambda _, value: value)
     with pytest.raises(AssertionError, match="run after"):
         compare("@process\ndef run(self):\n    self.out = self.x + len([(yield)])", tmp_path / "subject.py")
+
+
+@pytest.mark.slow
+def test_compiled_code_sees_a_generator_as_one(tmp_path):
+    methods = """
+        def count(self):
+            yield 1
+
+        @process
+        def run(self):
+            self.note(int(isinstance(self.count(), Iterator)))
+            yield
+    """
+    compare(methods, tmp_path / "subject.py", paths=5, depth=3, **COMPILED)

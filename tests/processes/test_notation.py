@@ -207,7 +207,7 @@ def test_a_trace_shows_the_line_and_the_changed_locals():
         ("run(w1)", [f"at line {line + 6}; second = 4"]),
         ("run(w1)", ["x: 0 => 4", "done"]),
     ]
-    assert list(result.trace.states())[3]["run(w1)"] == f"at line {line + 6}, first=0, second=4"
+    assert list(result.trace.states())[3]["run(w1)"] == f"at line {line + 6} [first=0, second=4]"
 
 
 def test_an_exception_has_the_line_and_the_values_of_the_process():
@@ -335,6 +335,28 @@ def test_any_process_that_waits_for_a_message_may_get_it():
 
     graph = search(Rivals).to_networkx()
     assert {node["variables"]["x"] for node in graph.nodes.values()} == {"0", "1", "2", "3"}
+
+
+def test_a_server_steps_in_a_helper_that_its_code_does_not_name():
+    class Serving(Base):
+        def setup(self):
+            super().setup()
+            self.w.send(self.server, Ask())
+
+        def _pause(self):
+            yield
+
+        @process
+        def serve(self, s: Server):
+            yield Ask
+            yield from getattr(self, "_" + "pause")()
+            self.x = 1
+
+        @always
+        def is_zero(self):
+            return self.x == 0
+
+    assert search(Serving).verdict is Verdict.VIOLATED
 
 
 def test_a_process_receives_nothing_while_one_of_its_nodes_is_down():

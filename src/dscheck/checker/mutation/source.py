@@ -142,7 +142,8 @@ class SourceFile:
             )
             # As a constant, the switch adds no name to the user's module.
             compiled = insert_constants(compiled, {SWITCH: switch})
-            if any(nested.co_flags & inspect.CO_GENERATOR for nested in nested_codes(compiled)):
+            functions = (nested for nested in nested_codes(compiled) if nested.co_name != "<genexpr>")
+            if any(function.co_flags & inspect.CO_GENERATOR for function in functions):
                 self._register(compiled, switch)
         return compiled
 

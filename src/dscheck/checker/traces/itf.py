@@ -36,7 +36,10 @@ def render_itf(
     For a trace of `follow`, `places` says where each step is in the log. `params` are the model's parameters.
     They are written as a string of JSON, because the Rust crate `itf` accepts only strings as metadata.
     """
-    variables = {name: trace.encoded.variables[name] for name in trace.start}
+    # Those of processes have no encoding.
+    variables = {
+        name: trace.encoded.variables[name] for name in trace.start if name in trace.encoded.variables
+    }
     messages = dict(trace.encoded.messages)
     # `messages` maps the text of each message to its encoding, and is filled for all steps in advance. A
     # trace of only the last steps of a log starts with messages in flight that only a later step has encoded.
@@ -46,7 +49,8 @@ def render_itf(
     for index, (step, in_flight) in enumerate(zip((None, *trace.steps), iter_in_flight(trace), strict=True)):
         meta: dict[str, Any] = {"index": index}
         if step is not None:
-            variables |= {change.variable: step.encoded.variables[change.variable] for change in step.changes}
+            changed = (change.variable for change in step.changes if change.variable in variables)
+            variables |= {name: step.encoded.variables[name] for name in changed}
             meta["step"] = step.label
             if places and places[index - 1]:
                 meta["place"] = places[index - 1]

@@ -240,6 +240,8 @@ class ModelWalker:
         variables: dict[str, Any] = {}
         # A cell is a whole variable, or the entry `key` of a table, which is a dict with fixed keys.
         for cell, value in read_variables(self.system, state).items():
+            if cell in self.system.model.layout.process_places:  # an implementation has no counterpart
+                continue
             name = f"{cell.owner}.{cell.name}" if isinstance(cell.owner, Node) else cell.name
             if cell.key is None:
                 variables[name] = value

@@ -68,7 +68,10 @@ class Renderer:
         return format_value(decode(cell, value))
 
     def encode(self, variables: Iterable[tuple[Cell, Any]]) -> dict[str, Entry]:
-        return {str(cell): make_entry(cell, self._encode(cell, value)) for cell, value in variables}
+        declared = (
+            (cell, value) for cell, value in variables if cell not in cell.owner.layout.process_places
+        )
+        return {str(cell): make_entry(cell, self._encode(cell, value)) for cell, value in declared}
 
     def _encode(self, cell: Cell, value: Any) -> Any:
         if type(value) is Entries:

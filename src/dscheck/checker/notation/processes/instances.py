@@ -86,12 +86,10 @@ def _explain_local(run: Run, place: Place, paused: Paused) -> str:
         try:
             pack(value, name)
         except ModelError as error:
-            problem = (
-                f"{name} is a generator; call it right after `yield from`"
-                if isgenerator(value)
-                else str(error)
-            )
-        if run.resolved_copies > copies:
+            problem = str(error)
+        if isgenerator(value):
+            problem = f"{name} is a generator; call it right after `yield from`"
+        elif run.resolved_copies > copies:
             problem = f"{name} has a copy of a node; keep the values of its variables instead"
         if problem:
             return f"{place} cannot keep a local until {format_line(file, line)}: {problem}"
@@ -176,7 +174,7 @@ class Process:
             return self.read_whether_at(model, arguments, names)
         owner, key = _locate(model, arguments, self.node_index)
         place = layout.place(owner, self.variable.name, key if self.is_table else None)
-        return bool(run.view(place, f"is at {' or '.join(sorted(names))}", partial(_has_name, names)))
+        return bool(run.view(place, f"is at {sorted(names)}", partial(_has_name, names)))
 
     def read_whether_at(self, model: Model, arguments: Arguments, names: frozenset[str]) -> bool:
         return self.read(model, arguments).position.name in names
@@ -294,10 +292,8 @@ def make_handler(processes: Sequence[Process]) -> Callable[..., None]:
     for process in processes:
         for arguments in process.instances:
             nodes = tuple(argument for argument in arguments if isinstance(argument, Node))
-            label, others = (
-                process.format_label(arguments),
-                by_node.get(node := process.find_node(arguments), ()),
-            )
+            node, label = process.find_node(arguments), process.format_label(arguments)
+            others = by_node.get(node, ())
             while any(one.label == label for one in others):  # different arguments may print alike
                 label += "'"
             by_node[node] = (*others, _Receiver(process, arguments, label, nodes))

@@ -1,9 +1,11 @@
 """The value of a process's variable, and its text in traces.
 
-at critical (line 33)
-at line 22 in acquire, other=t2
-waiting for Reply at line 40, attempt=1
-done
+The text has the position, the next line, and the locals:
+
+    at critical (line 33)
+    at line 22 in acquire [other=t2]
+    waiting for Reply at line 40 [attempt=1]
+    done
 """
 
 from __future__ import annotations
@@ -70,9 +72,8 @@ class Paused:
     """None once the process is done."""
 
     def __repr__(self) -> str:
-        return ", ".join(
-            [self._locate(), *(f"{one.name}={one.text}" for one in self._list_locals().values())]
-        )
+        texts = [f"{local.name}={local.text}" for local in self._list_locals().values()]
+        return f"{self._locate()} [{', '.join(texts)}]" if texts else self._locate()
 
     def describe_step(self, before: Paused, arguments: Collection[str]) -> str:
         """Return the position, and the changed locals. A helper's copies of `arguments` are left out."""
@@ -143,9 +144,8 @@ def _list_values(function: Any, site: Site, frame: Frame, *, is_process: bool) -
             inner_site = _find_site(inner, value[1], is_process=False)
             if not _is_of_dscheck(inner.__code__.co_filename):
                 yield name, Local(f"{inner.__name__}.line", inner_site.line, is_users=False)
-            for key, local in _list_values(
-                inner, inner_site._replace(helper=None), value[1], is_process=False
-            ):
+            inner_site = inner_site._replace(helper=None)  # so that its own helper is listed too
+            for key, local in _list_values(inner, inner_site, value[1], is_process=False):
                 yield f"{name}.{key}", local._replace(is_users=False)
         else:
             is_manager = name in find_translation(function, is_process).generators

@@ -1,10 +1,12 @@
 """The actions and handlers into which a model's processes are turned.
 
-@process(fair_at={"idle": False})       client         the action that resumes it
-def client(self, c: Client):            client_idle    the same at "idle", which has its own fairness
-    yield "idle"                        client_receive the handler of Reply at a Client
-    c.send(self.server, Request())
-    reply = yield Reply
+Besides the action that resumes it, a process may have further steps:
+
+    @process(fair_at={"idle": False})       client           the action
+    def client(self, c: Client):            client_idle      the same at "idle", with its own fairness
+        yield "idle"                        client_receive   the handler of Reply at a Client
+        c.send(self.server, Request())
+        reply = yield Reply
 """
 
 from __future__ import annotations
@@ -14,6 +16,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import update_wrapper
 from inspect import Parameter, Signature
+from itertools import chain, product
 from typing import Any
 
 from dscheck.checker.notation.marks import Declared
@@ -68,16 +71,13 @@ def list_handlers(
         for process in processes
         if process.node_index is not None
     }
-    routes = ((cls, node) for one, nodes in receivers.items() for cls in one.yields.awaited for node in nodes)
+    awaited = dict.fromkeys(cls for process in receivers for cls in process.yields.awaited)
     groups: dict[tuple[Process, ...], list[Route]] = {}
-    for cls, node in dict.fromkeys(routes):
-        if not is_handled(cls, node):
-            waiting = (
-                one
-                for one, nodes in receivers.items()
-                if node in nodes and issubclass(cls, one.yields.awaited)
-            )
-            groups.setdefault(tuple(waiting), []).append((cls, node))
+    for cls, node in product(awaited, dict.fromkeys(chain(*receivers.values()))):
+        at_node = (process for process, nodes in receivers.items() if node in nodes)
+        waiting = tuple(process for process in at_node if issubclass(cls, process.yields.awaited))
+        if waiting and not is_handled(cls, node):
+            groups.setdefault(waiting, []).append((cls, node))
     for group, own in groups.items():
         name = f"{'_or_'.join(process.name for process in group)}_receive"
         fairs = {process.declared.options["fair"] for process in group}
@@ -104,7 +104,6 @@ def declare_end(processes: Sequence[Process]) -> Declared:
 
 def _declare(process: Process, function: Callable[..., None], **changes: Any) -> Declared:
     """The function gets the name and the signature of the process. Audits find its code by `processes`."""
-    vars(update_wrapper(function, process.function, updated=()))["processes"] = changes["options"][
-        "processes"
-    ]
+    update_wrapper(function, process.function, updated=())
+    vars(function)["processes"] = changes["options"]["processes"]
     return replace(process.declared, function=function, **changes)

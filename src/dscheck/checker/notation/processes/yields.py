@@ -25,7 +25,7 @@ class Yields(NamedTuple):
     """Those at which it can only take a message."""
     awaited: tuple[type[Any], ...]
     may_step: bool
-    """Whether one of them can go on without a message."""
+    """False only if none of them can go on without a message."""
 
 
 def find_yields(function: FunctionType, model: type) -> Yields:
@@ -40,8 +40,13 @@ def find_yields(function: FunctionType, model: type) -> Yields:
         names,
         names.difference(position.name for position in positions if position.may_step),
         tuple(dict.fromkeys(cls for position in positions for cls in position.awaited)),
-        any(position.may_step for position in positions),
+        any(position.may_step for position in positions) or _has_helper(function),
     )
+
+
+def _has_helper(function: FunctionType) -> bool:
+    """The search by names may miss a helper, such as one of an installed package."""
+    return any(isinstance(node, ast.YieldFrom) for node in list_syntax(function.__code__) or ())
 
 
 def evaluate_position(value: ast.expr | None, function: FunctionType) -> Position | None:

@@ -16,7 +16,7 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterator
 from enum import Enum, EnumType
 from fractions import Fraction
-from types import BuiltinFunctionType, NoneType, UnionType
+from types import BuiltinFunctionType, GeneratorType, NoneType, UnionType
 from typing import Any, Final
 
 from dscheck._engine import NotCompiled
@@ -165,7 +165,7 @@ def _is_subclass(cls: type, classes: Any) -> bool:
         n for b in cls.__mro__[:-1] for n in vars(b)
     }:
         raise NotCompiled("it calls isinstance with something other than plain classes")
-    return issubclass(cls, classes)
+    return issubclass(GeneratorType if cls is generators.Unstarted else cls, classes)
 
 
 KNOWN: Final[dict[str, Any]] = {

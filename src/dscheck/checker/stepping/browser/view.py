@@ -155,7 +155,7 @@ def describe_properties(statuses: Sequence[PropertyStatus], opened: Mapping[str,
                 "isViolated": status.is_violated,
                 "text": status.text,
                 "description": status.description,
-                "place": status.location and _format_location(status.location),
+                "place": _format_location(status.location),
                 "cases": list(map(_describe_case, status.cases[:_MAX_CASES])) if opened.get(key) else None,
                 "moreCases": len(status.cases[_MAX_CASES:]),
             }
