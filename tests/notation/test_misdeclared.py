@@ -295,7 +295,8 @@ def marked_on_a_node() -> None:
         (
             marked_generator,
             "marked_generator.<locals>.Wrong.act: a method marked @action must run atomically; "
-            "write it without `yield`, `async` and `await`, as several actions if necessary",
+            "write it without `yield`, `async` and `await`, as several actions if necessary, "
+            "or as a @process",
         ),
         (
             marked_twice,
