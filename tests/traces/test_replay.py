@@ -52,6 +52,11 @@ class Silent(Greets):
     greet = None  # type: ignore[assignment]
 
 
+class GreetsNobody(Greets):
+    @action
+    def greet(self, c: Climber, other: Climber) -> None: ...
+
+
 class Forgetful(Greets):
     @receive
     def on_hello(self, c: Climber, m: Hello) -> None: ...
@@ -133,6 +138,11 @@ def test_a_disabled_step_stops_the_replay() -> None:
 def test_a_removed_step_stops_the_replay() -> None:
     outcome = replay(save_result(Greets(climbers=2)), Silent(climbers=2))
     assert outcome.obstacle == "the model has no step greet(c1, c2)"
+
+
+def test_a_message_that_is_no_longer_sent_stops_the_replay() -> None:
+    outcome = replay(save_result(Greets(climbers=2)), GreetsNobody(climbers=2))
+    assert outcome.obstacle == "Hello(height=1) c1->c2 is not in flight"
 
 
 def test_a_removed_property_is_an_error() -> None:

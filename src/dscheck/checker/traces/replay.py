@@ -254,7 +254,7 @@ class Retraced:
         whose name begins the saved label is run.
         """
         _, _, state = self.path[-1]
-        obstacle, wanted = f"the model has no step {saved.label}", sort_entries(saved.label)
+        obstacle, wanted = "", sort_entries(saved.label)
         for tree, instance in enumerate(list(self._system.instances)):
             if instance.kind not in STEPS or not saved.label.startswith(instance.name):
                 continue
@@ -276,7 +276,14 @@ class Retraced:
                 return None
             raised = occurrence.exception
             obstacle = f"{saved.label} raises {raised!r}" if raised else f"{saved.label} is not enabled"
-        return obstacle
+        return obstacle or self._explain_missing(saved, state)
+
+    def _explain_missing(self, saved: Step, state: State) -> str:
+        """The steps for a message exist only once it has been sent."""
+        in_flight = {sort_entries(str(message)) for message in count_messages(self._system, state)}
+        if saved.message is not None and sort_entries(str(saved.message)) not in in_flight:
+            return f"{saved.message} is not in flight"
+        return f"the model has no step {saved.label}"
 
     def _find_picks(self, tree: int, state: State, saved: Step) -> Sequence[int]:
         """Return the picks that give the saved choices. Options from a dict may be in another order now."""
