@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import inspect
 import re
 from copy import deepcopy
 from typing import Literal
@@ -644,3 +645,18 @@ def test_a_tested_position_that_is_never_reached_gets_a_warning(options):
     assert search(Blocked, **options).warnings == (
         "at('critical', ...) is false in every state: no instance of run gets there",
     )
+
+
+def test_a_process_adds_no_member_to_the_nodes_of_other_models():
+    class WithProcess(Base):
+        @process
+        def unrelated(self, w: Worker):
+            yield
+
+    class Inspects(Base):
+        @action
+        def look(self, w: Worker):
+            assert all(name.isidentifier() for name, _ in inspect.getmembers(w))
+
+    WithProcess()
+    assert search(Inspects).finding is None

@@ -57,6 +57,10 @@ class VariableOwner(HasIdentity):
                 _check_assignment(self, name, self.layout.model.in_setup)
                 super().__setattr__(name, value)
 
+    def __dir__(self) -> list[str]:
+        """Leave out the variables of processes, such as `run()`. They may be those of another model."""
+        return [name for name in super().__dir__() if not name.endswith(")")]
+
 
 def _check_assignment(owner: object, name: str, in_setup: bool) -> None:
     cls = type(owner)
