@@ -275,11 +275,16 @@ def test_a_property_that_was_not_tested_is_undecided():
         def fills(self):
             return self.n == self.top
 
+        @sometimes
+        def started(self):
+            return self.n == 1
+
         @bound
         def small(self):
             return self.n < 3
 
     verdicts = describe(explore(Untested(), keep_going=True))
+    assert verdicts["started"] == "holds: reached after 1 step"
     assert verdicts["constant"] == "undecided: vacuous: it reads no variable"
     assert verdicts["fills"] == "undecided: the goal of fills holds in no state within the bound"
     assert verdicts["not_negative"] == "holds: within its bound, in all 3 states"

@@ -164,18 +164,23 @@ class KeepGoing:
 
     def _decide(self, name: str, kind: str) -> tuple[Verdict, str]:
         """Return the verdict on a property that has not failed, with its scope or reason."""
-        reached = (goal for result in self._results for goal in result.goals if goal.reached)
-        if goal := next((goal for goal in reached if goal.name == name), None):
-            after = "" if goal.depth is None else f" after {plural(goal.depth, 'step')}"
-            return Verdict.HOLDS, f"reached{after}"
+        for result in reversed(self._results):
+            if goal := next((goal for goal in result.goals if goal.reached and goal.name == name), None):
+                after = "" if goal.depth is None else f" after {plural(goal.depth, 'step')}"
+                return _conclude(result, f"reached{after}")
         last = self._results[-1]
         if reason := self._explain_unfinished() or _explain_open(last, name, kind):
             return Verdict.UNDECIDED, reason
-        # A doubt about one property, which `_explain_open` has covered, does not affect the others.
-        doubts = (doubt for doubt in last.account.untested if not doubt.is_vacuity)
-        general = tuple(doubt for doubt in doubts if doubt.reason not in last.undecided.values())
-        account = replace(last.account, untested=general)
-        return account.verdict(complete=last.is_finished), account.obstacle or format_scope(last).strip()
+        return _conclude(last, format_scope(last).strip(), is_complete=last.is_finished)
+
+
+def _conclude(result: Result, scope: str, *, is_complete: bool = True) -> tuple[Verdict, str]:
+    """Return what the account of a search allows for a property that the search has decided."""
+    # A doubt about another property does not affect it.
+    doubts = (doubt for doubt in result.account.untested if not doubt.is_vacuity)
+    general = tuple(doubt for doubt in doubts if doubt.reason not in result.undecided.values())
+    account = replace(result.account, untested=general)
+    return account.verdict(complete=is_complete), account.obstacle or scope
 
 
 def _misses_goals(result: Result) -> bool:
