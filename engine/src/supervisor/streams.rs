@@ -3,6 +3,8 @@
 //! The input is fed into the pipe of standard input. Standard output and error are pipes too, but nothing
 //! goes through them: the supervisor takes the bytes from the memory of the thread that writes. So a write
 //! never blocks, and its virtual time is known.
+//!
+//! The file in which a program reports its assertions is captured too, so no fault of the disk affects it.
 
 use std::collections::VecDeque;
 use std::fs::{File, Metadata};
@@ -16,6 +18,11 @@ use super::os;
 
 /// A turn ends after this many bytes of output, so that the caller can enforce its own limits.
 const MAX_TURN_BYTES: usize = 1 << 20;
+
+/// The name of the file of assertions, and the prefix of the chunks of the log that were written to it. Both
+/// are also in `dscheck/simulation/servers/assertions.py`.
+pub const ASSERTIONS_FILE: &str = "dscheck-assertions.jsonl";
+const ASSERTIONS_PREFIX: &[u8] = b"\0assertions\0";
 
 /// The time and the bytes of one write.
 pub type Chunk = (Time, Vec<u8>);
@@ -41,6 +48,8 @@ pub struct Streams {
     stdin: Pipe,
     stdout: Pipe,
     stderr: Pipe,
+    /// The file of assertions, once a program has opened it.
+    pub assertions: Option<Metadata>,
     /// The input for which the pipe has no space yet.
     input: VecDeque<u8>,
     output: Vec<Chunk>,
@@ -65,6 +74,7 @@ impl Streams {
             stdin: Pipe::new()?,
             stdout: Pipe::new()?,
             stderr: Pipe::new()?,
+            assertions: None,
             input: VecDeque::new(),
             output: Vec::new(),
             log: Vec::new(),
@@ -104,7 +114,11 @@ impl Streams {
     }
 
     pub fn is_captured(&self, file: &Metadata) -> bool {
-        self.stdout.is(file) || self.stderr.is(file)
+        self.stdout.is(file) || self.stderr.is(file) || self.is_assertions(file)
+    }
+
+    fn is_assertions(&self, file: &Metadata) -> bool {
+        self.assertions.as_ref().is_some_and(|own| (own.dev(), own.ino()) == (file.dev(), file.ino()))
     }
 
     /// Returns whether writes to this file are messages, and not a part of the log.
@@ -119,6 +133,8 @@ impl Streams {
             self.must_end_turn |= self.stop_at_output && data.contains(&b'\n');
             self.has_output = true;
             self.output.push((time, data));
+        } else if self.is_assertions(file) {
+            self.log.push((time, [ASSERTIONS_PREFIX, &data].concat()));
         } else {
             self.log.push((time, data));
         }

@@ -22,6 +22,7 @@ use super::file_writes::{BEFORE_RANGES, SYNCHRONOUS};
 use super::time::{TIMESPEC, split_time};
 use crate::supervisor::clock::MILLISECOND;
 use crate::supervisor::disk::{Change, identify};
+use crate::supervisor::streams::ASSERTIONS_FILE;
 use crate::supervisor::thread::{Call, Event};
 use crate::supervisor::{Supervisor, os};
 
@@ -48,6 +49,10 @@ impl Supervisor {
         };
         let (metadata, link) = (file.metadata()?, os::link_to(&file));
         let path = fs::read_link(&link)?;
+        if path.ends_with(ASSERTIONS_FILE) {
+            self.streams.assertions = Some(metadata);
+            return Ok(Action::Done);
+        }
         if metadata.is_file() && self.disk.contains(&path) {
             let is_new = before.is_err()
                 && given_path.metadata().is_ok_and(|new| identify(&new) == identify(&metadata));
