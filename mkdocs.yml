@@ -96,6 +96,7 @@ nav:
       - tutorial/first-adapter.md
       - tutorial/first-simulation.md
       - tutorial/first-server.md
+      - tutorial/first-application.md
       - from-tla.md
       - verdicts.md
       - continuous-integration.md
@@ -136,6 +137,7 @@ nav:
       - faults/record-workloads.md
       - faults/isolation-matrix.md
       - faults/your-own-server.md
+      - faults/applications.md
       - faults/system-classes.md
       - faults/simulated-servers.md
       - faults/simulate.md

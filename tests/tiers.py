@@ -35,6 +35,7 @@ ON_BOTH_VERSIONS = (
     "notation/*",
     "rules/*",
     "processes/*",
+    "recording/test_assertions.py",
     "testing/test_bytecode.py",
     "testing/test_correct_objects.py",
     "testing/test_object_shapes.py",

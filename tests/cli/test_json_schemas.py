@@ -26,6 +26,8 @@ NOT_SAMPLED = {
     "result.cost.cluster.": "needs Ray",
     "simulation.difference.": "needs a program that does not repeat under the supervisor",
     "simulation.settings.own_steps": "needs a system class with its own faults",
+    "simulation.settings.roles": "needs an application",
+    "simulation.settings.called_roles": "needs an application",
     "simulation.settings.records_offsets": "needs a node for the workload kafka",
 }
 """The beginnings of the paths of fields that no sample has, each with the reason."""

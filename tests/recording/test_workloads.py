@@ -123,7 +123,7 @@ def test_clients_keep_to_the_rate() -> None:
     idle = SimpleNamespace(act=lambda _: None)
     session = SimpleNamespace(errors=(), close=lambda: None)
     system = SimpleNamespace(schema_name="", network=SimpleNamespace(hosts=[0]), session=lambda _: session)
-    load = RealLoad(system, idle, None, None, clients=8, processes=1, rate=50, seed=3)
+    load = RealLoad(system, idle, None, None, clients=8, processes=1, rate=50, seed=3, timeout=30)
     load._run_client(1, SimpleNamespace(wait=wait))
     assert 45 < 8 * load.progress.done / sum(pauses) < 55
 

@@ -157,6 +157,7 @@ class Exchange:
             history=history,
             outcomes=outcomes,
             failure=None,
+            has_failed_assertion=False,
             limit=None,
             account=Account(),
             faults=(),

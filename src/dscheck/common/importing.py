@@ -300,7 +300,8 @@ def load_subclass(path: Path, name: str, base: type[T]) -> type[T]:
         DscheckError: the import fails, or there is no such class, or several.
     """
     noun = base.__name__.lower()
-    module = import_file(path, f"dscheck_{noun}_{path.stem}")
+    module_name = f"dscheck_{noun}_{path.stem}"
+    module = _find_other_use(path, module_name) or import_file(path, module_name)
     classes = {
         value.__name__: value
         for value in vars(module).values()
@@ -316,6 +317,18 @@ def load_subclass(path: Path, name: str, base: type[T]) -> type[T]:
     if len(classes) > 1:
         raise DscheckError(f"{path} defines several {noun}s ({available}): choose one with {path}:Name")
     return next(iter(classes.values()))
+
+
+def _find_other_use(path: Path, name: str) -> ModuleType | None:
+    """Return the module of an unchanged file from which a class of another kind was loaded.
+
+    A system and its workload may share a file. A second import would unload the module of the first.
+    """
+    former = _imported.get(path.resolve())
+    if not (former and former.is_loaded and path.is_file() and former.source == path.read_bytes()):
+        return None
+    kinds = {f"dscheck_{noun}_{path.stem}" for noun in ("system", "workload", "specification")}
+    return former.module if name in kinds and former.module.__name__ in kinds - {name} else None
 
 
 @contextmanager

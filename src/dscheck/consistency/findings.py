@@ -16,7 +16,7 @@ from dscheck.common.formatting import plural
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.level_result import Anomaly, LevelResult, Witness
-from dscheck.histories.history import OK, Finding, History, NodeFailure
+from dscheck.histories.history import ASSERTIONS, OK, Finding, History, NodeFailure
 from dscheck.histories.values import NIL
 
 CRASH_FREE: Final = "crash-free"
@@ -34,8 +34,10 @@ def report_finding(history: History, datatype: str, finding: Finding) -> LevelRe
         witness = _build_witness(history, datatype, finding.sentence)
         anomaly = Anomaly(name=f"not {VALID_RESULTS}", everyday="wrong result", witness=witness)
     else:
-        witness = Witness(operations=(), sentence=finding.sentence)
-        anomaly = Anomaly(name=finding.level, everyday="finding", witness=witness)
+        sentence, *details = finding.sentence.split("\n")
+        witness = Witness(operations=(), sentence=sentence, details=tuple(details))
+        everyday = "failed assertion" if finding.level == ASSERTIONS else "finding"
+        anomaly = Anomaly(name=finding.level, everyday=everyday, witness=witness)
     return LevelResult(
         level=finding.level,
         verdict=Verdict.VIOLATED,

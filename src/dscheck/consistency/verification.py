@@ -44,7 +44,7 @@ from dscheck.consistency.reports.next_steps import format_remedy, list_next_step
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import shorten_words
-from dscheck.histories.history import History
+from dscheck.histories.history import ASSERTIONS, History
 from dscheck.histories.sources.raw_input import describe_progress
 
 _FORMER_FIELDS: Final = {
@@ -210,10 +210,13 @@ class Verification(Outcome):
         """The `sentence` without the history's name."""
         if self.abort_reason:
             return f"is undecided: {self.abort_reason}"
+        if self.verdict is Verdict.HOLDS and self.requested_levels == (ASSERTIONS,):
+            return self.account.qualify("violates no assertion")
         if self.verdict is Verdict.HOLDS:
             return self.account.qualify(f"is {join_with_and(self.requested_levels)}")
         if self.verdict is Verdict.VIOLATED:
             violated = [result.level for result in self._requested if result.verdict is Verdict.VIOLATED]
+            violated = ["an assertion" if level == ASSERTIONS else level for level in violated]
             # A later entry of `requested_levels` may have come from `_add_violations_of_run`, and need not be
             # an adjective that fits "is not". And with several levels, "is not A and B" would be ambiguous.
             verb = "is not" if violated == [self.requested_levels[0]] else "violates"

@@ -29,6 +29,7 @@ from dscheck.common.option_names import format_option
 from dscheck.common.options import from_arguments
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.assertions import check_assertions, has_only_assertions
 from dscheck.consistency.calling_conventions import (
     CallingConvention,
     check_with_convention,
@@ -167,6 +168,8 @@ def run(
     except (LimitReached, MemoryError) as reached:
         return build_unread(paths, describe_abort(reached), request.consistency)
     on_read(history)
+    if has_only_assertions(history, request):
+        return check_assertions(history, request)
     # If the verdict will be undecided in any case, a long search is not worth its time.
     check_clock = clock
     if request.time is None and not request.allow_vacuous and _is_undecidable(history):

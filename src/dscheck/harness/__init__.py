@@ -9,6 +9,7 @@ In reading order:
     nemesis      injects and heals the faults
     recovery     after the last fault, waits until calls succeed again, and takes the final reads
     partitions   which links each shape of partition cuts
+    roles        names the nodes of an application, and the faults that aim at them
     account      counts the calls and faults, so that the result can say what was tested
     revisions    the rules by which a simulated plan of each release is executed
     relocation   finds the files of a saved plan in another checkout
@@ -22,6 +23,7 @@ Times are in nanoseconds. Account and doubt are defined in `dscheck.common`, and
   - The nodes are *healthy* if all are up, and agree on a leader if the system has one.
   - A node has *failed* if it has exited by itself, or has not come back after a fault. That is a violation.
   - A *silent* node has not failed, but does not respond to a health check.
+  - A *role* is one service of an application, such as its database. Its nodes are its *replicas*.
   - An *absent* node is stopped on purpose, or was never started. It need not recover, and is not read.
   - A node *owes an answer* from when a request to it times out until it answers another of that type.
 """

@@ -68,6 +68,8 @@ class Nodes(ABC):
     """The nodes of a system, and the network between them."""
 
     names: Sequence[str]
+    called_names: Sequence[str] = ()
+    """The nodes that clients call; empty for all."""
     election_time = 0
     """The time to replace a leader. Once `list_failed` names a node, a `Deadline` waits at most this long."""
     max_clock_offset = 0

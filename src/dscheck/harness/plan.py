@@ -143,6 +143,9 @@ class PlanSettings(Protocol):
     def node_names(self) -> Collection[str]: ...
 
     @property
+    def called_names(self) -> Collection[str]: ...
+
+    @property
     def known_faults(self) -> Collection[str]: ...
 
 
@@ -191,6 +194,8 @@ class Plan:
             if unknown := nodes.difference(settings.node_names):
                 raise StoredFileError(f"plan.steps[{index}]: there is no node {min(unknown)!r:.80}")
             if isinstance(step, CallStep):
+                if step.node not in settings.called_names:
+                    raise StoredFileError(f"plan.steps[{index}]: {step.node} serves no clients")
                 if step.number in numbers:
                     raise StoredFileError(f"plan.steps[{index}]: another call has the number {step.number}")
                 numbers.add(step.number)

@@ -94,8 +94,9 @@ class Recovery:
             self._settle_and_read()
 
     def _list_present(self) -> list[str]:
+        """Return the nodes that get calls, and are not absent."""
         absent = self._nodes.list_absent()
-        return [name for name in self._nodes.names if name not in absent]
+        return [name for name in self._nodes.called_names or self._nodes.names if name not in absent]
 
     def _list_unanswered(self) -> list[Unanswered]:
         absent = self._nodes.list_absent()

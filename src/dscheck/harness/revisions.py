@@ -67,6 +67,8 @@ class Rules:
     """The host's entropy, usage and file times are hidden or seeded."""
     has_client_program: bool = _since(4)
     """A system that uses client libraries runs in a supervised process."""
+    reads_assertions: bool = _since(5)
+    """Servers get the environment variable that names the file for their assertions."""
 
 
 @cache

@@ -16,7 +16,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from itertools import chain
 
-from dscheck.common.account import Account
+from dscheck.common.account import Account, Doubt
 from dscheck.harness.account import find_unrecovered_faults
 from dscheck.harness.environment import Environment
 from dscheck.harness.nemesis import Nemesis
@@ -89,6 +89,11 @@ class Harness:
     def list_unrecovered_nodes(self) -> list[str]:
         """Return the nodes that seem to be the reason why the recovery phase did not succeed."""
         return [] if self.recovery_time is None else self._recovery.list_unrecovered_nodes()
+
+    def build_partial_account(self) -> Account:
+        """Return the account of a run that a finding has ended. A time limit may have decided that."""
+        doubt = Doubt("a finding ended the run before its final reads")
+        return Account(assumptions=self._recovery.build_account().assumptions, untested=(doubt,))
 
     def build_account(self) -> Account:
         doubts = [self._nodes.interruption] if self._nodes.interruption else []

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from dscheck.histories.formats.encoding import to_json
-from dscheck.histories.history import FINDINGS, NODE_FAILURES, History
+from dscheck.histories.history import FINDINGS, NODE_FAILURES, REACHED_ASSERTIONS, History
 from dscheck.specifications.catalogue import DETECTION_ORDER, SPECIFICATIONS, canonical
 
 _DESCRIPTIONS: Final = {
@@ -24,6 +24,7 @@ _DESCRIPTIONS: Final = {
     "values_as_arguments": "the choice whether a value is an argument or a result",
     NODE_FAILURES: "the finding that a node failed",
     FINDINGS: "the findings of the run's clients",
+    REACHED_ASSERTIONS: "the number of assertions that the run reached",
     **dict.fromkeys(("container", "items", "missing"), "the description of the watched container"),
     **dict.fromkeys(
         (

@@ -6,6 +6,7 @@ This package only records; `dscheck.consistency` checks the histories. In readin
     network/        a host for each node, and links between them that faults can cut
     systems/        starts the servers, and opens the clients' sessions
     workloads/      the operations that the clients perform and record
+    assertions/     the invariants that workloads and programs state; `assertion_files` collects the latter
     lookup          finds the class of a system or a workload
     runtime         time, ports and random names, which a simulation replaces
     processes       `Server`, the processes of one node; `supervisor` ends them if dscheck dies
@@ -37,6 +38,7 @@ from typing import TYPE_CHECKING
 from dscheck.common.exports import export_lazily
 
 if TYPE_CHECKING:
+    from dscheck.recording.assertions.workload import eventually
     from dscheck.recording.command_faults import CommandFault
     from dscheck.recording.plan_file import read_plan
     from dscheck.recording.processes import Server, find_free_port, run_setup_command
@@ -44,16 +46,19 @@ if TYPE_CHECKING:
     from dscheck.recording.runtime import monotonic, sleep
     from dscheck.recording.steps import step
     from dscheck.recording.systems import resolve_system
+    from dscheck.recording.systems.application import Application
     from dscheck.recording.systems.consumer import Consumer
     from dscheck.recording.systems.invalid import mark_invalid
     from dscheck.recording.systems.library import LibrarySystem
     from dscheck.recording.systems.lines import JsonLinesSystem
     from dscheck.recording.systems.node import Node
+    from dscheck.recording.systems.roles import Role
     from dscheck.recording.systems.system import NoEffect, NotLeader, Session, System, open_connection
     from dscheck.recording.workloads import load_workload_class
     from dscheck.recording.workloads.workload import Client, Workload
 
 __all__ = [
+    "Application",
     "Client",
     "CommandFault",
     "Consumer",
@@ -62,11 +67,13 @@ __all__ = [
     "NoEffect",
     "Node",
     "NotLeader",
+    "Role",
     "Run",
     "Server",
     "Session",
     "System",
     "Workload",
+    "eventually",
     "find_free_port",
     "load_workload_class",
     "mark_invalid",
@@ -82,6 +89,7 @@ __all__ = [
 __getattr__, __dir__ = export_lazily(
     __name__,
     {
+        "assertions.workload": ["eventually"],
         "command_faults": ["CommandFault"],
         "plan_file": ["read_plan"],
         "processes": ["Server", "find_free_port", "run_setup_command"],
@@ -89,11 +97,13 @@ __getattr__, __dir__ = export_lazily(
         "runtime": ["monotonic", "sleep"],
         "steps": ["step"],
         "systems": ["resolve_system"],
+        "systems.application": ["Application"],
         "systems.consumer": ["Consumer"],
         "systems.invalid": ["mark_invalid"],
         "systems.library": ["LibrarySystem"],
         "systems.lines": ["JsonLinesSystem"],
         "systems.node": ["Node"],
+        "systems.roles": ["Role"],
         "systems.system": ["NoEffect", "NotLeader", "Session", "System", "open_connection"],
         "workloads": ["load_workload_class"],
         "workloads.workload": ["Client", "Workload"],

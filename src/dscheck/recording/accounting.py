@@ -62,7 +62,7 @@ def build_account(
         exercised=tuple(exercised), untested=tuple(_find_failing_functions(outcomes, load.progress.attempts))
     )
     if was_cut_short:
-        return calls + Account(untested=(Doubt("a finding ended the run before its final reads"),))
+        return calls + harness.build_partial_account()
     doubts = () if has_failure else tuple(_find_ineffective_faults(injections, commands))
     warnings = () if has_failure else tuple(warn_of_few_writes(outcomes))
     return calls + harness.build_account() + Account(untested=doubts, warnings=warnings)
@@ -108,15 +108,19 @@ def build_initial_header(header: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def store_account(
-    account: Account, history: Path, failures: Sequence[NodeFailure] = (), findings: Sequence[Finding] = ()
+    account: Account,
+    history: Path,
+    failures: Sequence[NodeFailure] = (),
+    findings: Sequence[Finding] = (),
+    hints: Mapping[str, Any] | None = None,
 ) -> None:
-    """Write the account, the failures and the findings into the header of a closed history, in place if it
-    fits."""
+    """Write the account, the failures, the findings and further hints into the header of a closed history,
+    in place if they fit."""
     with history.open("r+b") as file:
         old_header = file.readline()
         header = json.loads(old_header)
         del header[_PADDING]
-        header["hints"]["account"] = account.to_json()
+        header["hints"] |= {**(hints or {}), "account": account.to_json()}
         if failures:
             header["hints"][NODE_FAILURES] = failures
         if findings:

@@ -103,6 +103,10 @@ class Attempts(Structure):
             entry.name: entry.error for entry in self._entries if entry.has_failed and not entry.has_succeeded
         }
 
+    def list_errors(self) -> dict[str, str]:
+        """Return the last error of each kind that has had one."""
+        return {entry.name: entry.error for entry in self._entries if entry.error}
+
     def have_all_recovered(self) -> bool:
         return all(entry.has_succeeded_in_recovery for entry in self._entries if entry.name)
 

@@ -22,7 +22,8 @@ from typing import Any, Final
 from dscheck.common.errors import DscheckError
 from dscheck.harness.environment import Fault
 from dscheck.harness.partitions import PARTITIONS, list_cut_links
-from dscheck.harness.plan import list_variants
+from dscheck.harness.plan import get_fault_kind, list_variants
+from dscheck.harness.roles import list_role_faults
 from dscheck.recording.clocks import Clock
 from dscheck.recording.disks import count_delayed_syncs, delay_syncs, require_strace
 from dscheck.recording.network.hosts import Network
@@ -141,6 +142,15 @@ FAULTS: Final = (
 )
 
 
+def list_faults(system: type[System]) -> tuple[str, ...]:
+    """Return the built-in faults, and those that aim at one of the system's roles."""
+    return (*FAULTS, *list_role_faults((*_SERVER_FAULTS, "partition"), system._node_roles))
+
+
+def _affects_network(fault: str) -> bool:
+    return fault in _NETWORK_FAULTS or get_fault_kind(fault) == "partition"
+
+
 def create_network(faults: Sequence[str], system_type: type[System], size: int) -> Network:
     """Return a network with one host for each of `size` nodes. Raises DscheckError if a fault is not
     possible."""
@@ -175,7 +185,7 @@ def _choose_network(faults: Sequence[str], system_type: type[System], size: int)
       duplicate packets. Peers connect through it only if the system `advertises`: a node can announce another
       address than the one on which it listens.
     """
-    network_faults = [fault for fault in faults if fault in _NETWORK_FAULTS]
+    network_faults = [fault for fault in faults if _affects_network(fault)]
     if not network_faults and (system_type.shares_address or size == 1):
         return Network(size)
     min_nodes = 3 if "partition:ring" in faults else 2
@@ -194,10 +204,10 @@ def _choose_network(faults: Sequence[str], system_type: type[System], size: int)
 
 
 def build_shape(fault: str, nodes: Sequence[int]) -> Mapping[str, Any]:
-    """Return the `Network.shape` settings for a network fault. `nodes[0]` is the leader."""
+    """Return the `Network.shape` settings for a network fault. `nodes[0]` is the leader, or the target."""
     if fault in _PACKET_FAULTS:
         return _PACKET_FAULTS[fault]
-    return {"cut": list_cut_links(fault, nodes)}
+    return {"cut": list_cut_links(fault if fault in PARTITIONS else "partition:leader", nodes)}
 
 
 def get_duration(system: System) -> float:
@@ -229,13 +239,13 @@ def prepare(
     come back.
     """
     name = fault.name
-    if name in _NETWORK_FAULTS or name == POWER:  # these involve all nodes, the leader first
+    if _affects_network(name) or name == POWER:  # these involve all nodes, the leader first
         targets = list(dict.fromkeys((leader, *targets, *range(len(system.servers)))))
     # An absent node must stay down, and cannot be promoted.
     absent = list_absent_nodes(system)
     if name == FAILOVER:
         targets = sorted(targets, key=absent.__contains__)
-    elif name not in _NETWORK_FAULTS:
+    elif not _affects_network(name):
         targets = [node for node in targets if node not in absent]
     effect: AbstractContextManager[None]
     if not targets or (name == FAILOVER and targets[1] in absent):
@@ -243,13 +253,17 @@ def prepare(
     if name == FAILOVER:
         description = f"from node {leader + 1} to node {targets[1] + 1}"
         effect = _fail_over(system, targets)
-    elif name in _NETWORK_FAULTS:
-        description = f"node {leader + 1} {'was' if system.has_leader else 'took the place of'} the leader"
+    elif _affects_network(name):
+        description = system._name_node(leader)
+        if name in _NETWORK_FAULTS:
+            description += f" {'was' if system.has_leader else 'took the place of'} the leader"
         effect = _shape_network(system.network, build_shape(name, targets))
     elif name == POWER:
         description, effect = "all nodes", _cut_power(system, targets)
     else:
         description = f"node {', '.join(str(node + 1) for node in sorted(targets))}"
+        if system._node_roles:
+            description = ", ".join(map(system._name_node, sorted(targets)))
         effect = _SERVER_FAULTS[fault.kind](system, targets)
     return description, _observe(effect, system, fault, targets)
 
@@ -279,14 +293,14 @@ def _count_effects(fault: str, system: System) -> int | None:
     """Return the number of packets or syncs affected so far; None for a fault that acts on servers."""
     if fault.startswith(SLOW_DISK):
         return count_delayed_syncs(system.folder / _SLOW_LOG)
-    acts_only_on_packets = fault in _NETWORK_FAULTS and fault != FAILOVER
+    acts_only_on_packets = _affects_network(fault) and fault != FAILOVER
     return system.network.affected if acts_only_on_packets else None
 
 
 def suggest_remedy(fault: str) -> str:
     if fault.startswith(SLOW_DISK):
         return "the server did not sync during the fault: record for longer, or make it sync"
-    if fault in _NETWORK_FAULTS:
+    if _affects_network(fault):
         return (
             "no traffic was affected: record for longer or at a higher rate; in a system of your own, "
             "connect with `open_connection(host, address, port)` and start each `Server` with its `host`"

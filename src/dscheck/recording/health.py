@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 from typing import Final
 
+from dscheck.harness.roles import select_replicas
 from dscheck.histories.history import NodeFailure
 from dscheck.recording.processes import Server
 from dscheck.recording.steps import list_absent_nodes, list_steps
@@ -24,9 +25,13 @@ def count_nodes(system: System) -> int:
     return len(split_nodes(system.url)) if is_users_server(system) else len(system.network.hosts)
 
 
-def name_nodes(count: int) -> list[str]:
-    """Return the names of the nodes in messages and plans."""
-    return [f"node {number}" for number in range(1, count + 1)]
+def name_nodes(system: System) -> list[str]:
+    return [system._name_node(node) for node in range(count_nodes(system))]
+
+
+def list_called_nodes(system: System) -> Sequence[str]:
+    """Return the names of the nodes that serve clients."""
+    return select_replicas(system._called_roles, system._node_roles) or name_nodes(system)
 
 
 def list_silent_nodes(system: System, absent: Collection[int] | None = None) -> list[int]:
@@ -61,7 +66,8 @@ class NodeMonitor:
         """Describe each failed node, with the end of its log. `redact` masks the passwords in a line."""
         return [
             NodeFailure(
-                f"node {node + 1} {self._servers[node].describe_failure()}", self.quote_log(node, redact)
+                f"{self._system._name_node(node)} {self._servers[node].describe_failure()}",
+                self.quote_log(node, redact),
             )
             for node in self.list_failed_nodes()
         ]

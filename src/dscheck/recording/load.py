@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import closing
+from dataclasses import replace
 from itertools import count
 from queue import SimpleQueue
 from random import Random
@@ -23,18 +24,21 @@ from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.harness.environment import Clock, FinalReads, Load, Unanswered
-from dscheck.harness.plan import MILLISECOND, SECOND, CallStep
+from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, to_nanoseconds
 from dscheck.histories.capture.recorder import Recorder
+from dscheck.recording.assertions.workload import WorkloadAssertions
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.clients import ClientProcesses, ClientThreads
-from dscheck.recording.health import count_nodes, name_nodes
+from dscheck.recording.health import list_called_nodes
 from dscheck.recording.routing import Router
+from dscheck.recording.runtime import monotonic
 from dscheck.recording.systems.system import NoEffect, NotLeader, Session, System
 from dscheck.recording.workloads.workload import (
     Client,
     Progress,
     Workload,
     allocate_shared,
+    has_final_read,
     is_built_in,
     summarize_error,
 )
@@ -51,7 +55,10 @@ class SessionLoad(Load):
 
     advice_on_answers = ", and see the node's log"
 
-    def __init__(self, system: System, workload: Workload, recorder: Recorder, names: Sequence[str]) -> None:
+    def __init__(
+        self, system: System, workload: Workload, recorder: Recorder, names: Sequence[str], timeout: float
+    ) -> None:
+        """`names` are the nodes that get calls. `timeout` is the time to recover, in seconds."""
         self._system, self._workload, self._names = system, workload, names
         self.recorder, self.final_reads = recorder, FinalReads()
         self.progress = allocate_shared(Progress)
@@ -60,6 +67,16 @@ class SessionLoad(Load):
         """For each node, which of its own clients' calls have timed out in the recovery phase."""
         self._marks_final_reads = False
         """Whether the reads of `finish` are marked as final, so that a write which they miss is lost."""
+        self.assertions = WorkloadAssertions(workload, timeout)
+        self.has_final_phase = has_final_read(workload) or bool(self.assertions.longest_wait)
+        """Whether the workload reads or checks anything at the end."""
+        self._final_start: float | None = None
+        """When the first final read began, in seconds."""
+
+    def list_errors(self) -> dict[str, str]:
+        """Return the last error of each kind of call, or else that of a request that was not recorded."""
+        other = {"request": self.progress.last_error} if self.progress.last_error else {}
+        return self.progress.attempts.list_errors() or other
 
     def count_successes(self) -> int:
         return self.progress.count_successes()
@@ -89,8 +106,12 @@ class SessionLoad(Load):
     def _attempt_final_read(self, node: str, client: Client) -> None:
         expected_errors: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
         position = dict(client.memory)  # the workload keeps there how far it has read
+        if self._final_start is None:
+            self._final_start = monotonic()
         try:
-            self._workload.finish(client)
+            self.assertions.await_all(replace(client, is_final=False), self._final_start)
+            if has_final_read(self._workload):
+                self.assertions.run("finish", client)
         except expected_errors as error:
             client.handle_error(error)
             if isinstance(error, NotLeader):
@@ -118,8 +139,9 @@ class RealLoad(SessionLoad):
         processes: int,
         rate: float | None,
         seed: int,
+        timeout: float,
     ) -> None:
-        super().__init__(system, workload, recorder, name_nodes(count_nodes(system)))
+        super().__init__(system, workload, recorder, list_called_nodes(system), timeout)
         self._clock = clock
         self._client_count, self._processes, self._rate, self._seed = clients, processes, rate, seed
         nodes = len(self._names)
@@ -170,6 +192,7 @@ class RealLoad(SessionLoad):
 
     def wait_until_idle(self, timeout: int) -> bool:
         """A long run has much to read, so the time limit starts again for as long as reads succeed."""
+        timeout += to_nanoseconds(self.assertions.longest_wait)
         while True:
             successes = self.count_successes()
             if self._clock.advance(timeout + int(CLIENT_TIMEOUT_SECONDS * SECOND), lambda: not self._reading):
@@ -186,6 +209,7 @@ class RealLoad(SessionLoad):
 
     def close(self) -> None:
         """Stop all clients. That must come before the servers stop, even after Ctrl-C."""
+        self.assertions.is_closed = True
         self.stop()
         for requests in self._read_requests.values():
             requests.put(False)
@@ -211,7 +235,7 @@ class RealLoad(SessionLoad):
                 client = router.choose_client()
                 pause = client.random.expovariate(self._rate / self._client_count) if self._rate else 0.0
                 try:
-                    self._workload.act(client)
+                    self.assertions.run("act", client)
                     client.progress.done += 1
                 except expected_errors as error:
                     client.handle_error(error)

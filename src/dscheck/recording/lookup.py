@@ -11,6 +11,7 @@ Only the module of the requested class is imported:
 from __future__ import annotations
 
 import inspect
+import os
 from collections.abc import Mapping
 from importlib import import_module
 from pathlib import Path
@@ -24,6 +25,12 @@ from dscheck.common.spelling import suggest
 
 def parse_file_path(name: str) -> Path:
     return Path(f"{expand_dotted_name(name).rpartition('.py')[0]}.py")
+
+
+def locate_source(source: str) -> str:
+    """Return the name of a system, workload or data type, with an absolute path if it is a user's file."""
+    file, extension, rest = expand_dotted_name(source).rpartition(".py")
+    return f"{os.path.abspath(file + extension)}{rest}" if extension else source
 
 
 def format_source(cls: type, built_in: Mapping[str, str], package: str) -> str:

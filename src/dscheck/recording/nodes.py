@@ -21,16 +21,28 @@ from dscheck.common.formatting import format_duration
 from dscheck.common.text import remove_colours
 from dscheck.harness.account import suggest_waiting
 from dscheck.harness.environment import Fault, Nodes
-from dscheck.harness.plan import SECOND, FaultStep, list_variants, to_nanoseconds
+from dscheck.harness.plan import SECOND, FaultStep, to_nanoseconds
+from dscheck.harness.roles import list_aimed_nodes
 from dscheck.harness.run import Harness
 from dscheck.histories.capture.recorder import Recorder
 from dscheck.histories.history import NodeFailure
 from dscheck.recording import faults
 from dscheck.recording.clients import format_error
 from dscheck.recording.command_faults import CommandFault, HealError
-from dscheck.recording.health import NodeMonitor, count_nodes, is_healthy, list_silent_nodes, name_nodes
+from dscheck.recording.health import (
+    NodeMonitor,
+    is_healthy,
+    list_called_nodes,
+    list_silent_nodes,
+    name_nodes,
+)
 from dscheck.recording.processes import NotReadyError, get_start_timeout
-from dscheck.recording.steps import call_step, explain_unfinished, list_absent_nodes, list_steps
+from dscheck.recording.steps import (
+    call_step,
+    explain_unfinished,
+    list_absent_nodes,
+    list_step_variants,
+)
 from dscheck.recording.systems.system import System
 
 _ROUND_INTERVAL: Final = SECOND // 2
@@ -52,11 +64,11 @@ class RealNodes(Nodes):
         self._system, self._report, self._recorder, self._timeout = system, report, recorder, timeout
         self._session_errors = session_errors
         self._commands = {command.name: command for command in commands}
-        self._own_steps = set(list_variants(list_steps(type(system)))).difference(self._commands)
+        self._own_steps = set(list_step_variants(type(system))).difference(self._commands)
         self._monitor = NodeMonitor(system)
         self._leader: int | None = None
         """The index of the leader that `is_ready_for` last found, for the fault that follows."""
-        self.names = name_nodes(count_nodes(system))
+        self.names, self.called_names = name_nodes(system), list_called_nodes(system)
         self.election_time = to_nanoseconds(system.election_seconds)
 
     def draw_rounds(
@@ -75,6 +87,9 @@ class RealNodes(Nodes):
         """The leader is not known yet, so a fault that aims at it gets all nodes as candidates."""
         if command := self._commands.get(fault):
             seconds, targets = command.seconds, command._draw_targets(self._system, rng) or self.names
+        elif aimed := list_aimed_nodes(fault, self._system._node_roles):
+            seconds = 0 if fault in self._own_steps else faults.get_duration(self._system)
+            targets = [rng.choice(aimed)]
         elif fault in self._own_steps:
             seconds, targets = 0, rng.sample(self.names, len(self.names) if ":" in fault else 1)
         else:
@@ -126,7 +141,8 @@ class RealNodes(Nodes):
         if step.fault in self._own_steps:
             fault.detail, fault.is_over = ", ".join(fault.nodes), True
             return self._tolerate_failed_nodes(self._run_own_step(fault, indexes), fault)
-        leader = self.names.index(self.find_leader(step))
+        is_aimed = list_aimed_nodes(step.fault, self._system._node_roles)
+        leader = indexes[0] if is_aimed else self.names.index(self.find_leader(step))
         fault.detail, effect = faults.prepare(self._system, fault, indexes, leader)
         return self._tolerate_failed_nodes(effect, fault)
 

@@ -43,6 +43,7 @@ _SHAPE: Final = {
     "commands": [str],
     "node_names": [str],
     "plan": dict,
+    "model?": str,
     **PLACE_SHAPE,
 }
 SYSTEM_OPTIONS: Final = tuple(_SYSTEM_OPTIONS)
@@ -86,9 +87,9 @@ def check_steps(plan: Plan, targets: Mapping[str, Sequence[str]]) -> None:
         raise DscheckError(f"plan.steps[{index}] does not fit: {problem}; correct the plan or the options")
 
 
-def write_plan(folder: Path, saved: SavedPlan) -> None:
+def write_plan(folder: Path, saved: SavedPlan, model: str | None = None) -> None:
     stored = {**RECORDING_PLAN.header(), **saved._asdict(), "plan": saved.plan.to_json()}
-    stored |= describe_place(folder)
+    stored |= describe_place(folder) | ({"model": model} if model else {})
     (folder / PLAN_FILE).write_text(json.dumps(stored, indent=1) + "\n", "utf-8")
 
 
@@ -122,16 +123,23 @@ def read_plan(path: Path, system: str = "") -> SavedPlan:
     options = {name: stored["system_options"][name] for name in SYSTEM_OPTIONS}
     program, settings = options["program"], options["server_settings"]
     is_replaced = ".py:" in system and system.rpartition(".py:")[2] == stored["system"].rpartition(".py:")[2]
-    sources = [stored["system"], stored["workload"], program or "", *settings.values()]
+    sources = [
+        stored["system"],
+        stored["workload"],
+        stored.get("model", ""),
+        program or "",
+        *settings.values(),
+    ]
     relocate = Place(file.parent, stored.get("place")).locate(sources, system if is_replaced else "").apply
     options["program"] = program and relocate(program)
     options["server_settings"] = {name: relocate(value) for name, value in settings.items()}
+    model = {"model": relocate(stored["model"])} if "model" in stored else {}
     return SavedPlan(
         system=system if is_replaced else relocate(stored["system"]),
         has_url=stored["has_url"],
         system_options=options,
         workload=relocate(stored["workload"]),
-        load_options={name: stored["load_options"][name] for name in LOAD_OPTIONS},
+        load_options={name: stored["load_options"][name] for name in LOAD_OPTIONS} | model,
         commands=stored["commands"],
         node_names=stored["node_names"],
         plan=plan,

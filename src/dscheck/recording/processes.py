@@ -30,6 +30,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
 from dscheck.common.text import remove_colours
 from dscheck.recording import supervisor
+from dscheck.recording.assertion_files import OUTPUT_VARIABLE, current_files
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.runtime import get_runtime, monotonic, sleep
 from dscheck.recording.supervisor import children as children
@@ -149,6 +150,10 @@ class Server:
         """Start the supervisor and the command; yield the pipe with the supervisor's further reports."""
         clock = self._host.clock.environment if self._host.clock else {}
         options: dict[str, Any] = {"env": {**os.environ, **clock, **self._settings}}
+        if (files := current_files.get()) and OUTPUT_VARIABLE not in self._settings:
+            path = options["env"][OUTPUT_VARIABLE] = str(files.create(self._log.stem))
+            if self._user is not None:
+                os.chown(path, self._user.pw_uid, self._user.pw_gid)
         if self._user is not None:
             options |= {"user": self._user.pw_uid, "group": self._user.pw_gid, "extra_groups": []}
         request = {"command": self._command, "options": options, "parent": os.getpid()}

@@ -33,7 +33,7 @@ from dscheck.harness.plan import MILLISECOND, SECOND, Plan, to_nanoseconds
 from dscheck.harness.recovery import RecoveryRules
 from dscheck.harness.run import Harness
 from dscheck.histories.capture.recorder import Recorder, SharedRecorder
-from dscheck.histories.history import FINDINGS, NODE_FAILURES, WHOLE_FINAL_READS, Finding
+from dscheck.histories.history import ASSERTIONS, FINDINGS, NODE_FAILURES, WHOLE_FINAL_READS, Finding
 from dscheck.recording import load as real_load
 from dscheck.recording.accounting import (
     build_account,
@@ -41,12 +41,22 @@ from dscheck.recording.accounting import (
     redact_account,
     store_account,
 )
+from dscheck.recording.assertion_files import AssertionFiles, collect_assertions
+from dscheck.recording.assertions.programs import ProgramAssertions
+from dscheck.recording.assertions.workload import list_eventual_checks
 from dscheck.recording.clients import ClientProcesses, ClientThreads
 from dscheck.recording.command_faults import CommandFault
-from dscheck.recording.faults import FAILOVER, FAULTS, POWER, SLOW_DISK, create_network, require_servers
+from dscheck.recording.faults import (
+    FAILOVER,
+    POWER,
+    SLOW_DISK,
+    create_network,
+    list_faults,
+    require_servers,
+)
 from dscheck.recording.health import count_nodes, is_users_server, name_nodes
 from dscheck.recording.load import RealLoad
-from dscheck.recording.lookup import format_source
+from dscheck.recording.lookup import format_source, locate_source
 from dscheck.recording.nodes import RealNodes
 from dscheck.recording.plan_file import LOAD_OPTIONS, SYSTEM_OPTIONS, SavedPlan, check_steps, write_plan
 from dscheck.recording.processes import get_start_timeout, limit_starts, wait_until
@@ -59,7 +69,13 @@ from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.library import list_assumptions
 from dscheck.recording.systems.system import NoEffect, Session, System
 from dscheck.recording.workloads import WORKLOADS, get_workload_name
-from dscheck.recording.workloads.workload import Progress, Workload, has_final_read, is_built_in
+from dscheck.recording.workloads.workload import (
+    Progress,
+    Workload,
+    has_final_read,
+    has_own_operations,
+    is_built_in,
+)
 
 HISTORY_FILE: Final = "history.jsonl"
 _METADATA_FILE: Final = "run.json"
@@ -114,6 +130,8 @@ class Run:
     """Settings of the servers that dscheck starts, by their own names, such as `{"fsync": "off"}`."""
     plan: Plan | None = field(default=None, repr=False)
     """The faults to inject, from `read_plan`, instead of random ones. `faults` must name each of them."""
+    model: str | None = None
+    """The data type with which `dscheck replay` checks the run, as for `verify`. It is only saved."""
 
     @aliases.keywords({"told": "report"})
     def record(
@@ -140,6 +158,7 @@ class Run:
         syncs = any(fault.startswith(SLOW_DISK) for fault in self._built_in_faults)
         with (
             limit_starts(self.start_timeout),
+            collect_assertions() as files,
             closing(create_network(self._built_in_faults, self.database, nodes)) as network,
             create_folder(into, numbered) as folder,
             _announce_start_logs(folder, report),
@@ -166,7 +185,7 @@ class Run:
                 self.workload.prepare(session)
                 if database.disk:  # the tables must survive a loss of power, even if the server never syncs
                     database.disk.sync()
-                outcome = self._record_history(database, session, folder / HISTORY_FILE, report)
+                outcome = self._record_history(database, session, folder / HISTORY_FILE, files, report)
                 metadata = {
                     **RUN.header(),
                     "system": version,
@@ -182,7 +201,9 @@ class Run:
 
     @property
     def _built_in_faults(self) -> list[str]:
-        return [fault for fault in self.faults if isinstance(fault, str) and fault in FAULTS]
+        return [
+            fault for fault in self.faults if isinstance(fault, str) and fault in list_faults(self.database)
+        ]
 
     @property
     def _commands(self) -> list[CommandFault]:
@@ -193,7 +214,7 @@ class Run:
         return [fault if isinstance(fault, str) else fault.name for fault in self.faults]
 
     def _check_faults(self, database: System, report: Callable[[str], None]) -> None:
-        names = name_nodes(count_nodes(database))
+        names = name_nodes(database)
         # The nodes that each fault can hit: all of them, unless a command has its own list.
         targets: dict[str, Sequence[str]] = dict.fromkeys(self._fault_names, names)
         if self._built_in_faults:
@@ -212,7 +233,11 @@ class Run:
 
     def _validate(self) -> None:
         require_offered(self.database, self.workload)
-        select_steps(self.database, (fault for fault in self.faults if isinstance(fault, str)), FAULTS)
+        select_steps(
+            self.database,
+            (fault for fault in self.faults if isinstance(fault, str)),
+            list_faults(self.database),
+        )
         for fault in self.faults:
             if isinstance(fault, CommandFault) and self._fault_names.count(fault.name) > 1:
                 raise DscheckError(f"two faults have the name {fault.name}: rename one")
@@ -225,6 +250,9 @@ class Run:
             raise DscheckError("a URL names its running nodes: remove `--nodes`")
         if self.processes > self.clients:
             raise DscheckError(f"each process needs a client: add `--clients {self.processes}` or more")
+        has_own_checks = list_eventual_checks(type(self.workload))
+        if self.processes > 1 and (has_own_checks or has_own_operations(self.workload, self.database)):
+            raise DscheckError("the workload's checks need the data of all clients: remove `--processes`")
         if self.processes > 1 and (self.database.requires_single_process or FAILOVER in self.faults):
             qualifier = (
                 f"of {self.database.name}"
@@ -262,7 +290,12 @@ class Run:
         return is_users_system and level not in ("linearizable", "strict-serializable")
 
     def _record_history(
-        self, database: System, session: Session, history: Path, report: Callable[[str], None]
+        self,
+        database: System,
+        session: Session,
+        history: Path,
+        files: AssertionFiles,
+        report: Callable[[str], None],
     ) -> dict[str, Any]:
         """Write the history, its account and the plan, also after an error. Return fields for run.json."""
         recorder_class = Recorder if self.processes == 1 else SharedRecorder
@@ -279,21 +312,32 @@ class Run:
             processes=self.processes,
             rate=self.rate,
             seed=self.seed,
+            timeout=timeout,
         )
         rules = RecoveryRules(
             timeout=to_nanoseconds(timeout),
-            has_final_read=has_final_read(self.workload),
+            has_final_read=load.has_final_phase,
             retry_interval=_RETRY_INTERVAL,
             settle=to_nanoseconds(database.settle_seconds) if self._may_lag(database) else None,
+            settle_advice=advise_on_settling(self.database),
         )
         harness = Harness(Environment(clock, nodes, load), rules)
         findings: list[Finding] = []
-        clock.check = load.raise_failure
+        programs = ProgramAssertions()
+
+        def raise_failure() -> None:
+            for written in files.read():
+                programs.add(*written)
+            if programs.failure:
+                raise programs.failure
+            load.raise_failure()
+
+        clock.check = raise_failure
         try:
             with recorder, closing(load):
                 load.start()
                 self._run_plan(harness, database, session, clock, nodes, load)
-                load.raise_failure()
+                raise_failure()
         except FindingError as error:
             findings.append(Finding(error.level, self._redact(str(error))))
         except DscheckError as error:  # its message may quote the password
@@ -306,15 +350,24 @@ class Run:
                 history, harness, load, self.faults, has_failure=bool(failures), was_cut_short=bool(findings)
             )
             warnings = (NO_FINAL_READ,) if self.faults and not rules.has_final_read else ()
+            counts = load.assertions.count() + programs.counts
+            unreached = () if findings or failures else tuple(counts.list_warnings())
+            account += programs.account + Account(
+                exercised=tuple(counts.list_exercises()), warnings=unreached
+            )
             account = redact_account(account, self._redact) + Account(
-                assumptions=list_assumptions(type(database)),
+                assumptions=(
+                    *list_assumptions(type(database), self.workload.needs),
+                    *self.workload._assumptions,
+                ),
                 warnings=(*warnings, *list_import_warnings(self.database, self.workload)),
                 allow_vacuous=self.allow_vacuous,
             )
-            store_account(account, history, failures, findings)
+            store_account(account, history, failures, findings, counts.to_hints())
             self._save_plan(history.parent, Plan(self.seed, tuple(harness.list_fault_steps())))
         for finding in findings:
-            report(finding.sentence)
+            for line in finding.sentence.splitlines():
+                report(line)
         for failure in failures:
             report(failure.sentence)
         if not (failures or findings):
@@ -346,6 +399,7 @@ class Run:
         try:
             self._wait_for_first_success(load.progress, load.clients)
         except DscheckError:
+            clock.check()
             if not nodes.list_failed():  # otherwise a node has crashed, which is a violation
                 raise
         expected_errors: tuple[type[BaseException], ...] = (NoEffect, *session.errors)
@@ -382,7 +436,7 @@ class Run:
             node_names=list(self._commands[0].nodes) if self._commands else [],
             plan=plan,
         )
-        write_plan(folder, saved)
+        write_plan(folder, saved, self.model and locate_source(self.model))
 
     def _wait_for_first_success(self, progress: Progress, clients: ClientThreads | ClientProcesses) -> None:
         """Wait for a successful step, so that faults hit a working system. Raises DscheckError on timeout."""
@@ -393,13 +447,25 @@ class Run:
 
 
 def require_offered(system: type[System], workload: Workload) -> None:
-    if (needs := workload.needs) not in system.offers:
+    if (needs := workload.needs) not in system.offers and not has_own_operations(workload, system):
         advice = f"use `--workload {system.default_workload}`"
-        if get_workload_name(workload) == system.default_workload:
+        if not system.offers:
+            advice = (
+                "it has only operations of its own, so give it a workload without `needs` and `tables`, in "
+                "its file or with `--workload FILE.py`; or define `read` and `write`, for example"
+            )
+        elif get_workload_name(workload) == system.default_workload:
             advice = f"choose a workload for one of its interfaces: {', '.join(system.offers)}"
         elif not is_built_in(workload.act):
             advice += f", or set `needs` in your workload to one of {', '.join(system.offers)}"
         raise DscheckError(f"{system.name} does not support {needs} workloads: {advice}")
+
+
+def advise_on_settling(system: type[System]) -> str:
+    """Return how to lengthen the pause before the final reads, which only a user's class can."""
+    return (
+        "" if format_system_source(system) in SYSTEMS else " (if that takes longer, raise `settle_seconds`)"
+    )
 
 
 def _get_promised_level(system: System, workload: Workload) -> str | None:
@@ -410,6 +476,9 @@ def build_header(system: System, workload: Workload, *, has_faults: bool) -> dic
     """WHOLE_FINAL_READS says that the final reads cover all data, so that a missing write is lost. That is
     known only of a built-in `finish`."""
     header = workload._build_header(system, has_faults=has_faults)
+    # A name such as `add` may mean anything in an application, so no data type is guessed from it.
+    if has_own_operations(workload, system.__class__):
+        header = {"datatype": ASSERTIONS, **header}
     hints = {
         WHOLE_FINAL_READS: has_final_read(workload) and is_built_in(workload.finish),
         "promised_level": _get_promised_level(system, workload) or f"{system.name}:{system.level}",

@@ -25,6 +25,7 @@ from dscheck.common.options import OptionError
 from dscheck.common.spelling import suggest
 from dscheck.harness.environment import Fault
 from dscheck.harness.plan import get_fault_kind, list_variants
+from dscheck.harness.roles import list_role_faults
 from dscheck.recording.processes import mark_step
 from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.system import NoEffect, System
@@ -62,6 +63,12 @@ def list_steps(system: type) -> list[str]:
     return sorted({name for name, value in members if inspect.isfunction(value) and hasattr(value, _MARK)})
 
 
+def list_step_variants(system: type[System]) -> list[str]:
+    """Return the names under which `--fault` takes a class's steps."""
+    steps = list_steps(system)
+    return [*list_variants(steps), *list_role_faults(steps, system._node_roles)]
+
+
 def select_steps(system: type[System], faults: Iterable[str], built_in: Collection[str]) -> list[str]:
     """Return those of `faults` that are steps of the system. All others must be among the `built_in` ones.
 
@@ -70,13 +77,16 @@ def select_steps(system: type[System], faults: Iterable[str], built_in: Collecti
     steps = list_steps(system)
     if taken := set(map(get_fault_kind, built_in)).intersection(steps):
         raise DscheckError(f"the step {min(taken)} of {system.name} is named like a fault: rename the method")
-    own, selected = list_variants(steps), []
+    own, selected = list_step_variants(system), []
     for fault in faults:
         if fault in own:
             selected.append(fault)
         elif fault not in built_in:
             is_method = callable(getattr(system, get_fault_kind(fault), None)) and ":" not in fault
             advice = "To run that method, mark it with @step" if is_method else ""
+            kind, _, role = fault.partition(":")
+            if role in system._node_roles and kind in built_in:
+                advice = f"In this mode, {kind} cannot aim at a role; see docs/faults/applications.md#faults"
             raise OptionError(
                 f"there is no fault {fault!r:.80}. {advice or suggest(fault, [*own, *built_in])}"
             )

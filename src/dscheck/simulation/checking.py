@@ -17,13 +17,15 @@ from typing import Final
 
 from dscheck.common.account import Account, Doubt
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.assertions import check_assertions
 from dscheck.consistency.data_types.data_type import MinimalTest
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.doubts.vacuity import measure_activity
 from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.levels import DURABLE, list_implied
+from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
-from dscheck.histories.history import OK
+from dscheck.histories.history import ASSERTIONS, OK
 from dscheck.simulation.final_reads import (
     add_lost_writes,
     declare_final_reads,
@@ -34,6 +36,7 @@ from dscheck.simulation.levels import choose_levels, read_history, verify_at_lev
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WorkloadFactory
 
+_RECORD_CALLS: Final = "let the workload make its requests within `client.call`, or with `client.run`"
 _FAILURE_PHRASES: Final = {
     "exit": "has a node that exited",
     "broken line": "has a node that broke the protocol",
@@ -54,6 +57,7 @@ class RunCheck:
     """What identifies the violation in other runs: the names of the anomalies, or the kind of the node's
     failure. It has no keys, values or times, since those change when steps are removed."""
     reason: str = ""
+    remedy: str = ""
     is_vacuous: bool = False
     """Whether it is undecided only because its calls tested nothing. Other runs can make up for it."""
     allowed: frozenset[str] = frozenset()
@@ -69,7 +73,9 @@ def check_run(
 ) -> RunCheck:
     """Check a run within a time limit. Raises DscheckError if a level does not apply to the workload."""
     verification = None
-    if run.outcomes:
+    if run.has_failed_assertion:  # the run ended there, perhaps before its first call
+        verification = check_assertions(read_history(run.history), Request())
+    elif run.outcomes:
         history, levels = read_history(run.history), choose_levels(workload_factory, consistency)
         history = replace(history, hints={**history.hints, "one_node": run.settings.nodes == 1})
         if DURABLE in levels:
@@ -89,7 +95,7 @@ def conclude_check(run: Run, verification: Verification | None) -> RunCheck:
         phrase = _FAILURE_PHRASES.get(run.failure.kind, "has a node that failed")
         return RunCheck(Verdict.VIOLATED, phrase, verification, frozenset({run.failure.kind}))
     if verification is None:
-        return _build_undecided(run, None, Doubt.of_vacuity("no call was recorded"))
+        return _build_undecided(run, None, Doubt.of_vacuity("no call was recorded", _RECORD_CALLS))
     if verification.verdict is Verdict.VIOLATED:
         return _build_violated(verification)
     if not verification.account.obstacle and (reason := _find_vacuity(verification)):
@@ -113,6 +119,9 @@ def _build_violated(verification: Verification) -> RunCheck:
     required = {DURABLE, *requested}.union(*map(list_implied, requested))
     forbidden = {one.name for result in violated if result.level in required for one in result.anomalies}
     allowed = frozenset(names - forbidden if forbidden else ())
+    if ASSERTIONS in names:  # shrinking must keep the same assertion
+        [anomaly] = verification.level_result(ASSERTIONS).anomalies
+        names = names - {ASSERTIONS} | {anomaly.witness.sentence}
     return RunCheck(Verdict.VIOLATED, phrase, verification, frozenset(names or {phrase}), allowed=allowed)
 
 
@@ -147,6 +156,13 @@ def _explain_undecided(verification: Verification) -> Doubt:
 def _build_undecided(run: Run, verification: Verification | None, doubt: Doubt) -> RunCheck:
     if run.account.doubts:  # it reached a limit or did not recover
         doubt = run.account.doubts[0]
+    # The remedies of other checks name options of `verify`.
+    remedy = doubt.remedy if verification is None or verification.datatype == ASSERTIONS else ""
     return RunCheck(
-        Verdict.UNDECIDED, "is undecided", verification, reason=doubt.reason, is_vacuous=doubt.is_vacuity
+        Verdict.UNDECIDED,
+        "is undecided",
+        verification,
+        reason=doubt.reason,
+        remedy=remedy,
+        is_vacuous=doubt.is_vacuity,
     )

@@ -25,8 +25,11 @@ from math import ceil, inf
 from random import Random
 from typing import Any, Final, NamedTuple, NoReturn
 
+from dscheck.common.errors import DscheckError
 from dscheck.harness.environment import FinalReads
+from dscheck.harness.plan import SECOND
 from dscheck.histories.capture import recorder as capture
+from dscheck.recording.assertions.workload import WorkloadAssertions
 from dscheck.recording.systems.system import NoEffect
 from dscheck.recording.workloads.workload import Client, Progress, summarize_error
 from dscheck.simulation.coroutines import Coroutine
@@ -136,6 +139,9 @@ class Clients:
             self._workload = workload_factory()
             # The nodes have not started, so any request in this session is an error.
             self._workload.prepare(NodeSession(node_names[0], _refuse_request))
+        self.assertions = WorkloadAssertions(self._workload, timeout / SECOND)
+        if self.assertions.longest_wait:
+            raise DscheckError("@eventually is for `dscheck record`: move its assertions to `finish`")
         self.recorder = SimulatedRecorder(self._workload.header, now)
         self.progress = Progress()
         self.final_reads, self.requests = FinalReads(), RequestLog()
@@ -286,10 +292,7 @@ class Clients:
         earlier_memory = dict(client.memory) if step.is_final else {}  # a final read keeps its position there
         with locate_errors():
             try:
-                if step.is_final:
-                    self._workload.finish(client)
-                else:
-                    self._workload.act(client)
+                self.assertions.run("finish" if step.is_final else "act", client)
             except (NoEffect, RpcError) as failure:
                 error = self.progress.last_error = summarize_error(failure)
         # A malformed reply is a failure of the node, even if the workload has caught the exception.

@@ -33,7 +33,7 @@ class Envelope(NamedTuple):
 
 
 def is_client(name: str) -> bool:
-    return name[0] == "c"
+    return name[0] == "c" and name[1:2].isdigit()
 
 
 def build_envelope(src: str, dest: str, body: dict[str, Any]) -> Envelope:

@@ -29,7 +29,7 @@ from dscheck.common.formatting import format_duration, join_with_and
 from dscheck.harness.environment import Fault, Nodes
 from dscheck.harness.nemesis import Injection
 from dscheck.harness.partitions import PARTITIONS, list_cut_links
-from dscheck.harness.plan import SECOND, FaultStep
+from dscheck.harness.plan import SECOND, FaultStep, get_fault_kind
 from dscheck.simulation.disk_errors import DiskFault, describe_disk_errors
 from dscheck.simulation.events import RandomStream
 from dscheck.simulation.network import MAX_DELAY, LinkFault, Packet
@@ -55,7 +55,7 @@ _Heal = Callable[[], None]
 class SimulatedNodes(Nodes):
     def __init__(self, world: World) -> None:
         self._world, self._nodes = world, world.nodes
-        self.names = world.settings.node_names
+        self.names, self.called_names = world.settings.node_names, world.settings.called_names
         self.last_heal_line: int | None = None
         """The length of the history when a fault last ended; None if none has."""
 
@@ -253,7 +253,7 @@ def _list_links(fault: str, targets: Sequence[str], names: Sequence[str]) -> _Li
         across = product(targets[:middle], targets[middle:])
         return [link for left, right in across for link in ((left, right), (right, left))]
     pairs = permutations(names, 2)
-    if fault == "partition":
+    if get_fault_kind(fault) == "partition":
         return [
             (sender, receiver) for sender, receiver in pairs if (sender in targets) != (receiver in targets)
         ]

@@ -47,7 +47,7 @@ def vary_plan(settings: Settings, parent: OpenPlan, seed: int, start: int, targe
 
 def _draw_calls(settings: Settings, rng: Random) -> tuple[CallStep, ...]:
     """Draw bursts of up to 8 calls. Handlers are so fast that evenly spread calls would never overlap."""
-    names, max_burst = settings.node_names, rng.choice((1, 2, 4, 8))
+    names, max_burst = settings.called_names, rng.choice((1, 2, 4, 8))
     weights = [1] * len(names)
     # In one run of four, one node gets most of the calls.
     weights[rng.randrange(len(names))] = rng.choice((1, 1, 1, 4 * len(names)))

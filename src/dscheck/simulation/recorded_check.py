@@ -20,13 +20,16 @@ from typing import Final
 
 from dscheck.common import spelling
 from dscheck.common.errors import DscheckError
-from dscheck.common.formatting import join_with_and
+from dscheck.common.formatting import join_first, join_with_and
+from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.assertions import check_assertions, has_only_assertions
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.definitions import databases
 from dscheck.consistency.definitions.implications import propagate_verdicts
 from dscheck.consistency.durability.check import Durability, check_durability
 from dscheck.consistency.findings import CRASH_FREE
+from dscheck.consistency.interpretation.datatypes import TRANSACTIONS, UnknownTypeError
 from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.level_result import INTERRUPT_REASON, LevelResult, mark_unchecked
 from dscheck.consistency.levels import (
@@ -40,9 +43,11 @@ from dscheck.consistency.levels import (
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
-from dscheck.histories.history import WHOLE_FINAL_READS, History
+from dscheck.histories.history import ASSERTIONS, WHOLE_FINAL_READS, History
 from dscheck.histories.reading import read
 from dscheck.recording.systems.system import System
+from dscheck.specifications.catalogue import by_name, canonical, is_own
+from dscheck.specifications.specification import Specification
 
 _BASE_SECONDS: Final = 30.0
 _SECONDS_PER_OPERATION: Final = 0.01
@@ -50,6 +55,15 @@ _SECONDS_PER_OPERATION: Final = 0.01
 _SIDE_SECONDS: Final = 5.0
 _SIDE_SECONDS_PER_OPERATION: Final = 0.001
 """The separate time limit of the levels that do not determine the verdict."""
+
+Model = str | Specification | None
+"""The data type that the user has named, as for `verify`."""
+
+
+def validate_model(model: Model) -> None:
+    """Raise DscheckError for an unknown data type, or a file that has none. Call this before the run."""
+    if isinstance(model, str) and canonical(model.partition(":")[0]) not in TRANSACTIONS:
+        by_name(model)
 
 
 def validate_level_names(system: type[System], workload_level: str) -> None:
@@ -78,6 +92,7 @@ def check_run(
     level: str,
     requested: str | Sequence[str] = (),
     seconds: float | None = None,
+    model: Model = None,
 ) -> Verification:
     """Check a run at the `requested` consistency levels if there are any, or else at the system's `level`.
 
@@ -89,21 +104,38 @@ def check_run(
     history = run if isinstance(run, History) else read(run)
     limit = _BASE_SECONDS + _SECONDS_PER_OPERATION * len(history) if seconds is None else seconds
     names = split_levels(requested or ())
+    if has_only_assertions(history, request := Request(model=model, consistency=names)):
+        return check_assertions(history, request)
+    try:
+        return _check_calls(history, model, system, level, names, limit)
+    except UnknownTypeError:
+        raise DscheckError(
+            f"no data type has the workload's functions ({join_first(history.functions)}): name one with "
+            f"{format_option('model', './mine.py')}, or check no level and let the workload `assert` what "
+            "must hold"
+        ) from None
+
+
+def _check_calls(
+    history: History, model: Model, system: type[System], level: str, names: Sequence[str], limit: float
+) -> Verification:
     if any(resolve(name)[0] == DURABLE for name in names):
-        return verify(history, consistency=names, time=limit)
-    durability = _check_durability(history, names or [find_consistency_name(system, level) or "linearizable"])
+        return verify(history, model=model, consistency=names, time=limit)
+    levels = names or [find_consistency_name(system, level) or "linearizable"]
+    # A user's type may drop acknowledged writes, as a cache does.
+    durability = Durability() if ".py" in str(model) or is_own(model) else _check_durability(history, levels)
     if durability.violation:  # it already decides the verdict, so the other checks get little time
         limit = min(limit, _choose_side_limit(history))
     # The hint says that the final reads cover all data. If it stayed set, each call of `verify` would repeat
     # the comparison above.
     history = replace(history, hints={**history.hints, WHOLE_FINAL_READS: False})
     if names:
-        result = verify(history, consistency=names, time=limit)
+        result = verify(history, model=model, consistency=names, time=limit)
     else:
-        result = _check_level(history, system, level, limit)
+        result = _check_level(history, model, system, level, limit)
     result = durability.add_to(result)
     if not names and result.verdict is not Verdict.VIOLATED:
-        result = _include_divergence(result, history, limit)
+        result = _include_divergence(result, history, model, limit)
     if result.verdict is Verdict.UNDECIDED and result.seconds >= limit:
         remark = f"the time limit of {round(limit, 2):g} s was reached: raise --time, or use `dscheck verify`"
         result = replace(result, remarks=(*result.remarks, remark))
@@ -124,30 +156,32 @@ def _choose_side_limit(history: History) -> float:
     return _SIDE_SECONDS + _SIDE_SECONDS_PER_OPERATION * len(history)
 
 
-def _check_level(history: History, system: type[System], level: str, limit: float) -> Verification:
+def _check_level(
+    history: History, model: Model, system: type[System], level: str, limit: float
+) -> Verification:
     """Check the default levels within a short time, and then the system's `level` within `limit` seconds."""
     short_limit = min(limit, _choose_side_limit(history))
     name = find_consistency_name(system, level)
     if name is None:
         mode = "default mode" if level == next(iter(system.levels), None) else "mode"
         reason = f"{system.name} declares no consistency level for its {mode} {level!r}"
-        return _explain_substitute(verify(history, time=limit), reason)
-    default = verify(history, time=short_limit)
+        return _explain_substitute(verify(history, model=model, time=limit), reason)
+    default = verify(history, model=model, time=short_limit)
     is_out_of_memory = any(entry.out_of_memory for entry in default.level_results)
     is_cut_short = default.seconds >= short_limit or is_out_of_memory
     requested, _ = resolve(name)
     try:
-        result = _include_level(default, history, requested, limit, is_cut_short=is_cut_short)
+        result = _include_level(default, history, model, requested, limit, is_cut_short=is_cut_short)
     except DscheckError:  # the history itself is valid: the default check accepted it
         # The default levels decide the verdict instead, so they are entitled to the full time limit.
         if is_cut_short and short_limit < limit and default.verdict is Verdict.UNDECIDED:
-            default = verify(history, time=limit)
+            default = verify(history, model=model, time=limit)
         return _explain_substitute(default, f"{requested} does not apply to this {default.datatype} history")
     # A level may overlook lost data. A log is linearizable even if no poll returns a record, for example, so
     # its data type adds the level at-least-once.
     further = get_data_type(result.datatype).list_further_levels(requested)
     for other in further:
-        result = _include_level(result, history, other, limit, is_cut_short=is_cut_short)
+        result = _include_level(result, history, model, other, limit, is_cut_short=is_cut_short)
     return replace(
         result,
         requested_levels=tuple(dict.fromkeys((requested, *further))),
@@ -155,7 +189,7 @@ def _check_level(history: History, system: type[System], level: str, limit: floa
     )
 
 
-def _include_divergence(result: Verification, history: History, limit: float) -> Verification:
+def _include_divergence(result: Verification, history: History, model: Model, limit: float) -> Verification:
     """Add the level `eventual`, that replicas converge, if the final reads violate it after a fault.
 
     A weak level may hold although the replicas never agree again. The check is skipped if an earlier one was
@@ -166,7 +200,7 @@ def _include_divergence(result: Verification, history: History, limit: float) ->
     if {"linearizable", "strict-serializable"}.intersection(result.strongest_satisfied):
         return result
     with suppress(DscheckError):  # `eventual` may not apply to the data type
-        extended = _include_level(result, history, "eventual", limit)
+        extended = _include_level(result, history, model, "eventual", limit)
         if extended.level_result("eventual").verdict is Verdict.VIOLATED:
             levels = (*result.requested_levels, "eventual")
             return replace(extended, requested_levels=levels, remarks=result.remarks)
@@ -186,7 +220,13 @@ def find_consistency_name(system: type[System], level: str) -> str | None:
 
 
 def _include_level(
-    default: Verification, history: History, level: str, limit: float, *, is_cut_short: bool = False
+    default: Verification,
+    history: History,
+    model: Model,
+    level: str,
+    limit: float,
+    *,
+    is_cut_short: bool = False,
 ) -> Verification:
     """Add the result of `level` to the earlier results, `default`. Raises DscheckError if it does not apply.
 
@@ -212,7 +252,7 @@ def _include_level(
         return replace(default, level_results=tuple(others))
     if any(entry.level == level for entry in others):
         return replace(default, level_results=tuple(others))
-    result = verify(history, consistency=[level], time=limit)
+    result = verify(history, model=model, consistency=[level], time=limit)
     merged = {entry.level: entry for entry in (*others, *result.level_results)}
     return replace(
         result,
@@ -231,7 +271,7 @@ def _was_checked(entry: LevelResult, default: Verification) -> bool:
 
 def _explain_substitute(result: Verification, reason: str) -> Verification:
     """Add a remark that the default levels were checked instead of the requested one, and why."""
-    # CRASH_FREE is listed only to report that a node exited by itself, so it is no substitute.
-    levels = [level for level in result.requested_levels if level != CRASH_FREE]
+    # These two are listed only to report what happened during the run, so they are no substitutes.
+    levels = [level for level in result.requested_levels if level not in (CRASH_FREE, ASSERTIONS)]
     remark = f"{reason}; checked {join_with_and(levels)} instead"
     return replace(result, remarks=(*result.remarks, remark))

@@ -29,6 +29,7 @@ from typing import Final
 from dscheck.harness.nemesis import Injection, Nemesis
 from dscheck.harness.partitions import PARTITIONS
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep, get_fault_kind
+from dscheck.harness.roles import list_aimed_nodes
 from dscheck.simulation.disk_errors import FAILING_CALLS
 from dscheck.simulation.events import draw_log_uniform
 from dscheck.simulation.faults import list_nodes_to_stop
@@ -106,7 +107,8 @@ class Rounds:
         later = (index for index in movable if time < self.calls[index].time)
         for index in islice(later, count):
             if self.calls[index].time < limit:
-                call = self.calls[index] = replace(self.calls[index], time=time, node=node)
+                callee = node if node in self.world.settings.called_names else self.calls[index].node
+                call = self.calls[index] = replace(self.calls[index], time=time, node=callee)
                 self.moved_times.add(time)
                 self.schedule(time, self._start, index, call)
 
@@ -294,6 +296,10 @@ class _RuleRunner:
     def _draw_nodes(self, fault: str, target: str, *, is_varied: bool) -> tuple[str, ...]:
         """Return the `nodes` of a step, such as the ends of a link, or the smaller side of a partition."""
         names, rng = self._world.settings.node_names, self._rng
+        if aimed := list_aimed_nodes(fault, self._world.settings.roles):
+            if is_varied and get_fault_kind(fault) not in ("partition", *self._world.settings.own_steps):
+                return tuple(rng.sample(aimed, rng.randint(1, len(aimed))))
+            return (target if target in aimed else rng.choice(aimed),)
         peers = tuple(rng.sample([name for name in names if name != target], len(names) - 1))
         nodes = (target, *peers)
         if fault == LINK_PARTITION:

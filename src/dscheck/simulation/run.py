@@ -13,6 +13,7 @@ A failure of a node, or a limit, ends the run at once by raising `RunEnded`. In 
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
 from functools import cached_property
@@ -30,6 +31,8 @@ from dscheck.harness.plan import SECOND, CallStep, FaultStep, Plan, Step, get_fa
 from dscheck.harness.recovery import MIN_IGNORED, RecoveryRules
 from dscheck.harness.run import Harness
 from dscheck.histories.history import FINDINGS, NODE_FAILURES, Finding, NodeFailure
+from dscheck.recording.assertions.results import AssertionCounts
+from dscheck.recording.systems.findings import FindingError
 from dscheck.simulation.events import EventQueue
 from dscheck.simulation.faults import VIRTUAL_FAULTS, SimulatedNodes, describe_fault_step
 from dscheck.simulation.load import SimulatedLoad
@@ -100,7 +103,7 @@ def number_further_calls(settings: Settings, plan: Plan) -> Iterator[int]:
     return count(max(settings.calls, max(numbers, default=0)))
 
 
-class Execution:
+class Execution(ABC):
     """Phases 2 and 3 of a run, and its result. Subclasses add what is special to node programs or servers."""
 
     def __init__(
@@ -108,8 +111,7 @@ class Execution:
     ) -> None:
         self._world, self._plan, self._start_call = world, plan, load.start_step
         self._harness = Harness(Environment(world.events, nodes, load), rules)
-        self._hints: dict[str, Any] = {}
-        """Further fields for the header of the history."""
+        self._finding: Finding | None = None
         self._nemesis = self._harness.nemesis
         self._rounds: Rounds | None = None
         self._recovery_account = Account()
@@ -122,6 +124,16 @@ class Execution:
             self._run_phases()
         except RunEnded as end:
             self._cause = end.cause
+        except FindingError as error:  # a client has seen a violation directly, such as a missing table
+            self._finding = Finding(error.level, str(error))
+            self._recovery_account = self._harness.build_partial_account()
+
+    @abstractmethod
+    def _count_assertions(self) -> AssertionCounts: ...
+
+    def _list_errors(self) -> Mapping[str, str]:
+        """Return the clients' errors that no message shows."""
+        return {}
 
     def _run_phases(self) -> None:
         world, harness = self._world, self._harness
@@ -141,7 +153,10 @@ class Execution:
         """Collect what happened, after `run`. `files` has the files that each node left."""
         world, account = self._world, self._build_account() + self._recovery_account
         failure = self._cause if isinstance(self._cause, Failure) else None
-        hints = {**self._hints, "account": account.to_json()}
+        assertions = self._count_assertions()
+        hints: dict[str, Any] = {**assertions.to_hints(), "account": account.to_json()}
+        if self._finding:
+            hints[FINDINGS] = [self._finding]
         # A failure is stored in the history's header, so that a check of the history reports it. A wrong
         # result violates the level VALID_RESULTS. Any other failure comes with the end of its node's log.
         if failure and failure.kind == "wrong result":
@@ -177,6 +192,9 @@ class Execution:
             failure=failure,
             limit=self._cause if isinstance(self._cause, Limit) else None,
             outcomes=self._outcomes,
+            errors=self._list_errors(),
+            assertions=assertions,
+            finding=self._finding,
             account=account,
             recovery_doubts=self._recovery_account.untested,
             unrecovered_nodes=self._unrecovered_nodes,
@@ -254,6 +272,9 @@ class _MaelstromExecution(Execution):
             raise RunEnded(Failure("broken line", error.node, str(error))) from None
         if self._load.has_stale_reads:
             self._recovery_account = Account(assumptions=(_STALE_SERVICE,)) + self._recovery_account
+
+    def _count_assertions(self) -> AssertionCounts:
+        return self._world.clients.assertions.count()
 
     def _build_account(self) -> Account:
         # A fault or an early end would explain ignored requests, so then there is no warning.

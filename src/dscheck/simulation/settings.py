@@ -23,6 +23,7 @@ from dscheck.harness.plan import (
     require_time,
 )
 from dscheck.harness.revisions import REVISION, Rules, find_rules
+from dscheck.harness.roles import list_role_faults, name_replicas, require_role_name, select_replicas
 
 MAX_NODES: Final = 100
 DEFAULT_CLIENTS_PER_NODE: Final = 10
@@ -65,6 +66,10 @@ class Settings:
     faults: tuple[str, ...] = ()
     own_steps: tuple[str, ...] = ()
     """The kinds among `faults` that are own steps of the user's system."""
+    roles: tuple[str, ...] = ()
+    """The role of each node, if the system is an application."""
+    called_roles: tuple[str, ...] = ()
+    """The roles that serve clients."""
     latency: int | None = None
     """The mean latency of messages between nodes and services (such as `lin-kv`). None: each run draws it."""
     latency_distribution: Distribution | None = None
@@ -127,6 +132,10 @@ class Settings:
                 require_range(name, limit, 1, 10**12)
         if self.latency_distribution is not None:
             require_choice("latency_distribution", self.latency_distribution, Distribution)
+        for role in self.roles:
+            require_role_name(role)
+        if self.roles and not (len(self.roles) == self.nodes and self.called_names):
+            raise OptionError(f"roles={self.roles!r:.80}: give each node a role, and let one serve clients")
         for fault in self.faults:
             if fault not in self.known_faults:
                 raise OptionError(f"there is no fault {fault!r:.80}. {suggest(fault, FAULTS)}")
@@ -139,11 +148,17 @@ class Settings:
 
     @property
     def node_names(self) -> tuple[str, ...]:
-        return tuple(f"n{index}" for index in range(self.nodes))
+        return name_replicas(self.roles) or tuple(f"n{index}" for index in range(self.nodes))
+
+    @property
+    def called_names(self) -> tuple[str, ...]:
+        """The nodes that clients call."""
+        return select_replicas(self.called_roles, self.roles) if self.roles else self.node_names
 
     @property
     def known_faults(self) -> tuple[str, ...]:
-        return (*FAULTS, *list_variants(self.own_steps))
+        aimed = list_role_faults((*FAULT_KINDS, *self.own_steps), self.roles)
+        return (*FAULTS, *list_variants(self.own_steps), *aimed)
 
     @property
     def calls(self) -> int:
@@ -167,7 +182,7 @@ class Settings:
 
     def to_json(self) -> dict[str, Any]:
         data = asdict(self) | {name: list(getattr(self, name)) for name in _LISTS}
-        for name in ("own_steps", "records_offsets"):
+        for name in ("own_steps", "roles", "called_roles", "records_offsets"):
             if not data[name]:
                 del data[name]
         return data
@@ -187,7 +202,7 @@ class Settings:
             raise StoredFileError(f"settings: {error}") from None
 
 
-_LISTS: Final = ("faults", "own_steps", "drawn")
+_LISTS: Final = ("faults", "own_steps", "roles", "called_roles", "drawn")
 _SETTINGS_SHAPE: Final[Shape] = {
     **dict.fromkeys(
         ("nodes", "duration", "reply_timeout", "init_timeout", "recovery_timeout", "settle"), int
@@ -201,6 +216,8 @@ _SETTINGS_SHAPE: Final[Shape] = {
     **dict.fromkeys(("backlog?", "keys?", "revision?"), int),
     **dict.fromkeys(("key_lifetime?", "read_weight?"), float),
     "own_steps?": [str],
+    "roles?": [str],
+    "called_roles?": [str],
     "drawn?": [str],
     **dict.fromkeys(("late_replies?", "records_offsets?", "starts_slowly?"), bool),
 }

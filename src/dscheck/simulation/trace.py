@@ -16,6 +16,8 @@ from typing import Final, Literal, NamedTuple
 from dscheck.common.account import Account, Doubt
 from dscheck.harness.environment import Fault
 from dscheck.harness.plan import Plan, Step
+from dscheck.histories.history import ASSERTIONS, Finding
+from dscheck.recording.assertions.results import AssertionCounts
 from dscheck.simulation.machines.machine import Caveats, Chunk
 from dscheck.simulation.settings import Settings
 
@@ -124,6 +126,11 @@ class Run:
     limit: Limit | None
     outcomes: Mapping[str, Mapping[str, int]]
     """For each function, how many calls were `ok`, `failed` and `unknown`."""
+    errors: Mapping[str, str] = field(default_factory=dict)
+    """The last error of each kind of call."""
+    assertions: AssertionCounts = field(default_factory=AssertionCounts)
+    finding: Finding | None = None
+    """What a client or an assertion has found, if that ended the run."""
     account: Account
     """What the run has exercised and assumed, and why it cannot pass."""
     recovery_doubts: Sequence[Doubt] = ()
@@ -142,6 +149,10 @@ class Run:
     simulated_time: int
     digest: str
     """A hash of the messages and the history. It is equal if a run repeats exactly."""
+
+    @property
+    def has_failed_assertion(self) -> bool:
+        return self.finding is not None and self.finding.level == ASSERTIONS
 
     @property
     def logs(self) -> dict[str, bytes]:

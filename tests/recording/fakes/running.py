@@ -147,6 +147,7 @@ def record(
             load = _Clients(time, system, workload, header, seed)
         time.events.advance(to_nanoseconds(system.seconds))
         nodes = SimpleNamespace(
+            called_names=(),
             names=load._names,
             max_clock_offset=0,
             is_healed=True,

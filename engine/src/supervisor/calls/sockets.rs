@@ -27,7 +27,7 @@ impl Supervisor {
                 self.deny("System V shared memory, since the node has no namespaces", libc::EPERM)
             }
             shmget | shmat | shmdt | shmctl => Action::Execute, // the machine has its own namespace for them
-            setuid | setgid | setgroups => Action::Execute,
+            setuid | setgid | setreuid | setregid | setgroups => Action::Execute,
             _ if self.rules.has_linux_calls => return self.dispatch_socket_call(call),
             _ => return self.dispatch_early_call(call),
         }))

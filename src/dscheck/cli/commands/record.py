@@ -56,12 +56,17 @@ from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.histories.history import FINDINGS, NODE_FAILURES
 from dscheck.recording.command_faults import CommandFault
-from dscheck.recording.faults import FAULTS
+from dscheck.recording.faults import FAULTS, list_faults
 from dscheck.recording.lookup import parse_file_path
 from dscheck.recording.run import Run
 from dscheck.recording.steps import select_steps
 from dscheck.recording.systems import resolve_system
-from dscheck.recording.workloads import WORKLOADS, get_workload_name, load_workload_class
+from dscheck.recording.workloads import (
+    WORKLOADS,
+    choose_default_workload,
+    get_workload_name,
+    load_workload_class,
+)
 from dscheck.simulation.settings import FAULTS as SIMULATED_FAULTS
 
 if TYPE_CHECKING:
@@ -83,7 +88,9 @@ _outputs: Final = Outputs(
 _ONLY_SIMULATED_FAULTS: Final = tuple(fault for fault in SIMULATED_FAULTS if fault not in FAULTS)
 _ONLY_SIMULATED_OPTIONS: Final = ("runs", "shrink", "workers", "progress")
 _ONLY_REAL_OPTIONS: Final = ("endpoint", "plan", "fault_commands", "node_names", "processes")
-_UNCHECKED: Final = dict.fromkeys(("verify", "consistency", "strict", "output_json", "output_junit"), False)
+_UNCHECKED: Final = dict.fromkeys(
+    ("verify", "consistency", "model", "strict", "output_json", "output_junit"), False
+)
 """The case in which the history is not checked: each of these options would imply a check."""
 
 
@@ -144,7 +151,8 @@ _OPTIONS: Final = (
         "faults",
         FAULT.adapt(
             f"One of: {', '.join(FAULTS)}. With --simulate also: {', '.join(_ONLY_SIMULATED_FAULTS)}. "
-            "Or a method of your system that is marked with @step.",
+            "Or a method of your system that is marked with @step. In an application, kill:ROLE and the like "
+            "aim at a role.",
             section="System",
         ),
         type=_FaultChoice([*FAULTS, *_ONLY_SIMULATED_FAULTS]),
@@ -252,6 +260,13 @@ _OPTIONS: Final = (
     derive_option(
         "consistency", CONSISTENCY.adapt("Implies --verify.", default_text="the one that the system promises")
     ),
+    option(
+        "Checks",
+        "--model",
+        metavar="TYPE",
+        help="Check the calls against this data type, such as ./mine.py:Spec. Implies --verify.  "
+        "[default: the workload's]",
+    ),
     derive_option(
         "check_seconds",
         TIME.adapt(
@@ -306,12 +321,12 @@ def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any
         url = _add_endpoint(url, options["endpoint"])
     system = system.identify(url)  # the server there may be a related product, with a class of its own
     try:
-        select_steps(system, options["faults"], FAULTS)
+        select_steps(system, options["faults"], list_faults(system))
     except OptionError as error:
         raise click.BadParameter(str(error), param_hint="'--fault'") from None
     if options["plan"]:
         options = apply_plan(ctx, options["plan"], system, options)
-    workload_name = options.pop("name") or system.default_workload
+    workload_name = options.pop("name") or choose_default_workload(system)
     workload_class = load_workload_class(workload_name)
     workload = workload_class(options["keys"], skew=options["skew"], longest=options["longest"])
     faults = (*options["faults"], *_build_command_faults(options))
@@ -320,7 +335,7 @@ def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any
         Run, options, database=system, url=url, workload=workload, faults=faults, nodes=options["nodes"] or 0
     )
     files = _outputs.pop_files(options, inputs=filter(None, map(parse_file_path, (target, workload_name))))
-    needs_check = options["verify"] or options["consistency"] or options["strict"] or files
+    needs_check = files or any(options[name] for name in ("verify", "consistency", "model", "strict"))
     check = _prepare_check(run, options) if needs_check else None
     with errors_located_in(parse_file_path(target)), errors_located_in(parse_file_path(workload_name)):
         history = run.record(
@@ -397,13 +412,15 @@ def _prepare_check(run: Run, options: Mapping[str, Any]) -> Callable[[Path, str]
     from dscheck.simulation.recorded_check import (
         check_run,
         validate_level_names,
+        validate_model,
     )
 
     validate_level_names(run.database, run.workload.verify_level)
+    validate_model(run.model)
     levels = split_levels(options["consistency"]) or run.workload.verify_level
 
     def check(folder: Path, level: str) -> Verification:
-        result = check_run(folder, run.database, level, levels, options["check_seconds"])
+        result = check_run(folder, run.database, level, levels, options["check_seconds"], run.model)
         return replace(result, account=result.account + Account(strict=options["strict"]))
 
     return check
@@ -438,7 +455,7 @@ def _report_run(
     shown = result if verbose else replace(result, account=replace(result.account, guesses=()))
     show(shown.lines(verbose=verbose), err=_outputs.uses_stdout(files))
     _outputs.write(result, files)
-    if verbose or result.verdict is Verdict.UNDECIDED or (result and result.account.warnings):
+    if verbose or not result or result.account.warnings:
         show(errors, err=True)
     show([Line("note", f"report: {page}")], err=True)
     if result.verdict is Verdict.VIOLATED:

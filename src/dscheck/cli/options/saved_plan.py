@@ -15,10 +15,9 @@ import click
 from click.core import ParameterSource
 
 from dscheck.common.errors import DscheckError
-from dscheck.harness.plan import list_variants
-from dscheck.recording.faults import FAULTS
+from dscheck.recording.faults import list_faults
 from dscheck.recording.plan_file import read_plan
-from dscheck.recording.steps import list_steps
+from dscheck.recording.steps import list_step_variants
 from dscheck.recording.systems import format_system_source
 from dscheck.recording.systems.system import System
 
@@ -61,7 +60,7 @@ def apply_plan(
     _check_ranges(ctx, values, path)
     values["server_settings"] = {**stored.get("server_settings", {}), **options["server_settings"]}
     # The option `faults` has built-in faults and the system's steps. A command of the same name replaces one.
-    known = (*FAULTS, *list_variants(list_steps(system)))
+    known = (*list_faults(system), *list_step_variants(system))
     faults = tuple(name for name in saved.faults if name in known and name not in given_commands)
     return {**options, **values, "faults": faults, "plan": saved.plan}
 

@@ -90,6 +90,10 @@ def is_versioned_kv(history: History, used: Collection[str]) -> bool:
     return any(history.values.kinds[index] == MAP for index in compounds)
 
 
+class UnknownTypeError(DscheckError):
+    """No data type has the functions of a history."""
+
+
 def detect(history: History) -> str:
     """Return the data type that the format declares, or else the one that fits the functions and values.
 
@@ -138,7 +142,7 @@ def _detect_name(history: History) -> str:
     functions = (", ".join(sorted(used)) or "none") + (
         f"; the format declares {declared!r}" if declared else ""
     )
-    raise DscheckError(
+    raise UnknownTypeError(
         f"{history.name} has the functions {shorten_input(functions)}: no data type is "
         f"recognised{warnings}. Rename the functions with {format_option('functions', 'OLD=NEW,...')}, "
         f"or name the data type with {format_option('model')}. It can be your own class, as in "

@@ -22,7 +22,7 @@ from dscheck.histories.accounting import count_omission, name_omission, with_acc
 from dscheck.histories.capture.watched_calls import CallScanner
 from dscheck.histories.errors import ErrorKind, HistoryError
 from dscheck.histories.faults import Note
-from dscheck.histories.history import Event, History, MicroOperations
+from dscheck.histories.history import FINDINGS, Event, History, MicroOperations
 from dscheck.histories.not_found import with_not_found_reading
 from dscheck.histories.sources.files import read_chunks
 from dscheck.histories.values import LazyAtoms, Values
@@ -110,7 +110,7 @@ def build_history(
         values: the result of `extract_values`, if the caller has it already.
         ordered_in_time: False if the order of the events is not that of real time.
     """
-    if not columns["process"]:
+    if not columns["process"] and not (hints and hints.get(FINDINGS)):  # one may precede the first call
         raise HistoryError("the history has no operations", file=path)
     echoed = np.frombuffer(columns.get("echoed", b""), np.bool_)
     history = History(

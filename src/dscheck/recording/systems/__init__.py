@@ -10,9 +10,10 @@ In reading order:
     programs         finds the executable of a private server
     server_settings  the user's settings for private servers
     urls             parses the URL of a user's server; `connecting` reaches it
-    command_system   the base of the two classes for users, whose nodes are commands:
+    command_system   the base of the classes for users, whose nodes are commands:
       lines          `JsonLinesSystem`
       library        `LibrarySystem`, with its `node` and its `library_session`
+      application    `Application`, a `LibrarySystem` whose nodes have `roles`
     call_thread      limits the time of a client library's calls
     lost_reply       finds out whether that library repeats requests
     databases/, key_value/, brokers/, s3/   the built-in systems

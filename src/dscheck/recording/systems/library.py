@@ -85,17 +85,20 @@ class LibrarySystem(CommandSystem):
     def __init_subclass__(cls, **options: Any) -> None:
         """Derive the attributes that the user has not set from the class's name and methods."""
         super().__init_subclass__(**options)
-        offers = tuple(
-            name
-            for name, interface in INTERFACES.items()
-            if any(hasattr(cls, method) for method in interface.methods)
-        )
         cls._derive("name", cls.__name__.lower())
-        cls._derive("offers", offers)
+        cls._derive("offers", cls._find_interfaces())
         if "registers" in cls.offers:
             cls._derive("default_workload", "cas" if hasattr(cls, "cas") else "read-write")
         if cls.offers == ("queue",):  # most brokers may deliver a job again, even after its acknowledgement
             cls._derive("consistency_names", {"default": "at-least-once"})
+
+    @classmethod
+    def _find_interfaces(cls) -> tuple[str, ...]:
+        return tuple(
+            name
+            for name, interface in INTERFACES.items()
+            if any(hasattr(cls, method) for method in interface.methods)
+        )
 
     @classmethod
     def _derive(cls, name: str, value: object) -> None:
@@ -124,8 +127,6 @@ class LibrarySystem(CommandSystem):
         return client.close() if hasattr(client, "close") else None
 
     def start(self) -> None:
-        if not self.offers:
-            raise DscheckError(f"{type(self).__name__} has no calls: define `read` and `write`, for example")
         self._ports: dict[str, list[int]] = {}
         """For each purpose, the port at which each node listens."""
         self._named_ports: set[tuple[int, str]] = set()
@@ -139,13 +140,11 @@ class LibrarySystem(CommandSystem):
         self.network.admit_clients()
         listening, self._reached = self._create_nodes(is_reached=False), self._create_nodes(is_reached=True)
         self.nodes = self._reached if self.advertises else listening
-        members = self.nodes[: self.initial_size]
-        self._start_nodes(listening, len(members))
-        self._wait_for_ports(members)
+        members = self._start_nodes(listening)
         if hasattr(self, "setup"):
-            self._repeat([0], "`setup` to succeed", partial(_run_hook, "setup"))
+            self._repeat(members[:1], "`setup` to succeed", partial(_run_hook, "setup"))
         for node in members:
-            self._repeat([node], f"node {node + 1} to respond", self._probe)
+            self._repeat([node], f"{self._name_node(node)} to respond", self._probe)
         if self.has_leader:
             self.servers[0].wait_until(lambda: self.leader() is not None, "the nodes to agree on one leader")
         if "registers" in self.offers:
@@ -166,27 +165,29 @@ class LibrarySystem(CommandSystem):
             for node, host in enumerate(self.network.hosts)
         ]
 
-    def _start_nodes(self, nodes: Sequence[Node], count: int) -> None:
-        """Create the servers of all nodes, and start the first `count`.
+    def _start_nodes(self, nodes: Sequence[Node]) -> Sequence[Node]:
+        """Create the servers of all nodes, and start them. Return those that now serve clients.
 
         With `join`, a command may depend on the running nodes. Otherwise all are built first, since a
         simulation reuses the results of setup commands only before the first start.
         """
         for node in nodes:
             node.folder.mkdir()
-        has_join = hasattr(self, "join")
+        has_join, members = hasattr(self, "join"), self.nodes[: self.initial_size]
         for node in nodes:
             self._named_ports.clear()
             self._add_server(self.command(node), self.environment(node))
             self._listeners |= {other for other, purpose in self._named_ports if purpose == CLIENT_PORT}
-            if has_join and node < count:
+            if has_join and node in members:
                 self._start_server(node)
                 self._wait_for_ports([node])
                 attempt = partial(_run_hook, "join", arguments=[self.nodes[node]])
-                self._repeat([node], f"`join` to succeed for node {node + 1}", attempt)
+                self._repeat([node], f"`join` to succeed for {self._name_node(node)}", attempt)
         if not has_join:
-            for node in nodes[:count]:
+            for node in members:
                 self._start_server(node)
+        self._wait_for_ports(members)
+        return members
 
     def _start_server(self, node: int) -> None:
         try:
@@ -197,7 +198,7 @@ class LibrarySystem(CommandSystem):
     def _wait_for_ports(self, nodes: Sequence[Node]) -> None:
         """Wait until the nodes listen, which is cheaper to poll than a library's client."""
         for node in nodes:
-            goal = f"node {node + 1} to listen at `node.address`"
+            goal = f"{self._name_node(node)} to listen at `node.address`"
             self.servers[node].wait_until(partial(self._is_listening, node), goal)
 
     def _is_listening(self, node: int) -> bool:
@@ -209,8 +210,11 @@ class LibrarySystem(CommandSystem):
             return True
         return False
 
+    def _open_session_at(self, node: int) -> LibrarySession:
+        return self.session(node)
+
     def _try(self, node: int, attempt: _Attempt) -> str | None:
-        with closing(self.session(node)) as session:
+        with closing(self._open_session_at(node)) as session:
             try:
                 return attempt(session)
             except _OUTCOMES as error:
@@ -293,7 +297,7 @@ class LibrarySystem(CommandSystem):
         if writer in self._listeners and not self.retries_safely:
             self._check_lost_reply(self._reached[writer])
         for node in members:
-            self._repeat([node], f"node {node + 1} to show a write", is_visible)
+            self._repeat([node], f"{self._name_node(node)} to show a write", is_visible)
         if hasattr(self, "cas"):
             self._repeat(members, "a `cas` to succeed", partial(swaps, first, 1))
             self._repeat(members, "a `cas` of an absent key to succeed", partial(swaps, second, None))
@@ -352,10 +356,18 @@ class LibrarySystem(CommandSystem):
         return replies[0] if replies else None
 
 
-def list_assumptions(system: type[System]) -> tuple[str, ...]:
-    """Return what a verdict on a system assumes of its client. The first check sees only some retries."""
-    is_unknown = issubclass(system, LibrarySystem) and not system.retries_safely
-    return ("the client library sends no write twice",) if is_unknown else ()
+def list_assumptions(system: type[System], interface: str) -> tuple[str, ...]:
+    """Return what a verdict assumes of a system and its client, if the workload needs this interface."""
+    if not issubclass(system, LibrarySystem):
+        return ()
+    # The check at the start sees only some retries.
+    assumptions = [] if system.retries_safely else ["the client library sends no write twice"]
+    if interface == "queue":
+        assumptions.append(
+            f"an unacknowledged job is delivered again within {system.redelivery_seconds:g} s "
+            "(if that takes longer, raise `redelivery_seconds`)"
+        )
+    return tuple(assumptions)
 
 
 def _run_hook(name: str, session: LibrarySession, arguments: Sequence[object] = ()) -> str | None:

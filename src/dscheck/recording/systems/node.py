@@ -17,12 +17,15 @@ class Node(int):
     """Its IP address."""
     folder: Path
     """Its own folder, which is empty at first and survives restarts."""
+    role: str = ""
+    """Its role in an `Application`."""
+    _name = ""
     _find_port: Callable[[str], int]
 
     @property
     def name(self) -> str:
-        """`n0` for the first node, `n1` for the second, and so on."""
-        return f"n{self}"
+        """`n0` for the first node, `n1` for the second, and so on; in an `Application`, such as `api-2`."""
+        return self._name or f"n{self}"
 
     @property
     def port(self) -> int:

@@ -22,6 +22,7 @@ from typing import Any, ClassVar, Final, Self, cast
 
 from dscheck._compat import aliases, overrides
 from dscheck.common.errors import DscheckError
+from dscheck.harness.roles import name_replicas
 from dscheck.recording.disks import Disk, private_disk
 from dscheck.recording.network.hosts import Host, Network
 from dscheck.recording.processes import Server, interrupt_once
@@ -184,6 +185,9 @@ class System(ABC, metaclass=aliases.Overridable):
     """
     _setting_rules: ClassVar[SettingRules | None] = None
     """The settings that a built-in system refuses."""
+    _node_roles: ClassVar[tuple[str, ...]] = ()
+    _called_roles: ClassVar[tuple[str, ...]] = ()
+    """In an `Application`, the role of each node, and the roles that serve clients."""
     _chosen_program: str | Path | None = None
     """The user's `--program`."""
     _simulated_driver: ClassVar[str] = "socket"
@@ -209,7 +213,8 @@ class System(ABC, metaclass=aliases.Overridable):
         self.folder, self.url, self.network = folder, url, network or Network(self.sizes.start)
         if len(self.network.hosts) not in self.sizes:
             min_nodes, max_nodes = self.sizes[0], self.sizes[-1]
-            supported = f"{min_nodes} to {max_nodes} nodes" if min_nodes < max_nodes else "one node"
+            exact = "one node" if min_nodes == 1 else f"{min_nodes} nodes"
+            supported = f"{min_nodes} to {max_nodes} nodes" if min_nodes < max_nodes else exact
             raise DscheckError(f"{self.name} supports {supported}, not {len(self.network.hosts)}")
         self.schema_name = f"dscheck_{token_hex(4)}" if url else ""
         """The name of the run's schema or key prefix on a user's server; empty for a private server."""
@@ -376,7 +381,11 @@ class System(ABC, metaclass=aliases.Overridable):
         for node in nodes:
             self.servers[node].start()
         for node in nodes:
-            self.servers[node].wait_until(partial(self.answers, node), f"node {node + 1} to respond")
+            self.servers[node].wait_until(partial(self.answers, node), f"{self._name_node(node)} to respond")
+
+    def _name_node(self, node: int) -> str:
+        """Return the name of a node in the messages and plans of a real run."""
+        return name_replicas(self._node_roles)[node] if self._node_roles else f"node {node + 1}"
 
     def _restart_after_fault(self, nodes: Sequence[int]) -> None:
         """Like `restart`. An error counts as a failure of the node."""

@@ -17,11 +17,15 @@ read shows which write it saw.
 
 from __future__ import annotations
 
+import inspect
 from typing import TYPE_CHECKING, Final
 
-from dscheck.recording.lookup import load_class
+from dscheck.common.errors import DscheckError
+from dscheck.common.option_names import format_option
+from dscheck.recording.lookup import format_source, load_class
 
 if TYPE_CHECKING:
+    from dscheck.recording.systems.system import System
     from dscheck.recording.workloads.workload import Workload
 
 WORKLOADS: Final = {
@@ -76,3 +80,21 @@ def get_workload_name(workload: Workload) -> str:
         (name for name, candidate in WORKLOADS.items() if candidate == qualified_name),
         type(workload).__name__,
     )
+
+
+def choose_default_workload(system: type[System]) -> str:
+    """Return the system's default. If it has only operations of its own, that is the workload in its file."""
+    from dscheck.recording.workloads.workload import Workload
+
+    module = inspect.getmodule(system)
+    if system.offers or system.default_workload not in WORKLOADS or module is None:
+        return system.default_workload
+    classes = (value for value in vars(module).values() if isinstance(value, type))
+    own = [cls for cls in classes if issubclass(cls, Workload) and cls.__module__ == module.__name__]
+    if len(own) > 1:
+        names = ", ".join(cls.__name__ for cls in own)
+        raise DscheckError(
+            f"the file of {system.name} has several workloads ({names}): choose one with "
+            f"{format_option('workload', 'FILE.py:NAME')}"
+        )
+    return format_source(own[0], WORKLOADS, __name__) if own else system.default_workload

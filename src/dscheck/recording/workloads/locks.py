@@ -83,6 +83,7 @@ class Lease(Workload):
     """
 
     needs = "leases"
+    _assumptions = (f"a lease of {_LEASE_SECONDS:g} s lasts for over half that time on its client's clock",)
     header: ClassVar = {"datatype": "mutex"}
 
     def act(self, client: Client) -> None:

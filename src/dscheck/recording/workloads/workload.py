@@ -22,6 +22,7 @@ from dscheck.harness.revisions import find_rules
 from dscheck.histories.capture.recorder import Call, Recorder, Transaction
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.runtime import monotonic_ns
+from dscheck.recording.systems.findings import FindingError
 from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.system import NoEffect, Session, System
 from dscheck.specifications.meanings import list_names
@@ -162,8 +163,24 @@ class Client:
             raise
         self._record_outcome([str(function)], start, call)
 
+    def run(self, function: str, *arguments: Any, key: Any = None) -> Any:
+        """Call `session.run`, record that as one operation, and return its result.
+
+        In a `LibrarySystem` or an `Application`, `client.run("pay", 7)` calls the method `pay(client, 7)`.
+
+        Args:
+            function: The name of the method, and of the operation in the history.
+            *arguments: Its arguments. The history has several as one list.
+            key: The key that it applies to, which the method gets before the other arguments.
+        """
+        with self.call(function, arguments[0] if len(arguments) == 1 else arguments or None, key=key) as call:
+            call.result = result = self.session.run(function, *([] if key is None else [key]), *arguments)
+        return result
+
     def handle_error(self, error: BaseException) -> None:
         """Prepare for the next call after an error. Raises DscheckError if no retry can succeed."""
+        if isinstance(error, FindingError):  # the session's `errors` may include every exception
+            raise error
         raise_if_invalid(error)
         self.progress.last_error = summarize_error(error)
         if not isinstance(error, NoEffect):
@@ -232,7 +249,10 @@ class Workload(ABC, metaclass=aliases.Overridable):
     """
 
     needs: ClassVar[str] = "SQL"
-    """The interface that the system must list in `offers`: SQL, registers, set, queue, log or leases."""
+    """The interface that the system must list in `offers`: SQL, registers, set, queue, log or leases.
+
+    Without this and `tables`, a workload runs on any system, with operations of its own.
+    """
     tables: ClassVar[tuple[str, ...]] = ()
     """SQL statements that create the workload's tables. Write `@.name` for the name of a table."""
     key_table: ClassVar[tuple[str, str]] = ("registers", "NULL")
@@ -243,6 +263,8 @@ class Workload(ABC, metaclass=aliases.Overridable):
     """The consistency level that `--verify` checks. The default is the level that the system claims."""
     _final_read_fits_any_act = False
     """Whether `finish` reads a whole set, queue or log, and so also sees what a subclass's `act` wrote."""
+    _assumptions: tuple[str, ...] = ()
+    """The time limits on which its verdict depends, for the account."""
     _plan_rules = find_rules()
     """Under `record --simulate`, the rules of the run's plan."""
 
@@ -292,7 +314,8 @@ class Workload(ABC, metaclass=aliases.Overridable):
     def finish(self, client: Client) -> None:
         """Read everything, so that lost data is noticed.
 
-        It runs once for each node after all other clients have stopped, and again after an error.
+        It runs once for each node after all other clients have stopped, and again after an error. Here and
+        in `act`, a failed `assert` is a violation.
         """
 
     def _resume_keys(self, client: Client, batch: int = 1) -> Iterator[range]:
@@ -336,6 +359,13 @@ def has_final_read(workload: Workload) -> bool:
     if workload.finish.__qualname__ == "Workload.finish":  # it reads nothing
         return False
     return workload._final_read_fits_any_act or is_built_in(workload.act)
+
+
+def has_own_operations(workload: Workload, system: type[System]) -> bool:
+    """Return whether a user's workload asks for no interface, and the default one cannot be meant."""
+    owner = next(base for base in type(workload).__mro__ if "needs" in vars(base))
+    is_unspecific = owner is Workload and not workload.tables and not is_built_in(workload.act)
+    return is_unspecific and workload.needs == "SQL" and "SQL" not in system.offers
 
 
 def is_built_in(method: Callable[[Client], None]) -> bool:

@@ -180,6 +180,8 @@ class Simulation(Outcome):
         yield from self._list_faults()
         yield from self._setup.list_facts()
         yield from (Fact(title, text, "note") for title, text in self.account.rows())
+        if self._shows_errors and not verbose:
+            yield from self._list_errors()
         if self.statistics.skipped_calls and (verbose or self.statistics.has_missed_rate):
             yield self.statistics.describe_rate(self._setup.describe_clients())
         if verbose:
@@ -201,8 +203,22 @@ class Simulation(Outcome):
         if self.difference:
             yield from self.difference.list_facts()
 
+    @property
+    def _shows_errors(self) -> bool:
+        """Faults make calls fail, so a pass shows their errors only if it has a warning, or had no fault."""
+        return not self or bool(self.account.warnings) or not self._setup.settings.faults
+
+    def _list_errors(self) -> Iterator[Fact]:
+        """Yield the clients' last errors. Those of the run that the report shows take precedence."""
+        errors = {} if self.failure else dict(self.statistics.call_errors)
+        errors.update(self._example.run.errors if self._example else {})
+        for error in sorted(set(errors.values())):
+            kinds = ", ".join(sorted(kind for kind in errors if errors[kind] == error))
+            yield Fact("last error", f"{kinds}: {error}", "note")
+
     def _list_details(self) -> Iterator[Fact]:
         """Yield the facts that the default report leaves out."""
+        yield from self._list_errors()
         yield from _describe_withheld(self.caveats.withheld)
         yield from self.statistics.list_facts()
         settings = self._setup.settings
@@ -299,6 +315,7 @@ def build_result(runner: Runner, tally: Tally, example: Trial | None, seconds: f
         # What other runs left untested does not weaken a violation. Only a doubt about this run does.
         doubts = (example.failure_doubt,) if example.failure_doubt else ()
         account = replace(account, untested=doubts, allow_vacuous=False)
+        account += Account(assumptions=run.account.assumptions)  # the tally has not seen a shrunk run
     elif tally.has_failure:  # a worker found the example to fail, and the second check here did not
         raise DscheckError("two checks of the same history disagree: a specification must be deterministic")
     unfinished_time = 0 if failure else sum(tally.unfinished.values())

@@ -223,7 +223,7 @@ def _list_simpler(step: Step) -> Iterator[FaultStep]:
     if isinstance(step, CallStep):
         return
     if step.kind == "power":
-        yield replace(step, fault=step.fault.replace("power", "kill"))
+        yield replace(step, fault=step.fault.replace("power", "kill", 1))
     if step.kind == DISK_ERROR:  # the restart at its end may be all that matters
         yield replace(step, fault=step.fault.replace(DISK_ERROR, "kill"), amount=0, only="")
         if step.amount:

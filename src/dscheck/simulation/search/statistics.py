@@ -19,6 +19,7 @@ from dscheck.common.report.tree import Fact
 from dscheck.harness.plan import MILLISECOND, CallStep
 from dscheck.histories.history import OK, History
 from dscheck.histories.values import NIL
+from dscheck.recording.assertions.results import AssertionCounts
 from dscheck.simulation.search.trial import Trial
 from dscheck.simulation.services import SERVICE_NAMES
 from dscheck.simulation.workloads import WorkloadFactory
@@ -47,6 +48,9 @@ class Statistics:
     """Those of them that struck."""
     errors: dict[str, str] = field(default_factory=dict)
     """The last error of each own step of the user's system."""
+    call_errors: dict[str, str] = field(default_factory=dict)
+    """The last error of each kind of call."""
+    assertions: AssertionCounts = field(default_factory=AssertionCounts)
     messages: Counter[str] = field(default_factory=lambda: Counter(all=0, servers=0))
     """Under `all`, every message. Under `servers`, those among nodes and built-in services, as in Maelstrom.
 
@@ -63,6 +67,7 @@ class Statistics:
         counts.outcomes.update({name: Counter(parts) for name, parts in run.outcomes.items()})
         counts.planned_calls = sum(isinstance(step, CallStep) for step in run.plan.steps)
         counts.skipped_calls = run.skipped_calls
+        counts.call_errors, counts.assertions = dict(run.errors), run.assertions
         for fault in run.faults:
             for name in {fault.name, fault.kind}.intersection(run.settings.faults) or {fault.kind}:
                 counts.injected[name] += 1
@@ -98,6 +103,8 @@ class Statistics:
         self.injected.update(other.injected)
         self.struck.update(other.struck)
         self.errors.update(other.errors)
+        self.call_errors.update(other.call_errors)
+        self.assertions += other.assertions
         self.messages.update(other.messages)
         self.reply_latencies.update(other.reply_latencies)
         self.stable_latencies.update(other.stable_latencies)
@@ -110,6 +117,7 @@ class Statistics:
             yield Exercise(f"{name} call", parts.total(), dict(shown))
         for name, count in sorted(self.injected.items()):
             yield Exercise(f"{name} fault", count, {"struck": self.struck[name]})
+        yield from self.assertions.list_exercises()
 
     @property
     def has_missed_rate(self) -> bool:
@@ -142,6 +150,7 @@ class Statistics:
         return {
             "operations": self.operations,
             "skipped_calls": self.skipped_calls,
+            "last_errors": dict(sorted(self.call_errors.items())),
             "messages": messages,
             "reply_latency_ms": _find_quantiles(self.reply_latencies),
             "stable_latency_ms": _find_quantiles(self.stable_latencies),

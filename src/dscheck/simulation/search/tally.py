@@ -249,6 +249,7 @@ class Tally:
             yield f"not counted: {_name_runs(list(self.undecided))}{reason}"
         if self.has_failure:
             return
+        yield from self.statistics.assertions.list_warnings()
         yield from warn_of_few_writes(self._counted.outcomes)
         workload = runner.setup.workload
         # The warning advises adding a final read, which only a user's own workload can do.

@@ -24,6 +24,7 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.levels import DURABLE
 from dscheck.harness.plan import SECOND, Plan
 from dscheck.harness.relocation import Place, Relocation
+from dscheck.recording.assertions.shared_state import find_carried_data
 from dscheck.simulation.checking import RunCheck, check_run
 from dscheck.simulation.final_reads import add_settling, find_settling_variant
 from dscheck.simulation.levels import resolve_levels
@@ -72,7 +73,13 @@ class Runner:
         """Execute and check a plan. Raises RunCutOff if the time runs out before a failure shows."""
         left, limit = budget.seconds_left, self.setup.run_seconds
         deadline = monotonic() + (limit if left is None else min(left, limit))
+        carried = find_carried_data(self.setup.workload.workload_class)
         run = self.setup.execute(self.host, plan, deadline)
+        if carried and run.has_failed_assertion:
+            raise DscheckError(
+                f"an assertion failed, but `{carried}` still has data of an earlier run: create it in the "
+                "workload's `prepare`, as an attribute of `self`"
+            )
         trial = self.check(run, budget.remaining(CHECK_SECONDS).seconds)
         # Some workloads make their final reads without a pause. At a level without real time, a write that
         # those reads lack may then only be late. If lost writes must be detected in this run, `settling` is
@@ -154,7 +161,11 @@ class Trial:
         if self.run.limit:
             return self.run.limit.doubt
         doubts = self.run.recovery_doubts or self.run.account.doubts
-        return doubts[0] if doubts else Doubt(self.check.reason, is_vacuity=self.check.is_vacuous)
+        return (
+            doubts[0]
+            if doubts
+            else Doubt(self.check.reason, self.check.remedy, is_vacuity=self.check.is_vacuous)
+        )
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import os
 import stat
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from pathlib import Path
 from shutil import rmtree
 
@@ -53,9 +53,9 @@ class SystemFolder:
             else:
                 path.unlink(missing_ok=True)
 
-    def read(self) -> Entries:
-        """Return the folder itself and all entries, as a machine gets them."""
-        return _replace_path(dict(_walk(self._real, ".")), self._real, self._simulated)
+    def read(self, skipped: Container[str] = ()) -> Entries:
+        """Return the folder itself and all entries but the `skipped` ones, as a machine gets them."""
+        return _replace_path(dict(_walk(self._real, ".", skipped)), self._real, self._simulated)
 
     def run_once(self, command: Sequence[str], run: Callable[[], int | None]) -> int | None:
         """Carry out a setup command, and return its exit status.
@@ -80,13 +80,15 @@ def list_changes(before: Entries, after: Entries) -> Entries:
     return {name: entry for name, entry in after.items() if before.get(name) != entry}
 
 
-def _walk(root: str, name: str) -> Iterator[tuple[str, Entry]]:
+def _walk(root: str, name: str, skipped: Container[str]) -> Iterator[tuple[str, Entry]]:
+    if name in skipped:
+        return
     path = f"{root}/{name}"
     mode = os.lstat(path).st_mode
     if stat.S_ISDIR(mode):
         yield name, Entry(mode, b"")
         for child in sorted(os.listdir(path)):
-            yield from _walk(root, f"{name}/{child}")
+            yield from _walk(root, f"{name}/{child}", skipped)
     elif stat.S_ISLNK(mode):
         yield name, Entry(mode, os.fsencode(os.readlink(path)))
     elif stat.S_ISREG(mode):

@@ -86,7 +86,7 @@ def execute_with_timers(
     """Execute a plan, and repeat it with the wait if a half-open connection may explain its result."""
     connections = HalfOpenConnections(waits=False)
     run = execute(connections)
-    if not connections.have_remained or run.failure or run.limit:
+    if not connections.have_remained or run.failure or run.limit or run.has_failed_assertion:
         return run
     if not (run.recovery_doubts or _may_change_by_waiting(check(run))):
         return run

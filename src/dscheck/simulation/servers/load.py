@@ -17,7 +17,7 @@ from itertools import count
 from random import Random
 from typing import Any, Final
 
-from dscheck.harness.plan import MILLISECOND, CallStep
+from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, to_nanoseconds
 from dscheck.histories.capture import recorder as capture
 from dscheck.histories.capture.log_file import RawEvent, format_value
 from dscheck.recording.load import SessionLoad
@@ -85,8 +85,10 @@ class ServerLoad(SessionLoad):
         numbers: Iterator[int],
         half_open: HalfOpenConnections,
     ) -> None:
-        names, events = world.settings.node_names, world.events
-        super().__init__(system, workload, _DescribingRecorder(header, lambda: events.now), names)
+        names, events = world.settings.called_names, world.events
+        recorder = _DescribingRecorder(header, lambda: events.now)
+        super().__init__(system, workload, recorder, names, world.settings.recovery_timeout / SECOND)
+        self.has_completed_step = False
         self._world, self._events, self._numbers = world, events, numbers
         self._half_open = half_open
         workload._plan_rules = world.settings.rules
@@ -118,7 +120,8 @@ class ServerLoad(SessionLoad):
         self._events.advance(_PROBE_INTERVAL)
 
     def wait_until_idle(self, timeout: int) -> bool:
-        return self._events.advance(_MAX_REQUESTS * timeout, lambda: not self._running)
+        limit = _MAX_REQUESTS * timeout + to_nanoseconds(self.assertions.longest_wait)
+        return self._events.advance(limit, lambda: not self._running)
 
     def start_final_read(self, node: str) -> None:
         if node not in self._readers:
@@ -146,7 +149,8 @@ class ServerLoad(SessionLoad):
             expected_errors: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
             leader = None
             try:
-                self._workload.act(client)
+                self.assertions.run("act", client)
+                self.has_completed_step = True
             except expected_errors as error:
                 client.handle_error(error)
                 if isinstance(error, NotLeader) and redirects:

@@ -18,9 +18,11 @@ from collections.abc import Callable
 from typing import Any
 
 from dscheck.simulation.envelopes import is_client
+from dscheck.simulation.machines.machine import Turn
 from dscheck.simulation.machines.server import ServerMachine
 from dscheck.simulation.network import Packet
 from dscheck.simulation.nodes import Node, Process, Surroundings
+from dscheck.simulation.servers.assertions import ServerAssertions
 from dscheck.simulation.servers.segments import Address, Kind, Segment, decode_segments, get_segment
 from dscheck.simulation.servers.transport import Transport
 
@@ -29,6 +31,7 @@ class ServerNode(Node):
     """`send` puts a segment on the network. `find_name` returns the node or client that has an address."""
 
     machine: ServerMachine
+    assertions: ServerAssertions | None = None
     _can_report_risk = False  # a server nearly always has unsynced files, such as its log
 
     def __init__(
@@ -93,6 +96,11 @@ class ServerNode(Node):
         packet.message.fate = "down"
         if reply := get_segment(packet).refuse():
             self._after_output(self._send_segment, reply)
+
+    def _read_output(self, process: Process, turn: Turn) -> None:
+        if turn.log and self.assertions:
+            turn = turn._replace(log=self.assertions.extract(self.name, turn.log, self._incarnation))
+        super()._read_output(process, turn)
 
     def _handle_output(self, process: Process, time: int, data: bytes) -> None:
         self.last_output = time

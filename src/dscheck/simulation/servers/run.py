@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import closing
 from functools import partial
 from typing import Any, Final, NamedTuple
@@ -17,14 +17,14 @@ from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import MILLISECOND, SECOND, Plan, get_fault_kind, to_nanoseconds
 from dscheck.harness.recovery import RecoveryRules
-from dscheck.histories.history import FINDINGS, Finding
+from dscheck.histories.history import ASSERTIONS
+from dscheck.recording.assertions.results import AssertionCounts
 from dscheck.recording.processes import limit_starts
-from dscheck.recording.run import build_header
+from dscheck.recording.run import advise_on_settling, build_header
 from dscheck.recording.steps import list_steps
-from dscheck.recording.systems.findings import FindingError
 from dscheck.recording.systems.library import list_assumptions
 from dscheck.recording.systems.system import NoEffect, System
-from dscheck.recording.workloads.workload import Workload, has_final_read
+from dscheck.recording.workloads.workload import Workload
 from dscheck.simulation.envelopes import SETUP_CLIENT
 from dscheck.simulation.events import EventQueue
 from dscheck.simulation.run import Execution, number_further_calls
@@ -218,12 +218,18 @@ class _ServerExecution(Execution):
         world.clients = load = ServerLoad(
             world, system, workload, started.header, number_further_calls(settings, plan), half_open
         )
-        self._half_open, self._client_assumptions = half_open, list_assumptions(system.__class__)
+        self._load, self._programs, self._half_open = load, world.assertions, half_open
+        self._client_assumptions = (
+            *list_assumptions(system.__class__, workload.needs),
+            *workload._assumptions,
+        )
+        self._has_only_assertions = started.header.get("datatype") == ASSERTIONS
         rules = RecoveryRules(
             timeout=settings.recovery_timeout,
-            has_final_read=has_final_read(workload),
+            has_final_read=load.has_final_phase,
             retry_interval=_RETRY_INTERVAL,
             settle=to_nanoseconds(started.settle_seconds),
+            settle_advice=advise_on_settling(system.__class__),
         )
         steps = StepRunner(world, system, started.session_errors)
         nodes = SystemNodes(world, system, started.primary, steps, promotes=promotes)
@@ -235,14 +241,23 @@ class _ServerExecution(Execution):
             assumptions.append(_SEPARATE_DISKS)
         if self._world.settings.own_steps:
             assumptions.append(_HIDDEN_FILES)
-        return super()._build_account() + Account(assumptions=tuple(assumptions)) + self._half_open.account
+        account = super()._build_account() + Account(assumptions=tuple(assumptions)) + self._half_open.account
+        if self._has_only_assertions and not (self._load.has_completed_step or self._finding):
+            account += Account(untested=(Doubt.of_vacuity("every call of `act` ended with an error"),))
+        return account
+
+    def _count_assertions(self) -> AssertionCounts:
+        return self._load.assertions.count() + self._programs.counts
+
+    def _list_errors(self) -> Mapping[str, str]:
+        return self._load.list_errors()
 
     def _run_phases(self) -> None:
+        self._programs.raise_failure()
         try:
             super()._run_phases()
-        except FindingError as error:  # a client has seen a violation directly, such as a missing table
-            # `_hints` go into the header of the history, where the checker finds this violation.
-            self._hints[FINDINGS] = [Finding(error.level, str(error))]
-            self._recovery_account = Account(
-                untested=(Doubt("a finding ended the run before its final reads"),)
-            )
+        except RunEnded:
+            self._programs.raise_failure()
+            raise
+        self._programs.raise_failure()  # a node may be ahead of the run's clock
+        self._recovery_account += self._programs.account

@@ -10,12 +10,15 @@ from pathlib import Path
 from typing import Any, Final, Protocol, cast
 
 from dscheck.harness.plan import SECOND
+from dscheck.recording.assertion_files import OUTPUT_VARIABLE
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.processes import Server, get_start_timeout, wait_until
 from dscheck.recording.runtime import REAL, get_runtime, sleep, use_runtime
+from dscheck.recording.systems.roles import name_system_folder
 from dscheck.simulation.machines.program import Program
-from dscheck.simulation.machines.server import User
+from dscheck.simulation.machines.server import Entries, User
 from dscheck.simulation.nodes import MAX_LOOKAHEAD
+from dscheck.simulation.servers.assertions import ASSERTIONS_FILE
 from dscheck.simulation.servers.files import SystemFolder
 from dscheck.simulation.servers.nodes import ServerNode
 from dscheck.simulation.servers.refusals import Refusals
@@ -57,14 +60,20 @@ class SimulatedServer(Server):
             runtime.refusals.refuse("starts a server on a running node; stop that first, or raise NoEffect")
         if self._should_run or (runtime.is_set_up and not world.running_step):
             runtime.refusals.refuse("starts a server after its setup, or twice")
-        world.start_server(self._number, self._resolve_program(), self._owner, runtime.folder.read())
+        world.start_server(self._number, self._resolve_program(), self._owner, self._read_files())
         self._should_run = True
 
     def set_command(self, command: Sequence[str | Path]) -> None:
         super().set_command(command)
         if self._should_run and (node := self._find_node_to_change()):
-            self._runtime.world.copy_files(node.name, self._runtime.folder.read(), self._owner)
+            self._runtime.world.copy_files(node.name, self._read_files(), self._owner)
             node.machine.replace_programs(self._resolve_program(), self._owner)
+
+    def _read_files(self) -> Entries:
+        """Return the system's folder, without the large data of other roles' built-in systems."""
+        roles = self._runtime.world.settings.roles
+        others = {f"./{name_system_folder(role)}" for role in roles if role != roles[self._number - 1]}
+        return self._runtime.folder.read(others)
 
     @property
     def _owner(self) -> User | None:
@@ -75,6 +84,8 @@ class SimulatedServer(Server):
         world, folder = self._runtime.world, self._runtime.folder
         real = Program.resolve(self._command, self._settings)
         variables = {name: folder.translate(value) for name, value in real.environment.items()}
+        if world.settings.rules.reads_assertions:
+            variables.setdefault(OUTPUT_VARIABLE, f"{world.machine_host.working_folder}/../{ASSERTIONS_FILE}")
         program = Program(tuple(map(folder.translate, real.command)), variables)
         if world.running_step and (hidden := world.list_hidden_files(self._node_name, program)):
             self._runtime.refusals.refuse(
@@ -97,7 +108,7 @@ class SimulatedServer(Server):
         `goal` is replaced by "n0", and a goal that names no node gets the name."""
         if self._number:
             goal, is_named = re.subn(rf"\bnode {self._number}\b|^it\b", self._node_name, goal)
-            goal = goal if is_named else f"{goal} (on {self._node_name})"
+            goal = goal if is_named or self._node_name in goal.split() else f"{goal} (on {self._node_name})"
         super().wait_until(is_ready, goal)
 
     def read_log(self) -> str:

@@ -14,13 +14,13 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
-from dscheck.common.packages import expand_dotted_name
 from dscheck.common.report.tree import Fact
 from dscheck.consistency.level_result import INTERRUPT_REASON
 from dscheck.consistency.levels import split_levels
 from dscheck.harness.plan import Plan, require_range
 from dscheck.harness.relocation import Place, keep_class_name
-from dscheck.recording.lookup import format_source, parse_file_path
+from dscheck.recording.assertions.workload import list_eventual_checks
+from dscheck.recording.lookup import format_source, locate_source, parse_file_path
 from dscheck.recording.run import require_offered
 from dscheck.recording.workloads import WORKLOADS, get_workload_name, load_workload_class
 from dscheck.recording.workloads.workload import Workload, has_final_read
@@ -31,7 +31,7 @@ from dscheck.simulation.levels import read_history
 from dscheck.simulation.machines.machine import Host
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import UnsupportedError
-from dscheck.simulation.recorded_check import check_run, validate_level_names
+from dscheck.simulation.recorded_check import check_run, validate_level_names, validate_model
 from dscheck.simulation.search.trial import CHECK_SECONDS, Setup
 from dscheck.simulation.servers.client_program.choice import find_declared_need
 from dscheck.simulation.servers.clocks import substitute_clocks
@@ -43,7 +43,11 @@ from dscheck.simulation.settings import Settings
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WorkloadFactory, locate_errors
 
-SERVERS_SHAPE: Final = {"system": SYSTEM_SHAPE, "load": {"keys": int, "skew": float, "longest": int}}
+SERVERS_SHAPE: Final = {
+    "system": SYSTEM_SHAPE,
+    "load": {"keys": int, "skew": float, "longest": int},
+    "model?": str,
+}
 """`load` has the workload's options."""
 _FILE: Final = re.compile(r".*\.py(:\w*)?", re.DOTALL)
 """The source of a class in a user's file."""
@@ -82,7 +86,7 @@ class SystemWorkloadFactory(WorkloadFactory):
 
     @property
     def has_final_read(self) -> bool:
-        return has_final_read(self())
+        return has_final_read(self()) or bool(list_eventual_checks(self.workload_class))
 
     @property
     def needs_settling(self) -> bool:
@@ -100,6 +104,8 @@ class ServerSetup(Setup):
 
     system: SimulatedSystem
     workload: SystemWorkloadFactory
+    model: str | None = None
+    """The data type that the user has named, with an absolute path if it is in a file."""
 
     @classmethod
     def create(
@@ -108,6 +114,7 @@ class ServerSetup(Setup):
         workload: SystemWorkloadFactory,
         settings: Settings,
         consistency: Iterable[str],
+        model: str | None = None,
     ) -> ServerSetup:
         """Return a setup without loading the user's files, so that reading a saved plan runs no code."""
         program = Program((system.source,), {})
@@ -120,6 +127,7 @@ class ServerSetup(Setup):
             consistency=levels,
             real_time=False,
             system=system,
+            model=model,
         )
 
     def list_classes(self) -> list[type]:
@@ -132,12 +140,17 @@ class ServerSetup(Setup):
             require_range(f"load.{name}", stored["load"][name], 1, 10**6)
         workload = SystemWorkloadFactory(stored["workload"], options=stored["load"])
         return cls.create(
-            SimulatedSystem.from_json(stored["system"]), workload, settings, stored["consistency"]
+            SimulatedSystem.from_json(stored["system"]),
+            workload,
+            settings,
+            stored["consistency"],
+            stored.get("model"),
         )
 
     def list_further_fields(self, run: Run) -> dict[str, Any]:
         system = {**self.system.to_json(), "client_program": SETUP_CLIENT in run.logs}
-        return {"system": system, "load": dict(self.workload.options)}
+        model = {"model": self.model} if self.model else {}
+        return {"system": system, "load": dict(self.workload.options), **model}
 
     def list_variants(self) -> list[Setup]:
         """Return this setup with the class in the other place, if the saved run may have had it there."""
@@ -157,7 +170,7 @@ class ServerSetup(Setup):
         """
         stored, (source, program) = self.system, self._split_command(command)
         sources = [stored.source, self.workload.source, stored.program or "", *stored.settings.values()]
-        relocation = place.locate(sources, source)
+        relocation = place.locate([*sources, self.model or ""], source)
         system = replace(
             stored,
             origin=source or relocation.apply(stored.source),
@@ -175,11 +188,14 @@ class ServerSetup(Setup):
         origin = locate_source(workload) if workload else relocation.apply(self.workload.source)
         if origin not in WORKLOADS:
             announce(f"workload: {origin}")
+        if model := self.model and relocation.apply(self.model):
+            announce(f"model: {model}")
         return replace(
             self,
             program=Program((system.source,), {}),
             system=system,
             workload=replace(self.workload, origin=origin),
+            model=model,
             relocation=relocation,
         )
 
@@ -210,7 +226,7 @@ class ServerSetup(Setup):
 
     def list_facts(self) -> list[Fact]:
         settings = ", ".join(f"{name}={value}" for name, value in self.system.settings.items())
-        texts = {"mode": self.system.level, "settings": settings}
+        texts = {"mode": self.system.level, "settings": settings, "model": self.model}
         return [Fact(title, text, "note") for title, text in texts.items() if text]
 
     def create_host(self) -> tuple[Host, str]:
@@ -223,6 +239,9 @@ class ServerSetup(Setup):
         require_offered(self.system.system_class, self.workload())
         validate_level_names(self.system.system_class, self.workload.workload_class.verify_level)
         split_levels(self.consistency)
+        validate_model(self.model)
+        if self.settings.roles != self.system.system_class._node_roles:
+            raise DscheckError(f"the roles of {self.name} have changed since the run was saved: record again")
         if self.workload.workload_class.needs == "revisions":
             raise DscheckError(f"cannot simulate the workload {self.workload.name}: its watches need threads")
         try:
@@ -247,22 +266,18 @@ class ServerSetup(Setup):
         If it was cut off at a limit, or its nodes did not recover from the faults, its final reads may be
         missing or stale. A violation of a level that depends on them is then undecided.
         """
-        if not run.outcomes:  # no call was recorded
+        if not (run.outcomes or run.finding):  # no call was recorded
             return conclude_check(run, None)
         history, system = read_history(run.history), self.system
-        verification = check_run(history, system.system_class, system.full_level, self._levels, seconds)
+        verification = check_run(
+            history, system.system_class, system.full_level, self._levels, seconds, self.model
+        )
         if verification.abort_reason == INTERRUPT_REASON:
             raise KeyboardInterrupt
         if run.may_catch_up:
             return conclude_check(run, discount_unsettled(verification, LAG_LEVELS))
         is_unsettled = run.limit or run.recovery_doubts
         return conclude_check(run, discount_unsettled(verification) if is_unsettled else verification)
-
-
-def locate_source(source: str) -> str:
-    """Return the name of a system or workload, with an absolute path if it is a user's file."""
-    file, extension, rest = expand_dotted_name(source).rpartition(".py")
-    return f"{os.path.abspath(file + extension)}{rest}" if extension else source
 
 
 def locate_program(program: str) -> str:

@@ -17,17 +17,20 @@ from dscheck.common.limits import Progress
 from dscheck.common.options import OptionError, from_arguments
 from dscheck.consistency.levels import split_levels
 from dscheck.harness.plan import get_fault_kind
+from dscheck.harness.roles import list_role_faults
 from dscheck.recording.faults import FAILOVER
 from dscheck.recording.faults import FAULTS as REAL_FAULTS
+from dscheck.recording.lookup import locate_source
 from dscheck.recording.steps import select_steps
 from dscheck.recording.systems.system import System
+from dscheck.recording.workloads import choose_default_workload
 from dscheck.recording.workloads.workload import Workload
 from dscheck.simulation.search.request import SimulationRequest
 from dscheck.simulation.search.result import Simulation
 from dscheck.simulation.search.simulate import search
-from dscheck.simulation.servers.setup import ServerSetup, SystemWorkloadFactory, locate_program, locate_source
+from dscheck.simulation.servers.setup import ServerSetup, SystemWorkloadFactory, locate_program
 from dscheck.simulation.servers.system import SimulatedSystem
-from dscheck.simulation.settings import FAULTS
+from dscheck.simulation.settings import FAULT_KINDS, FAULTS
 
 DEFAULT_RUNS: Final = 20
 _MAX_SEGMENTS: Final = 1_000_000
@@ -56,6 +59,7 @@ def simulate_system(
     runs: int | None = None,
     seed: int = 0,
     consistency: str | Sequence[str] | None = None,
+    model: str | None = None,
     allow_vacuous: bool = False,
     strict: bool = False,
     time: float | None = None,
@@ -78,13 +82,14 @@ def simulate_system(
         level: the guarantee to request from the system, such as an isolation level or a read mode.
         program: the server's executable, or its folder.
         server_settings: settings of the servers, by their own names.
-        faults: those of `simulate`, `failover`, and the system's own steps.
+        faults: those of `simulate`, `failover`, and the system's own steps. `kill:api` aims at a role.
         rate: the operations per second of all clients together.
         keys: the number of keys; fewer keys cause more contention.
         skew: the Zipf exponent for choosing a key; with 0, all keys are equally likely.
         longest: the most reads and writes in a transaction.
         runs: the number of runs. Default: as many as fit into `time`, or else 20.
         consistency: the level or levels to check, instead of the one that the system promises.
+        model: the data type against which the calls are checked: a name, or `file.py:Class`.
         allow_vacuous: report "holds" even if nothing was tested.
         strict: report undecided instead of "holds" after any warning.
         time: the limit on the real time of the search, whereas `seconds` is the simulated length of a run.
@@ -109,9 +114,12 @@ def simulate_system(
         dict(server_settings or {}),
         promotes=FAILOVER in faults,
     )
-    own = (
-        [] if isinstance(faults, str) else select_steps(target.system_class, faults, (*FAULTS, *REAL_FAULTS))
-    )
+    roles = target.system_class._node_roles
+    if roles and nodes not in (None, len(roles)):
+        raise OptionError(f"nodes={nodes}: an application's roles decide that, so change their `replicas`")
+    aimed = [fault for fault in faults if fault in list_role_faults(FAULT_KINDS, roles)]
+    known = (*FAULTS, *REAL_FAULTS, *list_role_faults(FAULT_KINDS, roles))
+    own = [] if isinstance(faults, str) else select_steps(target.system_class, faults, known)
     # The default is the smallest number of nodes that the system supports.
     request = from_arguments(
         SimulationRequest,
@@ -119,24 +127,28 @@ def simulate_system(
         nodes=target.system_class.sizes.start if nodes is None else nodes,
         faults=faults
         if isinstance(faults, str)
-        else [_translate_fault(name) for name in faults if name not in own],
+        else [_translate_fault(name) for name in faults if name not in (*own, *aimed)],
         concurrency=clients,
         runs=DEFAULT_RUNS if runs is None and time is None else runs,
         consistency=split_levels(consistency or ()),
         init_timeout=start_timeout,
     )
     factory = SystemWorkloadFactory(
-        _locate(workload or target.system_class.default_workload, Workload),
+        _locate(workload or choose_default_workload(target.system_class), Workload),
         options={"keys": keys, "skew": float(skew), "longest": longest},
     )
     settings = replace(
         request.build_settings(),
-        faults=tuple(sorted({*request.faults, *own})),
+        faults=tuple(sorted({*request.faults, *own, *aimed})),
+        roles=roles,
+        called_roles=target.system_class._called_roles,
         own_steps=tuple(sorted(set(map(get_fault_kind, own)))),
         max_messages=_MAX_SEGMENTS,
         max_output=_MAX_OUTPUT,
     )
-    setup = ServerSetup.create(target, factory, settings, request.consistency)
+    if not isinstance(model, str | None):
+        raise OptionError(f"model={model!r:.80}: a saved run must find it, so pass a name or `file.py:Class`")
+    setup = ServerSetup.create(target, factory, settings, request.consistency, model and locate_source(model))
     return search(request, setup, into, progress, raise_on_interrupt=raise_on_interrupt)
 
 

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import get_fault_kind
+from dscheck.harness.roles import list_role_faults
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.steps import select_steps
 from dscheck.recording.systems import format_system_source, load_system_class
@@ -21,7 +22,7 @@ from dscheck.simulation.servers.client_program.choice import (
     uses_open_connection,
 )
 from dscheck.simulation.servers.files import SetupResults
-from dscheck.simulation.settings import FAULTS, RESTARTS
+from dscheck.simulation.settings import FAULT_KINDS, FAULTS, RESTARTS
 
 SYSTEM_SHAPE: Final = {
     "source": str,
@@ -76,7 +77,8 @@ class SimulatedSystem:
         """Raise DscheckError if the class shows that it cannot be simulated with these faults."""
         system, reason = self.system_class, ""
         resolve_level(system, self.level)  # raises for a level that the system lacks
-        select_steps(system, faults, FAULTS)  # raises for a saved run whose step the class no longer has
+        known = (*FAULTS, *list_role_faults(FAULT_KINDS, system._node_roles))
+        select_steps(system, faults, known)  # raises for a saved run whose step the class no longer has
         if system.driver in ("sqlite3", "duckdb"):
             reason = "it runs inside dscheck's process, and not as a server"
         elif "S3" in system.offers and system.start.__module__.startswith("dscheck."):

@@ -24,6 +24,7 @@ from dscheck.simulation.machines.server import Entries, ServerMachine, User
 from dscheck.simulation.machines.supervised import SupervisedHost
 from dscheck.simulation.network import Packet
 from dscheck.simulation.nodes import Node
+from dscheck.simulation.servers.assertions import ServerAssertions
 from dscheck.simulation.servers.client_program.node import ClientNode
 from dscheck.simulation.servers.early_transport import EarlyNode, EarlyTransport
 from dscheck.simulation.servers.files import list_changes
@@ -57,7 +58,7 @@ class ServerWorld(World):
             if settings.rules.has_tcp_states
             else EarlyTransport(self.network, events, self._deliver_in_order)
         )
-        self.tasks = tasks
+        self.tasks, self.assertions = tasks, ServerAssertions(events)
         self.sessions = ExitStack()
         """Closes the clients' sessions. Only a task may use a socket, so the system's task exits it."""
         self.client_host = ClientHost(events, self.tasks, self._send)
@@ -109,6 +110,7 @@ class ServerWorld(World):
         self.servers[name] = (
             TcpNode(self.transport, *parts) if isinstance(self.transport, Transport) else EarlyNode(*parts)
         )
+        self.servers[name].assertions = self.assertions
         self._first_programs[name], self._copied_files[name] = program, {}
         self.nodes.clear()  # keep them in the order of their names, whichever started first
         for other in self.settings.node_names:

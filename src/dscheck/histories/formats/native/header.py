@@ -33,7 +33,13 @@ from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.formats.json_names import scan_fields
 from dscheck.histories.formats.native.settling import SETTLING_HINT
 from dscheck.histories.formats.native.writing import ALTERNATIVES_HINT, DOUBTS_HINT, VERSION
-from dscheck.histories.history import FINDINGS, NODE_FAILURES, WHOLE_FINAL_READS
+from dscheck.histories.history import (
+    ASSERTIONS,
+    FINDINGS,
+    NODE_FAILURES,
+    REACHED_ASSERTIONS,
+    WHOLE_FINAL_READS,
+)
 from dscheck.histories.sources.files import read_chunks
 from dscheck.histories.stored_readings import VALUE_FIELDS, Change, StoredAlternative, StoredDoubts
 
@@ -89,6 +95,7 @@ _HINTS: Final = (
     "one_node",
     NODE_FAILURES,
     FINDINGS,
+    REACHED_ASSERTIONS,
 )
 """The known keys of `hints`. Those from `order` to `late` are options of data types."""
 _MAX_HEADER_BYTES: Final = 1 << 24
@@ -179,7 +186,7 @@ def list_header_warnings(fields: dict[str, Any]) -> list[str]:
         f"ignoring the unknown datatype {json.dumps(name):.40} in the {section}: "
         + (_suggest(name, DATATYPES) or f"the built-in ones are {', '.join(DATATYPES)}")
         for section, name in datatypes
-        if name not in DATATYPES
+        if name not in (*DATATYPES, ASSERTIONS)
     ]
     misspelt = [name for name in hints if name not in _HINTS and _suggest(name, _HINTS)]
     return warnings + [f"ignoring the unknown hint {name!r}: {_suggest(name, _HINTS)}" for name in misspelt]

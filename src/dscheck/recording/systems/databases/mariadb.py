@@ -16,13 +16,13 @@ from urllib.parse import parse_qsl
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.redaction import redact
+from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import (
     Server,
     create_owned_folder,
     find_free_port,
     run_setup_command,
 )
-from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems.databases.sql import MAX_CONNECTIONS
 from dscheck.recording.systems.databases.sql_nodes import DatabaseServer
 from dscheck.recording.systems.databases.statements import MARIADB_QUOTED
@@ -138,8 +138,8 @@ class MariaDB(DatabaseServer):
     def _start_server(self) -> None:
         server, data, port = self.find_server(), self.folder / "data", find_free_port()
         create_owned_folder(data, "mysql")
-        host = self.network.hosts[0] if get_runtime().is_simulated else None
-        address = host.address if host else "127.0.0.1"
+        address = self.network.hosts[0].address
+        host = None if address == Host.address else self.network.hosts[0]
         options = [
             *self._init_data_folder(server, data),
             f"--bind-address={address}",
@@ -150,7 +150,7 @@ class MariaDB(DatabaseServer):
             "--skip-log-bin",
             # without syncs, commits still survive a crash of the server process
             f"--innodb-flush-log-at-trx-commit={1 if self.syncs else 2}",
-            *(self._prepare_simulation() if host else []),
+            *(self._admit_other_hosts() if host else []),
             *self._list_user_options(server, data),
         ]
         self.url = f"mysql://root:@{address}:{self.network.hosts[0].reached_at(port)}/?{_NO_TLS}"
@@ -160,7 +160,7 @@ class MariaDB(DatabaseServer):
             connection.cursor().execute("CREATE DATABASE dscheck")
         self._database = "dscheck"
 
-    def _prepare_simulation(self) -> list[str]:
+    def _admit_other_hosts(self) -> list[str]:
         """Return the options by which root can log in from any address, and that avoid `io_submit`."""
         file = self.folder / "grant.sql"
         file.write_text("CREATE USER IF NOT EXISTS root;\nGRANT ALL ON *.* TO root;\n", "utf-8")

@@ -94,7 +94,7 @@ class Postgres(DatabaseServer):
         small_log = ["--wal-segsize=1"] if is_simulated else []  # each run copies the folder
         initdb = _PROGRAM.find_companion("initdb", self.find_server())
         run_setup_command([initdb, *options, *small_log], user="postgres")
-        if is_simulated:  # its clients have an address of their own
+        if self.network.hosts[0].address != Host.address:  # its clients have an address of their own
             (data / "pg_hba.conf").write_text("host all all samenet trust\n", "utf-8")
         return data
 

@@ -320,5 +320,6 @@ def _build_copy_class(original: type[BaseException]) -> type[BaseException]:
         "__str__": lambda error: getattr(error, _TEXT),
         "__repr__": lambda error: f"{original.__name__}({getattr(error, _TEXT)!r})",
         "__del__": lambda _: None,
+        "__getattr__": BaseException.__getattribute__,  # that of `HTTPError` needs its file
     }
     return type(original.__name__, (original,), members)

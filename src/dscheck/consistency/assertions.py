@@ -1,0 +1,64 @@
+"""The verdict on a recorded run whose calls belong to no data type, so that only its assertions check it.
+
+They were evaluated during the run. The header has a finding if one failed, and the number that were reached.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from dscheck.common.account import Account, Doubt, Exercise
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import plural
+from dscheck.common.option_names import format_option
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.interpretation.datatypes import UnknownTypeError
+from dscheck.consistency.interpretation.passes import interpret
+from dscheck.consistency.level_result import LevelResult
+from dscheck.consistency.request import Request
+from dscheck.consistency.verification import Verification
+from dscheck.histories.history import ASSERTIONS, OK, REACHED_ASSERTIONS, History
+
+_ALGORITHM: Final = "checks by the workload and the programs during the run"
+
+
+def has_only_assertions(history: History, request: Request) -> bool:
+    """Whether neither the request nor the history has a data type, and the run had assertions instead."""
+    if not len(history):
+        return bool(history.metadata.findings)
+    if request.model is not None or request.consistency or history.micro is not None:
+        return False
+    if history.metadata.datatype or not (REACHED_ASSERTIONS in history.hints or history.metadata.findings):
+        return history.metadata.datatype == ASSERTIONS
+    try:
+        interpret(history, request)
+    except DscheckError as error:
+        return isinstance(error, UnknownTypeError)
+    return False
+
+
+def check_assertions(history: History, request: Request) -> Verification:
+    reached = history.hints.get(REACHED_ASSERTIONS)
+    count = reached if type(reached) is int and reached > 0 else 0
+    account = request.account + history.account + Account(exercised=(Exercise("operation", len(history)),))
+    if not history.metadata.findings:
+        account += Account(untested=_list_doubts(history, count))
+    # `Verification` replaces this result if an assertion has failed.
+    covered = f"{plural(count, 'assertion')}; the calls were not checked against a data type"
+    result = LevelResult(level=ASSERTIONS, verdict=Verdict.HOLDS, covered=covered, algorithm=_ALGORITHM)
+    return Verification(
+        history=history,
+        datatype=ASSERTIONS,
+        requested_levels=(ASSERTIONS,),
+        level_results=(result,),
+        account=account,
+    )
+
+
+def _list_doubts(history: History, reached: int) -> tuple[Doubt, ...]:
+    if not reached:
+        remedy = (
+            f"let the workload `assert` what must hold, or name a data type with {format_option('model')}"
+        )
+        return (Doubt.of_vacuity("no assertion was reached", remedy),)
+    return () if (history.outcome == OK).any() else (Doubt.of_vacuity("no call succeeded"),)

@@ -1,0 +1,12 @@
+"""The invariants of an application: `assert` statements of a workload, and assertions inside its programs.
+
+In reading order:
+
+    results       which assertions were reached, and the finding for one that fails
+    workload      runs a workload's methods, and repeats those marked with `@eventually`
+    statements    recompiles `assert` statements, so that they are counted and keep their values
+    shared_state  notices data that a workload carries from one simulated run to the next
+    programs      reads what the Antithesis SDKs report from inside the nodes
+
+An assertion's *label* names it in reports, and is the same in every run.
+"""

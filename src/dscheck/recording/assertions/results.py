@@ -1,0 +1,57 @@
+"""What the assertions of one or many runs have shown.
+
+>>> counts = AssertionCounts({"`assert paid`": 2, "`assert shipped`": 0})
+>>> print(*counts.list_exercises())
+2 assertions: 1 reached
+>>> print(*counts.list_warnings())
+never reached: `assert shipped`
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from dscheck.common.account import Exercise
+from dscheck.histories.history import ASSERTIONS, REACHED_ASSERTIONS
+from dscheck.recording.systems.findings import FindingError
+
+
+class FailedAssertionError(FindingError):
+    """Its arguments are the lines of the report. The first identifies the assertion, and has no values."""
+
+    level = ASSERTIONS
+
+    def __str__(self) -> str:
+        return "\n".join(self.args)
+
+
+@dataclass
+class AssertionCounts:
+    """Both fields are by label."""
+
+    invariants: dict[str, int] = field(default_factory=dict)
+    """How often each assertion that can fail was reached."""
+    goals: dict[str, int] = field(default_factory=dict)
+    """How often each `sometimes` or `reachable` of a program was reported as true."""
+
+    def __add__(self, other: AssertionCounts) -> AssertionCounts:
+        return AssertionCounts(_add(self.invariants, other.invariants), _add(self.goals, other.goals))
+
+    def to_hints(self) -> dict[str, int]:
+        """Return the hints for the history's header."""
+        reached = sum(count > 0 for count in self.invariants.values())
+        return {REACHED_ASSERTIONS: reached} if self.invariants else {}
+
+    def list_exercises(self) -> Iterator[Exercise]:
+        for unit, counts in (("assertion", self.invariants), ("`sometimes` condition", self.goals)):
+            if counts:
+                yield Exercise(unit, len(counts), {"reached": sum(count > 0 for count in counts.values())})
+
+    def list_warnings(self) -> Iterator[str]:
+        for title, counts in (("never reached", self.invariants), ("never true", self.goals)):
+            yield from (f"{title}: {label}" for label, count in counts.items() if not count)
+
+
+def _add(left: dict[str, int], right: dict[str, int]) -> dict[str, int]:
+    return {label: left.get(label, 0) + right.get(label, 0) for label in left | right}

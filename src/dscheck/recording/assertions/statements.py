@@ -1,0 +1,177 @@
+"""Recompiles the `assert` statements of a user's functions, so that they are counted and keep their values.
+
+Evaluating a failed condition again could send its requests again. So `assert paid(x) == 1, text` becomes
+
+    evaluation = Evaluation(condition, place)
+    if not evaluation.decide(evaluation.keep("paid(x)", paid(evaluation.keep("x", x))) == 1):
+        raise evaluation.fail(text)
+
+That also runs under `python -O`. A function without source code stays as it is.
+"""
+
+from __future__ import annotations
+import __future__
+
+import ast
+import inspect
+import linecache
+import reprlib
+import warnings
+from collections.abc import Callable, Iterator, Set
+from contextvars import ContextVar
+from functools import lru_cache
+from itertools import permutations
+from pathlib import Path
+from types import CodeType, FunctionType
+from typing import Any, Final, NamedTuple, TypeVar
+from weakref import WeakKeyDictionary
+
+from dscheck.common.formatting import shorten
+from dscheck.common.syntax import list_syntax
+from dscheck.common.user_frames import nested_codes
+
+_CLASS: Final = "@Evaluation"
+_VARIABLE: Final = "@evaluation"
+"""No source code can have these two names."""
+_MAX_VALUES: Final = 8
+_Value = TypeVar("_Value")
+
+
+class Statement(NamedTuple):
+    condition: str
+    place: str
+
+    @property
+    def label(self) -> str:
+        return f"`assert {self.condition}` ({self.place})"
+
+
+on_reached: Final = ContextVar[Callable[[Statement], None] | None]("on_reached", default=None)
+"""Called whenever a condition has been evaluated without an exception."""
+_statements: Final = WeakKeyDictionary[FunctionType, list[Statement]]()
+
+
+class Evaluation:
+    """One execution of an `assert`."""
+
+    def __init__(self, condition: str, place: str) -> None:
+        self.statement = Statement(condition, place)
+        self._values: dict[str, Any] = {}
+        self.lines: list[str] = []
+        """After a failure, the values of the operands."""
+
+    def keep(self, source: str, value: _Value) -> _Value:
+        self._values[source] = value
+        return value
+
+    def decide(self, condition: object) -> bool:
+        holds = bool(condition)
+        if report := on_reached.get():
+            report(self.statement)
+        return holds
+
+    def fail(self, *message: object) -> AssertionError:
+        self.lines = list(self._describe_values())
+        error = AssertionError(*message)
+        setattr(error, _VARIABLE, self)
+        return error
+
+    def _describe_values(self) -> Iterator[str]:
+        values = {source: value for source, value in self._values.items() if _is_data(value)}
+        for source in list(values)[-_MAX_VALUES:]:
+            yield f"{source} = {_format(values[source])}"
+        sets = [source for source, value in values.items() if isinstance(value, Set)]
+        if len(sets) == 2:  # their difference may be in the part that is not shown
+            for one, other in permutations(sets):
+                if difference := values[one] - values[other]:
+                    yield f"only in {one}: {_format(difference)}"
+
+
+def get_evaluation(error: AssertionError) -> Evaluation | None:
+    return getattr(error, _VARIABLE, None)
+
+
+def _is_data(value: Any) -> bool:
+    """Whether it has a useful text. The default one has an address, which differs between runs."""
+    is_opaque = callable(value) or inspect.ismodule(value) or isinstance(value, Iterator)
+    return not is_opaque and any("__repr__" in vars(base) for base in type(value).__mro__[:-1])
+
+
+def _format(value: object) -> str:
+    formatter = reprlib.Repr()
+    formatter.maxlist = formatter.maxtuple = formatter.maxset = formatter.maxfrozenset = 12
+    formatter.maxdict, formatter.maxstring, formatter.maxother = 12, 200, 200
+    return shorten(formatter.repr(value), 400)
+
+
+def instrument(function: FunctionType) -> list[Statement]:
+    """Replace a function's code, once. Return its assertions, except those such as `assert False`."""
+    if function not in _statements:
+        code = function.__code__
+        nodes = [node for node in list_syntax(code) or () if isinstance(node, ast.Assert)]
+        if nodes:
+            text = "".join(linecache.getlines(code.co_filename))
+            codes = _compile(text, code.co_filename, code.co_flags & __future__.annotations.compiler_flag)
+            new = codes.get((code.co_qualname, code.co_firstlineno))
+            if new and new.co_freevars == code.co_freevars:
+                function.__globals__[_CLASS], function.__code__ = Evaluation, new
+        _statements[function] = [
+            _describe(node, code.co_filename) for node in nodes if not _is_constant(node.test)
+        ]
+    return _statements[function]
+
+
+def _is_constant(condition: ast.expr) -> bool:
+    """Whether it has one value in every run, as has the mistake `assert (condition, message)`."""
+    return isinstance(condition, ast.Constant | ast.Tuple | ast.GeneratorExp | ast.Lambda | ast.JoinedStr)
+
+
+def _describe(node: ast.Assert, file: str) -> Statement:
+    return Statement(shorten(ast.unparse(node.test), 200), f"{Path(file).name}, line {node.lineno}")
+
+
+@lru_cache(maxsize=8)
+def _compile(text: str, file: str, flags: int) -> dict[tuple[str, int], CodeType]:
+    with warnings.catch_warnings(action="ignore"):  # they were shown when the file was loaded
+        tree = ast.fix_missing_locations(_Assertions(file).visit(ast.parse(text)))
+        module = compile(tree, file, "exec", flags, dont_inherit=True)
+    return {(code.co_qualname, code.co_firstlineno): code for code in nested_codes(module)}
+
+
+def _call(method: str, *arguments: ast.expr) -> ast.Call:
+    return ast.Call(ast.Attribute(ast.Name(_VARIABLE, ast.Load()), method, ast.Load()), list(arguments), [])
+
+
+class _Assertions(ast.NodeTransformer):
+    def __init__(self, file: str) -> None:
+        self._file = file
+
+    def visit_Assert(self, node: ast.Assert) -> list[ast.stmt]:
+        arguments: list[ast.expr] = [ast.Constant(text) for text in _describe(node, self._file)]
+        creation = ast.Call(ast.Name(_CLASS, ast.Load()), arguments, [])
+        has_failed = ast.UnaryOp(ast.Not(), _call("decide", _Operands().visit(node.test)))
+        error = _call("fail", node.msg) if node.msg else _call("fail")
+        statements = (
+            ast.Assign([ast.Name(_VARIABLE, ast.Store())], creation),
+            ast.If(has_failed, [ast.Raise(error)], []),
+        )
+        return [ast.copy_location(statement, node) for statement in statements]
+
+
+class _Operands(ast.NodeTransformer):
+    """Wraps the parts of a condition whose values explain it. Each is evaluated once, as before."""
+
+    def visit(self, node: ast.AST) -> Any:
+        source = shorten(ast.unparse(node), 100)
+        match node:
+            case ast.Lambda() | ast.JoinedStr() | ast.Name(ctx=ast.Store()):
+                return node
+            case ast.GeneratorExp() | ast.ListComp() | ast.SetComp() | ast.DictComp():
+                node.generators[0].iter = self.visit(node.generators[0].iter)  # the rest has its own scope
+            case ast.Attribute():
+                pass  # its owner, such as `client`, would say nothing
+            case ast.Name() | ast.Call() | ast.Subscript() | ast.BinOp():
+                self.generic_visit(node)
+            case _:
+                return self.generic_visit(node)
+        return ast.copy_location(_call("keep", ast.Constant(source), node), node)

@@ -1,0 +1,207 @@
+"""Runs the methods of a workload, and turns their failed assertions into findings.
+
+An assertion belongs to the workload if it is in the user's code, and was not reached through a session. One
+in a client library, or in a method of the system's class, says nothing about the system under test.
+"""
+
+from __future__ import annotations
+
+import inspect
+import sys
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from ctypes import c_int64
+from itertools import takewhile
+from math import inf
+from pathlib import Path
+from traceback import walk_stack, walk_tb
+from types import FrameType, FunctionType, ModuleType
+from typing import Any, Final, TypeVar, overload
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import shorten
+from dscheck.common.option_names import format_option
+from dscheck.common.user_frames import is_user_code, nested_codes
+from dscheck.recording.assertions.results import AssertionCounts, FailedAssertionError
+from dscheck.recording.assertions.statements import Statement, get_evaluation, instrument, on_reached
+from dscheck.recording.runtime import monotonic, sleep
+from dscheck.recording.systems.system import NoEffect, NotLeader, Session, System
+from dscheck.recording.workloads.workload import Client, Workload, allocate_shared
+
+_MARK: Final = "dscheck_within"
+_FIRST_PAUSE_SECONDS: Final = 0.1
+_MAX_PAUSE_SHARE: Final = 0.1
+"""The pause between two attempts doubles, up to this share of the time limit."""
+_MESSAGE_LINES: Final = 10
+_Method = TypeVar("_Method", bound=Callable[[Any, Client], object])
+
+
+@overload
+def eventually(method: _Method, /) -> _Method: ...
+@overload
+def eventually(*, within: float) -> Callable[[_Method], _Method]: ...
+def eventually(method: Any = None, /, *, within: float | None = None) -> Any:
+    """Declare a method of a `Workload` whose assertions must become true once the faults have ended.
+
+    The method gets a client, after all others have stopped and before `finish`. It is repeated until it
+    returns. An assertion that still fails after the time limit is a violation.
+
+    Args:
+        method: The method, if the decorator has no arguments.
+        within: The time limit in seconds; by default the run's recovery timeout.
+
+    Raises:
+        DscheckError: If the limit is not a positive number.
+    """
+    if within is not None and not (isinstance(within, int | float) and 0 < within < inf):
+        raise DscheckError(f"@eventually(within={within!r:.80}): write a number of seconds above 0")
+
+    def mark(function: Any) -> Any:
+        if not inspect.isfunction(function):
+            raise DscheckError("write `@eventually` or `@eventually(within=SECONDS)` above a method")
+        setattr(function, _MARK, within)
+        return function
+
+    return mark if method is None else mark(method)
+
+
+def list_eventual_checks(workload: type[Workload]) -> dict[str, float | None]:
+    """Return the names of the methods with `@eventually`, and their limits. An override keeps the mark."""
+    members = (member for base in reversed(workload.__mro__) for member in vars(base).items())
+    marked = ((name, value) for name, value in members if inspect.isfunction(value) and hasattr(value, _MARK))
+    return {name: getattr(value, _MARK) for name, value in marked}
+
+
+class WorkloadAssertions:
+    """Those of one run. `timeout` is the default time limit of `@eventually`, in seconds."""
+
+    def __init__(self, workload: Workload, timeout: float) -> None:
+        cls = type(workload)
+        self._workload, self._timeout, self._limits = workload, timeout, list_eventual_checks(cls)
+        self._modules = {base.__module__ for base in list_own_bases(cls)}
+        if wrong := self._limits.keys() & dir(Workload):
+            raise DscheckError(f"`{min(wrong)}` cannot have @eventually: give that check a name of its own")
+        members = [value for base in list_own_bases(cls) for value in vars(base).values()]
+        self._counts = {statement: allocate_shared(c_int64) for statement in self._instrument(members)}
+        """Forked clients share these, without a lock."""
+        self._expected = set(
+            self._instrument(getattr(cls, name) for name in ("act", "finish", *self._limits))
+        )
+        self.is_closed = False
+        """Set it to end the attempts that are in progress."""
+
+    @property
+    def longest_wait(self) -> float:
+        """The seconds for which `await_all` may go on; 0 if it has nothing to check."""
+        return max((limit or self._timeout for limit in self._limits.values()), default=0)
+
+    def count(self) -> AssertionCounts:
+        listed = (one for one, count in self._counts.items() if count.value or one in self._expected)
+        return AssertionCounts({statement.label: self._counts[statement].value for statement in listed})
+
+    def run(self, name: str, client: Client) -> object:
+        """Call a method of the workload. Raises FailedAssertionError."""
+        token = on_reached.set(self._note_reached)
+        try:
+            return getattr(self._workload, name)(client)
+        except AssertionError as error:
+            frames = list(walk_tb(error.__traceback__))
+            frame, line = frames[-1]
+            is_own = self._is_own(frame.f_globals.get("__name__"), frame.f_code.co_filename)
+            if not is_own or any(_is_of_system(outer) for outer, _ in frames):
+                raise
+            raise FailedAssertionError(*_describe_failure(error, frame, line)) from error
+        finally:
+            on_reached.reset(token)
+
+    def await_all(self, client: Client, start: float) -> None:
+        """Repeat each method with `@eventually` until it returns. Their time limits count from `start`."""
+        for name in sorted(self._limits, key=lambda name: self._limits[name] or self._timeout):
+            self._await(name, client, start)
+
+    def _await(self, name: str, client: Client, start: float) -> None:
+        """Only an attempt that began after the time limit shows a violation, or passes on its error."""
+        expected_errors: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
+        limit, pause = self._limits[name] or self._timeout, _FIRST_PAUSE_SECONDS
+        while not self.is_closed:
+            is_last = monotonic() >= start + limit
+            try:
+                result = self.run(name, client)
+            except FailedAssertionError as error:
+                if is_last:
+                    option = "`within`" if self._limits[name] else format_option("recovery_timeout")
+                    remark = (
+                        f"it was still false after {limit:g} s without faults; to wait longer, raise {option}"
+                    )
+                    raise FailedAssertionError(*error.args, remark) from error
+            except expected_errors as error:
+                if is_last or isinstance(error, NotLeader):
+                    raise
+                client.handle_error(error)
+            else:
+                if result is not None:
+                    raise DscheckError(
+                        f"`{name}` returned {type(result).__name__}, which is not checked: write a plain "
+                        "method that states its condition with `assert`"
+                    )
+                return
+            sleep(max(0.001, min(pause, start + limit - monotonic())))
+            pause = min(2 * pause, _MAX_PAUSE_SHARE * limit)
+        raise NoEffect("the run has ended")
+
+    def _note_reached(self, statement: Statement) -> None:
+        stack = [frame for frame, _ in walk_stack(sys._getframe())]
+        callers = list(takewhile(lambda frame: frame.f_code is not WorkloadAssertions.run.__code__, stack))
+        is_in_client_thread = len(callers) < len(stack)
+        if statement in self._counts and is_in_client_thread and not any(map(_is_of_system, callers)):
+            self._counts[statement].value += 1
+
+    def _is_own(self, module: str | None, file: str) -> bool:
+        return module in self._modules or is_user_code(file)
+
+    def _instrument(self, roots: Iterable[object]) -> Iterator[Statement]:
+        """Yield the assertions of these functions, and of the user's functions that they name."""
+        queue, seen = list(roots), set[int]()
+        for value in queue:
+            if id(value) in seen:
+                continue
+            seen.add(id(value))
+            if isinstance(value, staticmethod | classmethod):
+                queue.append(value.__func__)
+            elif isinstance(value, type) and not issubclass(value, System | Session | Workload):
+                queue += (member for base in list_own_bases(value) for member in vars(base).values())
+            elif isinstance(value, FunctionType):
+                queue.append(getattr(value, "__wrapped__", None))
+                if self._is_own(value.__globals__.get("__name__"), value.__code__.co_filename):
+                    queue += self._list_named(value)
+                    yield from instrument(value)
+
+    def _list_named(self, function: FunctionType) -> list[object]:
+        """Return what a function's names may refer to: variables, and members of modules or of `self`."""
+        names = [name for code in nested_codes(function.__code__) for name in code.co_names]
+        values = [function.__globals__.get(name) for name in names]
+        for cell in function.__closure__ or ():
+            with suppress(ValueError):  # it is empty
+                values.append(cell.cell_contents)
+        modules = [value for value in values if isinstance(value, ModuleType)]
+        owners = [*list_own_bases(type(self._workload)), *modules]
+        return values + [vars(owner).get(name) for owner in owners for name in names]
+
+
+def list_own_bases(cls: type) -> list[type]:
+    """Return a class and its bases, except those of dscheck and of Python."""
+    packages = ((base, str(base.__module__).partition(".")[0]) for base in cls.__mro__)
+    return [base for base, package in packages if package not in ("dscheck", "builtins", "abc", "typing")]
+
+
+def _is_of_system(frame: FrameType) -> bool:
+    return isinstance(frame.f_locals.get("self"), Session | System)
+
+
+def _describe_failure(error: AssertionError, frame: FrameType, line: int) -> Iterator[str]:
+    evaluation = get_evaluation(error)
+    subject = f"`assert {evaluation.statement.condition}`" if evaluation else "an assertion"
+    yield f"{subject} failed in {frame.f_code.co_name}"
+    yield from (shorten(text, 400) for text in str(error).splitlines()[:_MESSAGE_LINES])
+    yield from evaluation.lines if evaluation else ()
+    yield f"at {Path(frame.f_code.co_filename).name}, line {line}"

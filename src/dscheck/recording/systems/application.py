@@ -1,0 +1,200 @@
+"""The base class for a user's system whose nodes have roles: services, and the databases that they use."""
+
+from __future__ import annotations
+
+import os
+import pwd
+from collections.abc import Mapping, Sequence
+from contextlib import closing
+from typing import Any, ClassVar, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.spelling import suggest
+from dscheck.harness.roles import require_role_name
+from dscheck.recording.network.hosts import Network
+from dscheck.recording.processes import Server, split_command
+from dscheck.recording.systems import load_system_class
+from dscheck.recording.systems.library import LibrarySystem
+from dscheck.recording.systems.library_session import LibrarySession
+from dscheck.recording.systems.node import CLIENT_PORT, Node
+from dscheck.recording.systems.roles import Replicas, Role, fill_in, name_system_folder
+from dscheck.recording.systems.server_settings import ServerSettings
+from dscheck.recording.systems.system import NoEffect, System
+from dscheck.recording.systems.urls import parse_url
+
+_RESTART_LOOP: Final = ("sh", "-c", 'while :; do "$@"; echo "exited with status $?"; sleep 1; done', "sh")
+
+
+class Application(LibrarySystem):
+    """A `LibrarySystem` of several services, with operations of its own.
+
+        class Shop(Application):
+            roles = {
+                "db": Role(system="postgres"),
+                "api": Role("./api {node.address} {db.url}", replicas=2, serves_clients=True),
+            }
+
+            def place(self, node, order):
+                urlopen(f"http://{node.address}/orders/{order}", b"", timeout=2).close()
+
+    A workload calls that method with `client.run("place", 7)`, and states its invariants with `assert`. The
+    built-in systems start first. Each other role starts when those before it listen.
+    """
+
+    roles: ClassVar[Mapping[str, Role]] = {}
+    """The roles, by the names that reports and faults use."""
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        if not (isinstance(cls.roles, Mapping) and all(isinstance(one, Role) for one in cls.roles.values())):
+            raise DscheckError(f'{cls.__name__}.roles must be a dict, as in {{"api": Role("./api")}}')
+        for name in cls.roles:
+            require_role_name(name)
+        cls._node_roles = tuple(name for name, role in cls.roles.items() for _ in range(role.replicas))
+        cls._called_roles = tuple(name for name, role in cls.roles.items() if role.serves_clients)
+        if cls.roles:
+            cls.sizes = range(len(cls._node_roles), len(cls._node_roles) + 1)
+            if not cls._called_roles:
+                raise DscheckError(f"no role of {cls.__name__} gets calls: give one `serves_clients=True`")
+
+    @classmethod
+    def _find_interfaces(cls) -> tuple[str, ...]:
+        return ()  # a method such as `add` or `send` may mean anything here
+
+    def command(self, node: Node) -> str | Sequence[object]:
+        """Return the command of the node's role. Override it for one that a template cannot express."""
+        if not (command := self.roles[node.role].command):
+            raise DscheckError(f"the role {node.role} has nothing to run: give it a command or a `system`")
+        words = split_command(command) if isinstance(command, str) else command
+        return [self._fill_in(word, node) for word in words]
+
+    def connect(self, node: Node) -> Any:
+        """Return the client that the operations get. By default, that is the node which they should call."""
+        return node
+
+    def replicas_of(self, role: str) -> Replicas:
+        """Return a tuple of a role's nodes. It also has `url`, `address`, `addresses`, `host` and `port`."""
+        if role not in self.roles:
+            raise DscheckError(f"there is no role {role!r:.80}. {suggest(str(role), self.roles)}")
+        replicas = Replicas(node for node in self.nodes if node.role == role)
+        replicas.system = self.roles[role].system
+        return replicas
+
+    def run_on(self, role: str, statement: str, *values: Any) -> Any:
+        """Run a statement on a built-in system, such as SQL or a command of Redis, and return its result.
+
+        Raises:
+            NoEffect: If it certainly failed.
+            ConnectionError: If its outcome is unknown.
+        """
+        if not self.replicas_of(role).system:
+            raise DscheckError(f"the role {role} is no built-in system: call it with a client of your own")
+        with closing(self._systems[role].session()) as session:
+            try:
+                return session.run(statement, *values)
+            except session.errors as error:
+                raise ConnectionError(str(error)) from error
+
+    def start(self) -> None:
+        self._systems: dict[str, System] = {}
+        if not self.roles:
+            raise DscheckError(f"{type(self).__name__} has no nodes: define `roles`")
+        if self.initial_size is not None or self.advertises:
+            raise DscheckError("an application takes neither `initial_size` nor `advertises`: remove it")
+        super().start()
+
+    def stop(self) -> None:
+        super().stop()
+        for role, system in vars(self).get("_systems", {}).items():
+            system.stop()
+            for node, server in zip(self.replicas_of(role), system.servers, strict=False):
+                if server._log.is_file():
+                    server._log.rename(self.folder / f"{node.name}.log")
+
+    def _create_nodes(self, *, is_reached: bool) -> list[Node]:
+        nodes = super()._create_nodes(is_reached=is_reached)
+        for node, role in zip(nodes, self._node_roles, strict=True):
+            node.role, node._name = role, self._name_node(node)
+            node.folder = self.folder / node.name
+        return nodes
+
+    def _start_nodes(self, nodes: Sequence[Node]) -> Sequence[Node]:
+        classes = {name: load_system_class(role.system) for name, role in self.roles.items() if role.system}
+        servers: dict[int, Server] = {}
+        self._ports[CLIENT_PORT] = [0] * len(nodes)
+        # Databases come first: a simulation reuses the results of setup commands only before any server runs.
+        for role in sorted(classes, key=lambda role: "SQL" not in classes[role].offers):
+            servers.update(zip(self.replicas_of(role), self._start_system(role, classes[role]), strict=True))
+        own, ports = [node for node in nodes if node not in servers], self._allocate_ports()
+        for node in own:
+            self._ports[CLIENT_PORT][node] = ports[node]
+        servers |= {node: self._create_server(node) for node in own}
+        self._listeners |= {node for node, purpose in self._named_ports if purpose == CLIENT_PORT}
+        self.servers = [servers[node] for node in nodes]
+        for role in dict.fromkeys(node.role for node in own):
+            for node in self.replicas_of(role):
+                self._start_server(node)
+            self._wait_for_ports(self.replicas_of(role))
+        return self._list_called()
+
+    def _start_system(self, name: str, system_class: type[System]) -> list[Server]:
+        """Start a built-in system on the hosts of its role, and note its ports."""
+        role, nodes, network = self.roles[name], self.replicas_of(name), Network(0)
+        network.hosts = [self.network.hosts[node] for node in nodes]
+        (folder := self.folder / name_system_folder(name)).mkdir()
+        folder.chmod(0o755)
+        settings = {key: str(value) for key, value in role.settings.items()}
+        for key in self.server_settings:
+            if key.startswith(f"{name}."):
+                settings[key.removeprefix(f"{name}.")] = self.server_settings[key]
+        try:
+            system = self._systems[name] = system_class(folder, network=network)
+            system.server_settings = ServerSettings(settings, system_class._setting_rules)
+            system.syncs = self.syncs or system.server_settings.concern_syncing
+            system._start_supported()
+            for statement in role.statements:
+                self.run_on(name, statement)
+        except (DscheckError, NoEffect, ConnectionError) as error:
+            raise DscheckError(f"cannot start the role {name}: {error}") from error
+        ports = getattr(system, "ports", None) or [parse_url(system.url).port or 0]
+        for node, port in zip(nodes, ports, strict=True):
+            self._ports[CLIENT_PORT][node] = port
+        self._listeners.update(nodes)
+        return system.servers
+
+    def _create_server(self, node: Node) -> Server:
+        role = self.roles[node.role]
+        node.folder.mkdir()
+        if role.user and os.geteuid() == 0:
+            try:
+                user = pwd.getpwnam(role.user)
+            except KeyError:
+                raise DscheckError(f"the user {role.user} of the role {node.role} does not exist") from None
+            os.chown(node.folder, user.pw_uid, user.pw_gid)
+        command = [*(_RESTART_LOOP if role.restarts else ()), *split_command(self.command(node))]
+        variables = {name: self._fill_in(value, node) for name, value in role.environment.items()}
+        log, host = self.folder / f"{node.name}.log", self.network.hosts[node]
+        return Server(command, log, role.user, host, {**variables, **self.environment(node)})
+
+    def _fill_in(self, template: object, node: Node) -> str:
+        return fill_in(template, node, {role: self.replicas_of(role) for role in self.roles})
+
+    def _list_called(self) -> list[Node]:
+        return [node for node in self._reached if node.role in self._called_roles]
+
+    def session(self, client: int = 0) -> LibrarySession:
+        """Return a session at one of the nodes that serve clients: `client` modulo their number."""
+        called = self._list_called()
+        return self._open_session_at(called[client % len(called)])
+
+    def _open_session_at(self, node: int) -> LibrarySession:
+        return LibrarySession(self, self._reached[node])
+
+    def answers(self, node: int = 0) -> bool:
+        role = self._node_roles[node]
+        if role in self._systems:
+            return self._systems[role].answers(self.replicas_of(role).index(node))
+        return super().answers(node) if role in self._called_roles else self._is_listening(node)
+
+    def _query_leadership(self, node: int) -> bool | None:
+        return self._node_roles[node] in self._called_roles and super()._query_leadership(node)

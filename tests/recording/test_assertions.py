@@ -1,0 +1,257 @@
+"""Assertions of workloads and of programs, without servers."""
+
+import json
+import re
+from contextlib import suppress
+from textwrap import indent
+from types import SimpleNamespace
+
+import pytest
+
+from command import dscheck
+from dscheck import DscheckError, Verdict, verify
+from dscheck.recording import NoEffect, Workload, eventually, load_workload_class
+from dscheck.recording.assertion_files import collect_assertions
+from dscheck.recording.assertions.programs import ProgramAssertions
+from dscheck.recording.assertions.results import FailedAssertionError
+from dscheck.recording.assertions.shared_state import find_carried_data
+from dscheck.recording.assertions.workload import WorkloadAssertions
+from dscheck.recording.runtime import Runtime, use_runtime
+
+FILE = """
+from dscheck.recording import Session, System, Workload, eventually
+
+def require_positive(number):
+    assert number > 0, "not positive"
+
+class Link(Session):
+    errors, is_open = (Exception,), True
+    def run(self, name, *values):
+        require_positive(*values or [1])
+        return 5
+    def close(self): pass
+
+class Service(System):
+    name, levels, offers, settle_seconds = "service", {"default": ""}, (), 0
+    def start(self): pass
+    def answers(self, node=0): return True
+    def session(self, client=0): return Link()
+    def version(self): return "service"
+
+class Own(Workload):
+    __limit = 3
+    def act(self, client):
+"""
+
+
+def write(folder, body, members=""):
+    (path := folder / "own.py").write_text(f"{FILE}{indent(body, ' ' * 8)}\n{indent(members, ' ' * 4)}\n")
+    return str(path)
+
+
+def load(folder, body, members=""):
+    return WorkloadAssertions(load_workload_class(write(folder, body, members))(2), timeout=30)
+
+
+@pytest.mark.parametrize(
+    ("body", "line"),
+    [
+        ("x = [1, 1]; assert len(x) == len(set(x)), 'twice'", "len(set(x)) = 1"),
+        ("x = iter([7, 0]); assert next(x) == 0", "next(x) = 7"),
+        ("a, b = set(range(99)), set(range(98)); assert a <= b", "only in a: {98}"),
+        ("x = [1, -1]; assert all(n > 0 for n in x)", "x = [1, -1]"),
+        ("assert self.__limit > 4", "self.__limit = 3"),
+        ("x = [1, 2]; assert (n := max(*x[:2], key=lambda v: v)) < 0, f'{n} is {x}'", "2 is [1, 2]"),
+        ("assert super().finish(client)", "super().finish(client) = None"),
+        ("def inner(): assert client\ninner()", "client = None"),
+        ("require_positive(-2)", "number = -2"),
+        ("raise AssertionError('by hand')", "by hand"),
+    ],
+)
+def test_failure_has_the_message_and_the_values(tmp_path, body, line):
+    with pytest.raises(FailedAssertionError) as raised:
+        load(tmp_path, body).run("act", None)
+    assert line in raised.value.args
+
+
+@pytest.mark.parametrize(
+    ("body", "counts"),
+    [
+        ("assert not client or 1 / 0, 1 / 0", [1]),
+        ("if client: assert client", [0]),
+        ("assert 1 / 0", [0]),
+        ("require_positive(1); require_positive(2)", [2]),
+        ("Link().run('x'); client and require_positive(1)", [0]),
+        ("assert True; assert (n for n in [0])", []),
+    ],
+)
+def test_only_an_evaluated_condition_of_the_workload_is_reached(tmp_path, body, counts):
+    assertions = load(tmp_path, body)
+    with suppress(ZeroDivisionError):
+        assertions.run("act", None)
+    assert list(assertions.count().invariants.values()) == counts
+
+
+@pytest.mark.parametrize("body", ["Link().run('x', -1)", "import threading; threading.Thread(group=1)"])
+def test_assertion_of_a_session_or_library_is_no_violation(tmp_path, body):
+    with pytest.raises(AssertionError):
+        load(tmp_path, body).run("act", None)
+
+
+@pytest.mark.slow
+def test_workload_that_pytest_has_rewritten_is_counted():
+    limit = 1
+
+    class Local(Workload):
+        def act(self, client):
+            assert client < limit
+
+    assertions = WorkloadAssertions(Local(2), 30)
+    with pytest.raises(FailedAssertionError, match="client = 2"):
+        assertions.run("act", 2)
+    assert list(assertions.count().invariants.values()) == [1]
+
+
+class Clock(Runtime):
+    now = 0.0
+
+    def monotonic_ns(self):
+        return round(self.now * 1e9)
+
+    def sleep(self, seconds):
+        self.now += seconds
+
+
+def wait(folder, condition, decorator="@eventually(within=5)", body="assert client.is_done()"):
+    clock = Clock()
+    client = SimpleNamespace(
+        session=SimpleNamespace(errors=()), handle_error=lambda _: None, is_done=lambda: condition(clock)
+    )
+    with use_runtime(clock):
+        load(folder, "pass", f"{decorator}\ndef done(self, client): {body}").await_all(client, 0)
+    return clock.now
+
+
+def test_eventual_check_has_its_whole_limit_and_names_it(tmp_path):
+    assert wait(tmp_path, lambda clock: clock.now > 4.99) == pytest.approx(5, abs=0.01)
+    with pytest.raises(FailedAssertionError, match=r"after 5 s.*`within`"):
+        wait(tmp_path, lambda clock: clock.now > 5.1)
+    with pytest.raises(FailedAssertionError, match=r"after 30 s.*recovery.timeout"):
+        wait(tmp_path, lambda _: False, "@eventually")
+
+
+def test_slow_attempt_from_before_the_limit_is_no_violation(tmp_path):
+    assert wait(tmp_path, lambda clock: clock.now > 1 or clock.sleep(9)) > 9
+
+
+def test_eventual_check_that_ends_with_errors_is_no_violation(tmp_path):
+    def fail_later(clock):
+        if clock.now > 1:
+            raise NoEffect("down")
+
+    with pytest.raises(NoEffect):
+        wait(tmp_path, fail_later)
+
+
+def test_mistaken_eventual_check_is_refused(tmp_path):
+    with pytest.raises(DscheckError, match="returned bool"):
+        wait(tmp_path, bool, body="return False")
+    with pytest.raises(DscheckError, match="name of its own"):
+        load(tmp_path, "pass", "@eventually\ndef finish(self, client): pass")
+    with pytest.raises(DscheckError, match="within=SECONDS"):
+        eventually(5)
+    with pytest.raises(DscheckError, match="above 0"):
+        eventually(within=0)
+
+
+def test_data_in_the_class_is_noticed(tmp_path):
+    workload = load_workload_class(write(tmp_path, "self.seen.add(1)", "seen = set()"))
+    assert find_carried_data(workload) is None
+    workload(2).act(None)
+    assert find_carried_data(workload) == "Own.seen"
+
+
+FINISH = "def finish(self, client): assert client.run('read') == {}"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("body", "members", "code", "text"),
+    [
+        ("client.run('add', 1)", FINISH.format(5), 0, "violates no assertion"),
+        ("client.run('add', 1)", FINISH.format(6), 1, "client.run('read') = 5"),
+        ("assert client.run('add', 1) == 6, 'wrong sum'", "", 1, "wrong sum"),
+        ("assert not client, 'before any call'", "", 1, "before any call"),
+        ("client.run('add', 1)", "", 3, "no assertion was reached"),
+        ("if not client.run('add', 1): assert client", "", 3, "no assertion was reached"),
+        ("if not client.run('add', 1): assert client", FINISH.format(5), 0, "never reached: `assert client`"),
+        ("client.run('add', 1)", "@eventually(within=0.01)\ndef f(self, c): assert not c", 1, "after 0.01 s"),
+    ],
+)
+def test_real_run_and_its_saved_history_have_one_verdict(tmp_path, body, members, code, text):
+    folder = str(tmp_path / "run")
+    options = ("--for", "0.01s", "--clients", "1", "--rate", "500", "--verify", "--into", folder)
+    for result in (dscheck("record", write(tmp_path, body, members), *options), dscheck("verify", folder)):
+        assert (result.exit_code, text in result.output) == (code, True), result.output
+
+
+@pytest.mark.parametrize(
+    ("header", "function", "verdict"),
+    [
+        ({"datatype": "assertions", "hints": {"reached_assertions": 1}}, "read", Verdict.HOLDS),
+        ({"datatype": "assertions", "hints": {"reached_assertions": "many"}}, "read", Verdict.UNDECIDED),
+        ({"datatype": "assertions"}, "read", Verdict.UNDECIDED),
+        ({"hints": {"reached_assertions": 1}}, "refund", Verdict.HOLDS),
+        ({"hints": {"reached_assertions": 1}}, "read", Verdict.VIOLATED),
+    ],
+)
+def test_assertions_do_not_replace_a_data_type(tmp_path, header, function, verdict):
+    calls = [
+        {"process": 1, "f": "write", "argument": 1, "call": 1, "return": 2},
+        {"process": 1, "f": function, "result": 2, "call": 3, "return": 4},
+    ]
+    (path := tmp_path / "h.jsonl").write_text("\n".join(map(json.dumps, [{"dscheck": 1, **header}, *calls])))
+    assert verify(path).verdict is verdict
+
+
+def report(kind, *, hit=True, must_hit=True, condition=False):
+    entry = {"assert_type": kind, "message": "m", "hit": hit, "must_hit": must_hit, "condition": condition}
+    return json.dumps({"antithesis_assert": entry}).encode() + b"\n"
+
+
+@pytest.mark.parametrize(
+    ("data", "expected"),
+    [
+        (report("always", condition=True), ""),
+        (report("always"), 'always "m" failed.*'),
+        (report("always").strip(), 'always "m" failed.*'),
+        (b"\xef\xbb\xbf" + report("always").strip() + b"\r\n", 'always "m" failed.*'),
+        (report("always", must_hit=False), 'always "m" failed.*'),
+        (report("always", hit=False), 'never reached: always "m"'),
+        (report("always", hit=False, must_hit=False), ""),
+        (report("reachability", must_hit=False), 'unreachable "m" failed.*'),
+        (report("reachability", must_hit=False, hit=False), ""),
+        (report("reachability", hit=False, condition=True), 'never true: reachable "m"'),
+        (report("sometimes"), 'never true: sometimes "m"'),
+        (report("sometimes", condition=True) + report("sometimes"), ""),
+        (b'{"antithesis_setup": {}}\n\n', ""),
+        (report("never"), ".*cannot be read.*"),
+        (report("always", condition="false"), ".*cannot be read.*"),
+        (b"[\n", ".*cannot be read.*"),
+    ],
+)
+@pytest.mark.parametrize("size", [7, 1000])
+def test_reports_of_programs(data, expected, size):
+    reader = ProgramAssertions()
+    for start in range(0, len(data), size):
+        reader.add("api", data[start : start + size])
+    results = [reader.failure or "", *reader.counts.list_warnings(), *reader.account.doubts]
+    assert re.fullmatch(expected, "".join(map(str, results)), re.DOTALL)
+
+
+def test_file_that_another_process_has_emptied_is_read_again():
+    with collect_assertions() as files:
+        path = files.create("api")
+        for content, news in ((b"a\n", b"a\n"), (b"a\nb\n", b"b\n"), (b"c\nd\ne\n", b"c\nd\ne\n")):
+            path.write_bytes(content)
+            assert list(files.read()) == [("api", news, path)]

@@ -1,0 +1,312 @@
+"""Applications with roles, operations and assertions of their own, in real and in simulated time."""
+
+import json
+import os
+import shutil
+import subprocess
+from importlib.util import find_spec
+from pathlib import Path
+
+import pytest
+
+from command import dscheck
+from dscheck import DscheckError, Verdict, simulate_system
+from dscheck.recording import Application, Role
+from dscheck.recording.systems.library import list_assumptions
+from dscheck.simulation.plan import draw_plan
+from dscheck.simulation.settings import Settings
+from recording.available import require_network, system_param
+from source_tree import ROOT
+
+HERE = Path(__file__).parent
+SIMULATED = ("--simulate", "--runs", "1", "--for", "1s", "--rate", "10", "--shrink", "0")
+REAL = ("--verify", "--for", "0.1s", "--rate", "100", "--clients", "2")
+SILENT = "Visitors.act = lambda self, client: client.run('generate')"
+supervised = pytest.mark.usefixtures("needs_supervisor")
+both_modes = pytest.mark.parametrize(
+    "mode", [pytest.param(REAL, id="real"), pytest.param(SIMULATED, id="simulated")]
+)
+
+
+@pytest.fixture
+def record(tmp_path, monkeypatch):
+    """Return a function that records the ticket office, with further code in its file."""
+    monkeypatch.chdir(tmp_path)
+    shutil.copy(HERE / "ticket_node.py", tmp_path)
+
+    def run(*options, code="", name="Office"):
+        Path("office.py").write_text((HERE / "ticket_office.py").read_text() + code)
+        return dscheck("record", f"./office.py:{name}", "--into", "run", *options)
+
+    return run
+
+
+def expect(result, code, *texts):
+    missing = [text for text in texts if text not in result.output]
+    assert (result.exit_code, missing) == (code, []), result.output
+
+
+def add_role(role):
+    return f"class More(Office):\n    roles = Office.roles | {{'extra': {role}}}\n"
+
+
+@pytest.mark.parametrize(
+    ("roles", "message"),
+    [
+        (lambda: {"api": Role("x")}, "serves_clients=True"),
+        (lambda: {"api": "x"}, "must be a dict"),
+        (lambda: {"leader": Role("x")}, "another meaning"),
+        (lambda: {"../api": Role("x")}, "lower-case"),
+        (lambda: {"c1": Role("x")}, "lower-case"),
+        (lambda: {"db": Role("postgres")}, "system='postgres'"),
+        (lambda: {"db": Role(system="postgress")}, "cannot be a role"),
+        (lambda: {"db": Role(system="redis", user="me")}, "takes no `user`"),
+        (lambda: {"api": Role("x", replicas=0)}, "from 1 to 100"),
+    ],
+)
+def test_mistaken_roles_are_refused(roles, message):
+    with pytest.raises((DscheckError, ValueError), match=message):
+        type("Mine", (Application,), {"roles": roles()})
+
+
+def test_plans_call_only_the_roles_that_serve_clients():
+    settings = Settings(roles=("db", "api", "api"), called_roles=("api",), faults=("kill:db",))
+    assert Settings.from_json(settings.to_json()) == settings
+    assert {call.node for call in draw_plan(settings, 1).steps} == {"api-1", "api-2"}
+
+
+def test_verdict_on_a_queue_names_the_limit_on_redelivery():
+    assert "within 5 s" in list_assumptions(Application, "queue")[-1]
+    assert "within" not in str(list_assumptions(Application, "set"))
+
+
+@pytest.mark.slow
+@supervised
+@both_modes
+@pytest.mark.parametrize(
+    ("role", "code", "text"), [("counter", 1, "handed out twice"), ("desk", 0, "1 reached")]
+)
+def test_fault_hits_its_role(record, mode, role, code, text):
+    expect(record(*mode, "--fault", f"kill:{role}"), code, text)
+    steps = json.loads(Path("run/plan.json").read_text())["plan"]["steps"]
+    assert {node.split("-")[0] for step in steps for node in step.get("nodes", ())} == {role}
+    assert {"counter", "desk-1", "desk-2"} <= {log.stem for log in Path("run").glob("*.log")}
+    expect(dscheck("verify", "run"), code)
+
+
+@pytest.mark.server
+@supervised
+@both_modes
+def test_partition_cuts_off_its_role(record, mode):
+    require_network()
+    code = "Office.election_seconds = 2"
+    expect(
+        record(*mode, "--rate", "50", "--fault", "partition:counter", code=code), 0, "partition:counter fault"
+    )
+
+
+@pytest.mark.exhaustive
+@supervised
+def test_failed_assertion_is_shrunk_and_replayed(record):
+    expect(
+        record(*SIMULATED, "--shrink", "10", "--fault", "kill:counter"), 1, "shrunk to", "kill counter for"
+    )
+    expect(dscheck("replay", "run"), 1, "violates an assertion; it repeated exactly")
+
+
+MODEL = """
+from dscheck.specifications import REFUSED, Specification
+
+class Tickets(Specification):
+    def initial(self):
+        return 0
+
+    def step(self, state, call):
+        return state + 1 if call.returned(state + 1) else REFUSED
+"""
+
+
+@pytest.mark.slow
+@supervised
+@both_modes
+def test_own_type_is_checked_in_the_run_and_its_replay(record, mode):
+    options = ("--model", "./office.py", "--fault", "kill:counter")
+    expect(record(*mode, *options, code=SILENT + MODEL), 1, "is not linearizable")
+    expect(dscheck("replay", "run"), 1, "is not linearizable")
+
+
+REFUSING = """
+from urllib.error import HTTPError
+def refuse(self, node):
+    raise HTTPError("", 502, "tenant-7 is not registered", {}, None)
+Office.generate = refuse
+"""
+CARRYING = "Visitors.seen = set(); del Visitors.prepare"
+NEVER = """
+from dscheck.recording import eventually
+@eventually(within=2)
+def is_empty(self, client):
+    assert not client.run("generate")
+Visitors.is_empty = is_empty
+"""
+
+
+@pytest.mark.slow
+@supervised
+@pytest.mark.parametrize(
+    ("code", "exit_code", "text"),
+    [
+        (SILENT, 3, "no assertion was reached"),
+        (REFUSING, 3, "generate: HTTPError: HTTP Error 502: tenant-7 is not registered"),
+        (CARRYING, 4, "`Visitors.seen` still has data of an earlier run"),
+        (NEVER, 1, "still false after 2 s"),
+    ],
+    ids=["silent", "refusing", "carrying", "never"],
+)
+def test_simulation_says_why_it_does_not_hold(record, code, exit_code, text):
+    expect(record(*SIMULATED, code=code), exit_code, text)
+
+
+@pytest.mark.slow
+def test_unknown_field_is_explained(record):
+    expect(
+        record(*REAL, code=add_role("Role('x {db.url}')"), name="More"), 4, "'{db.url}' for the role extra"
+    )
+
+
+@pytest.mark.exhaustive
+@supervised
+@pytest.mark.parametrize(
+    ("restarts", "code", "text"), [(False, 1, "extra exited"), (True, 0, "no violation")]
+)
+def test_exit_is_a_violation_unless_the_role_restarts(record, restarts, code, text):
+    role = add_role(f"Role('sleep 0.5', restarts={restarts})")
+    expect(record(*SIMULATED, code=role, name="More"), code, text)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@supervised
+@both_modes
+def test_role_runs_as_its_user(record, mode):
+    script = "touch {node.folder}/x $ANTITHESIS_SDK_LOCAL_OUTPUT && id -un && exec sleep 999"
+    expect(record(*mode, code=add_role(f"Role(['sh', '-c', '{script}'], user='nobody')"), name="More"), 0)
+    assert Path("run/extra.log").read_text() == "nobody\n"
+
+
+@supervised
+@both_modes
+@pytest.mark.parametrize(
+    ("system", "statement"),
+    [
+        system_param("postgres", "SELECT 1"),
+        system_param("redis", "PING", smoke=True),
+        system_param("mariadb", "SELECT 1"),
+    ],
+)
+def test_built_in_system_is_a_role(record, mode, system, statement):
+    require_network()
+    code = add_role(f"Role(system='{system}')") + (
+        "    shares_address = False\n"
+        "    def generate(self, node):\n"
+        f"        return self.run_on('extra', '{statement}') and super().generate(node)\n"
+    )
+    expect(record(*mode, "--fault", "kill:extra", code=code, name="More"), 0, "kill:extra fault")
+    assert Path("run/extra.log").stat().st_size
+
+
+SDK_CASES = pytest.mark.parametrize(
+    ("limit", "code", "texts"),
+    [
+        (1, 1, ['always "below the limit" failed', '{"count": 1}', "in counter, at "]),
+        (10**9, 0, ['never true: sometimes "negative"', "2 `sometimes` conditions: 1 reached"]),
+    ],
+)
+
+
+@pytest.mark.slow
+@supervised
+@both_modes
+@SDK_CASES
+def test_assertions_of_the_python_sdk(record, mode, limit, code, texts):
+    path = Path(find_spec("antithesis").origin).parents[1]
+    settings = ("--setting", f"LIMIT={limit}", "--setting", f"PYTHONPATH={path}")
+    expect(record(*mode, *settings, code=SILENT), code, *texts)
+
+
+GO_COUNTER = """package main
+
+import ("fmt"; "net"; "os"; "strconv"; "github.com/antithesishq/antithesis-sdk-go/assert")
+
+func main() {
+    limit, _ := strconv.Atoi(os.Getenv("LIMIT"))
+    listener, _ := net.Listen("tcp", os.Args[1])
+    for count := 0; ; {
+        connection, _ := listener.Accept()
+        if size, _ := connection.Read([]byte{0}); size > 0 {
+            count++
+            assert.Always(count < limit, "below the limit", map[string]any{"count": count})
+            assert.Sometimes(count < 0, "negative", nil)
+            assert.Sometimes(count > 0, "positive", nil)
+            fmt.Fprint(connection, count)
+        }
+        connection.Close()
+    }
+}
+"""
+
+
+# The older release truncates its file. The newer one reports a false `always` of its own without cgo.
+@pytest.fixture(scope="module", params=[("v0.5.0", "1"), ("v0.9.0", "0")], ids=lambda pair: pair[0])
+def go_counter(request, tmp_path_factory):
+    if not shutil.which("go"):
+        pytest.skip("needs Go")
+    (version, has_cgo), folder = request.param, tmp_path_factory.mktemp("go")
+    (folder / "main.go").write_text(GO_COUNTER)
+    for words in ("mod init counter", f"get github.com/antithesishq/antithesis-sdk-go@{version}", "build"):
+        subprocess.run(
+            ["go", *words.split()], cwd=folder, check=True, env=os.environ | {"CGO_ENABLED": has_cgo}
+        )
+    return folder / "counter"
+
+
+@pytest.mark.exhaustive
+@supervised
+@both_modes
+@SDK_CASES
+def test_assertions_of_the_go_sdk(record, go_counter, mode, limit, code, texts):
+    role = f"\nOffice.roles['counter'] = Role('{go_counter} {{node.address}}')"
+    fault = "kill:counter" if mode is REAL else "power:counter"
+    expect(record(*mode, "--setting", f"LIMIT={limit}", "--fault", fault, code=SILENT + role), code, *texts)
+
+
+@pytest.fixture(scope="module")
+def shop(tmp_path_factory):
+    if not (shutil.which("npm") and shutil.which("redis-server")):
+        pytest.skip("needs npm and Redis")
+    folder = shutil.copytree(ROOT / "examples/shop", tmp_path_factory.mktemp("example") / "shop")
+    subprocess.run(["npm", "install", "--no-audit", "--no-fund"], cwd=folder, check=True)
+    return folder
+
+
+@supervised
+@pytest.mark.parametrize("database", [system_param("postgres")])
+@pytest.mark.parametrize(
+    ("bug", "faults", "text"),
+    [
+        ("race", [], "an item was oversold"),
+        ("retry", ["pause:api"], "an order was charged twice"),
+        ("outbox", ["kill:api", "partition:queue"], "but never shipped"),
+        ("none", ["pause:api", "kill:api", "partition:queue"], "no violation"),
+    ],
+)
+def test_shop_fails_with_each_bug_and_passes_without(shop, monkeypatch, database, bug, faults, text):
+    monkeypatch.chdir(shop)
+    options = {"runs": 3 if bug == "none" else 20, "seconds": 3, "rate": 10, "shrink": 0}
+    result = simulate_system("./shop.py", server_settings={"bug": bug}, faults=faults, **options)
+    assert (result.verdict is Verdict.HOLDS, text in str(result)) == (bug == "none", True), str(result)
+
+
+def test_tutorial_shows_the_example():
+    code = (ROOT / "examples/shop/shop.py").read_text("utf-8").partition("\n\n")[2]
+    assert code in (ROOT / "docs/tutorial/first-application.md").read_text("utf-8")
