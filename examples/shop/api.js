@@ -13,13 +13,13 @@ async function place(client, order, item) {
   const { rows } = await client.query("SELECT id FROM charges WHERE item = $1", [item]);
 
   // retry: the gateway repeats a request whose reply is lost. The order's id is the idempotency key.
-  if (BUG !== "retry" && rows.some((row) => row.id === order)) return true;
-  if (rows.length >= STOCK) return false;
+  if (BUG !== "retry" && rows.some((row) => row.id === order)) return "repeated";
+  if (rows.length >= STOCK) return "sold out";
   await client.query("INSERT INTO charges VALUES ($1, $2)", [order, item]);
 
   // outbox: the job must commit with the charge. A push after the commit is lost in a crash.
   if (BUG !== "outbox") await client.query("INSERT INTO outbox VALUES ($1)", [order]);
-  return true;
+  return "new";
 }
 
 poll(async () => {
@@ -33,9 +33,9 @@ http
   .createServer(async (request, response) => {
     const [order, item] = request.url.split("/").slice(2).map(Number);
     try {
-      const isPlaced = await transaction((client) => place(client, order, item));
-      if (BUG === "outbox" && isPlaced) queue.rpush("jobs", order).catch(console.log);
-      response.end(JSON.stringify(isPlaced));
+      const outcome = await transaction((client) => place(client, order, item));
+      if (BUG === "outbox" && outcome === "new") await queue.rpush("jobs", order);
+      response.end(JSON.stringify(outcome !== "sold out"));
     } catch (error) {
       response.writeHead(503).end(String(error));
     }

@@ -1,6 +1,7 @@
 """Tests a shop of six nodes; see docs/tutorial/first-application.md."""
 
 import json
+from collections import Counter
 from http.client import HTTPException
 from pathlib import Path
 from urllib.request import urlopen
@@ -51,5 +52,5 @@ class Orders(Workload):
         assert not unshipped, "an order was charged, but never shipped"
 
     def finish(self, client):
-        charges = client.run("ids", "charges")
-        assert len(charges) == len(set(charges)), "an order was charged twice"
+        twice = [order for order, count in Counter(client.run("ids", "charges")).items() if count > 1]
+        assert not twice, "an order was charged twice"

@@ -118,6 +118,8 @@ MODEL = """
 from dscheck.specifications import REFUSED, Specification
 
 class Tickets(Specification):
+    functions = ("generate",)
+
     def initial(self):
         return 0
 
@@ -296,7 +298,7 @@ def shop(tmp_path_factory):
     [
         ("race", [], "an item was oversold"),
         ("retry", ["pause:api"], "an order was charged twice"),
-        ("outbox", ["kill:api", "partition:queue"], "but never shipped"),
+        ("outbox", ["kill:api"], "but never shipped"),
         ("none", ["pause:api", "kill:api", "partition:queue"], "no violation"),
     ],
 )
