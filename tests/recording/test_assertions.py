@@ -182,6 +182,7 @@ FINISH = "def finish(self, client): assert client.run('read') == {}"
         ("client.run('add', 1)", FINISH.format(6), 1, "client.run('read') = 5"),
         ("assert client.run('add', 1) == 6, 'wrong sum'", "", 1, "wrong sum"),
         ("assert not client, 'before any call'", "", 1, "before any call"),
+        ("try: assert not client.run('add', 1)\nexcept Exception: pass", "", 3, "its error was caught"),
         ("client.run('add', 1)", "", 3, "no assertion was reached"),
         ("if not client.run('add', 1): assert client", "", 3, "no assertion was reached"),
         ("if not client.run('add', 1): assert client", FINISH.format(5), 0, "never reached: `assert client`"),

@@ -83,6 +83,7 @@ _METADATA_FILE: Final = "run.json"
 _RECOVERY_TIMEOUT_SECONDS: Final = 30.0
 _UNREPORTED_EXTRA_SECONDS: Final = 10
 """A plan may outlast `Run.seconds` by this much before the user gets a message about it."""
+_SEPARATE_COPIES: Final = "no assertion needs data in the workload, of which each process has its own copy"
 _FILL_INTERVAL: Final = SECOND // 4
 _RETRY_INTERVAL: Final = 20 * MILLISECOND
 
@@ -351,10 +352,12 @@ class Run:
             )
             warnings = (NO_FINAL_READ,) if self.faults and not rules.has_final_read else ()
             counts = load.assertions.count() + programs.counts
-            unreached = () if findings or failures else tuple(counts.list_warnings())
-            account += programs.account + Account(
-                exercised=tuple(counts.list_exercises()), warnings=unreached
-            )
+            account += Account(exercised=tuple(counts.list_exercises()))
+            if counts.invariants and self.processes > 1:
+                account += Account(assumptions=(_SEPARATE_COPIES,))
+            if not (findings or failures):
+                account += programs.account + load.assertions.build_account(header)
+                account += Account(warnings=tuple(counts.list_warnings()))
             account = redact_account(account, self._redact) + Account(
                 assumptions=(
                     *list_assumptions(type(database), self.workload.needs),

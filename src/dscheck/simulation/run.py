@@ -270,6 +270,7 @@ class _MaelstromExecution(Execution):
             raise RunEnded(Failure("wrong result", error.node, str(error))) from None
         except MalformedReplyError as error:
             raise RunEnded(Failure("broken line", error.node, str(error))) from None
+        self._recovery_account += world.clients.assertions.build_account(world.workload.workload_class.header)
         if self._load.has_stale_reads:
             self._recovery_account = Account(assumptions=(_STALE_SERVICE,)) + self._recovery_account
 

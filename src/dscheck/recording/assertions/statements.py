@@ -46,8 +46,8 @@ class Statement(NamedTuple):
         return f"`assert {self.condition}` ({self.place})"
 
 
-on_reached: Final = ContextVar[Callable[[Statement], None] | None]("on_reached", default=None)
-"""Called whenever a condition has been evaluated without an exception."""
+on_reached: Final = ContextVar[Callable[[Statement, bool], None] | None]("on_reached", default=None)
+"""Gets the value of each condition that was evaluated without an exception."""
 _statements: Final = WeakKeyDictionary[FunctionType, list[Statement]]()
 
 
@@ -67,7 +67,7 @@ class Evaluation:
     def decide(self, condition: object) -> bool:
         holds = bool(condition)
         if report := on_reached.get():
-            report(self.statement)
+            report(self.statement, holds)
         return holds
 
     def fail(self, *message: object) -> AssertionError:

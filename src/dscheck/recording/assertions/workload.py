@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import inspect
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from ctypes import c_int64
+from functools import partial
 from itertools import takewhile
 from math import inf
 from pathlib import Path
@@ -18,10 +19,12 @@ from traceback import walk_stack, walk_tb
 from types import FrameType, FunctionType, ModuleType
 from typing import Any, Final, TypeVar, overload
 
+from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.option_names import format_option
 from dscheck.common.user_frames import is_user_code, nested_codes
+from dscheck.histories.history import ASSERTIONS
 from dscheck.recording.assertions.results import AssertionCounts, FailedAssertionError
 from dscheck.recording.assertions.statements import Statement, get_evaluation, instrument, on_reached
 from dscheck.recording.runtime import monotonic, sleep
@@ -84,6 +87,8 @@ class WorkloadAssertions:
         members = [value for base in list_own_bases(cls) for value in vars(base).values()]
         self._counts = {statement: allocate_shared(c_int64) for statement in self._instrument(members)}
         """Forked clients share these, without a lock."""
+        self._caught: dict[Statement, None] = {}
+        """Those that failed without ending their method, and did not pass later in the same call."""
         self._expected = set(
             self._instrument(getattr(cls, name) for name in ("act", "finish", *self._limits))
         )
@@ -99,9 +104,21 @@ class WorkloadAssertions:
         listed = (one for one, count in self._counts.items() if count.value or one in self._expected)
         return AssertionCounts({statement.label: self._counts[statement].value for statement in listed})
 
+    def build_account(self, header: Mapping[str, Any]) -> Account:
+        """Report the failures that were caught. They are doubts unless the history has a data type."""
+        texts = tuple(
+            f"{statement.label} failed, but its error was caught" for statement in list(self._caught)
+        )
+        if header.get("datatype") not in (None, ASSERTIONS):
+            return Account(warnings=texts)
+        return Account(
+            untested=tuple(Doubt(text, "let the workload pass on an AssertionError") for text in texts)
+        )
+
     def run(self, name: str, client: Client) -> object:
         """Call a method of the workload. Raises FailedAssertionError."""
-        token = on_reached.set(self._note_reached)
+        latest: dict[Statement, bool] = {}
+        token = on_reached.set(partial(self._note_reached, latest))
         try:
             return getattr(self._workload, name)(client)
         except AssertionError as error:
@@ -110,9 +127,11 @@ class WorkloadAssertions:
             is_own = self._is_own(frame.f_globals.get("__name__"), frame.f_code.co_filename)
             if not is_own or any(_is_of_system(outer) for outer, _ in frames):
                 raise
+            latest.clear()
             raise FailedAssertionError(*_describe_failure(error, frame, line)) from error
         finally:
             on_reached.reset(token)
+            self._caught.update((statement, None) for statement, holds in latest.items() if not holds)
 
     def await_all(self, client: Client, start: float) -> None:
         """Repeat each method with `@eventually` until it returns. Their time limits count from `start`."""
@@ -149,12 +168,13 @@ class WorkloadAssertions:
             pause = min(2 * pause, _MAX_PAUSE_SHARE * limit)
         raise NoEffect("the run has ended")
 
-    def _note_reached(self, statement: Statement) -> None:
+    def _note_reached(self, latest: dict[Statement, bool], statement: Statement, holds: bool) -> None:
         stack = [frame for frame, _ in walk_stack(sys._getframe())]
         callers = list(takewhile(lambda frame: frame.f_code is not WorkloadAssertions.run.__code__, stack))
         is_in_client_thread = len(callers) < len(stack)
         if statement in self._counts and is_in_client_thread and not any(map(_is_of_system, callers)):
             self._counts[statement].value += 1
+            latest[statement] = holds
 
     def _is_own(self, module: str | None, file: str) -> bool:
         return module in self._modules or is_user_code(file)

@@ -223,7 +223,7 @@ class _ServerExecution(Execution):
             *list_assumptions(system.__class__, workload.needs),
             *workload._assumptions,
         )
-        self._has_only_assertions = started.header.get("datatype") == ASSERTIONS
+        self._header = started.header
         rules = RecoveryRules(
             timeout=settings.recovery_timeout,
             has_final_read=load.has_final_phase,
@@ -242,7 +242,8 @@ class _ServerExecution(Execution):
         if self._world.settings.own_steps:
             assumptions.append(_HIDDEN_FILES)
         account = super()._build_account() + Account(assumptions=tuple(assumptions)) + self._half_open.account
-        if self._has_only_assertions and not (self._load.has_completed_step or self._finding):
+        has_only_assertions = self._header.get("datatype") == ASSERTIONS
+        if has_only_assertions and not (self._load.has_completed_step or self._finding):
             account += Account(untested=(Doubt.of_vacuity("every call of `act` ended with an error"),))
         return account
 
@@ -260,4 +261,4 @@ class _ServerExecution(Execution):
             self._programs.raise_failure()
             raise
         self._programs.raise_failure()  # a node may be ahead of the run's clock
-        self._recovery_account += self._programs.account
+        self._recovery_account += self._programs.account + self._load.assertions.build_account(self._header)
