@@ -4,14 +4,15 @@ import json
 import os
 import shutil
 import subprocess
+import sys
 from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
 
 from command import dscheck
-from dscheck import DscheckError, Verdict, simulate_system
-from dscheck.recording import Application, Role
+from dscheck import DscheckError, Verdict, simulate, simulate_system
+from dscheck.recording import Application, Role, Workload
 from dscheck.recording.systems.library import list_assumptions
 from dscheck.simulation.plan import draw_plan
 from dscheck.simulation.settings import Settings
@@ -167,6 +168,27 @@ Visitors.is_empty = is_empty
 )
 def test_simulation_says_why_it_does_not_hold(record, code, exit_code, text):
     expect(record(*SIMULATED, code=code), exit_code, text)
+
+
+CONSTANT_NODE = """
+import json, sys
+for request in map(json.loads, sys.stdin):
+    body = {"type": request["body"]["type"] + "_ok", "in_reply_to": request["body"]["msg_id"], "id": 7}
+    print(json.dumps({"src": request["dest"], "dest": request["src"], "body": body}), flush=True)
+"""
+
+
+class EvenIds(Workload):
+    def act(self, client):
+        number = client.session.request({"type": "generate"})["id"]
+        assert number % 2 == 0
+
+
+@pytest.mark.slow
+@supervised
+def test_failed_assertion_is_a_violation_for_node_programs_too():
+    result = simulate(EvenIds, [sys.executable, "-S", "-c", CONSTANT_NODE], nodes=1, runs=1, shrink=0)
+    assert (result.verdict, "number = 7" in str(result)) == (Verdict.VIOLATED, True)
 
 
 @pytest.mark.slow

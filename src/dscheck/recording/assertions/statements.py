@@ -146,7 +146,9 @@ class _Assertions(ast.NodeTransformer):
     def __init__(self, file: str) -> None:
         self._file = file
 
-    def visit_Assert(self, node: ast.Assert) -> list[ast.stmt]:
+    def visit(self, node: ast.AST) -> Any:
+        if not isinstance(node, ast.Assert):
+            return self.generic_visit(node)
         arguments: list[ast.expr] = [ast.Constant(text) for text in _describe(node, self._file)]
         creation = ast.Call(ast.Name(_CLASS, ast.Load()), arguments, [])
         has_failed = ast.UnaryOp(ast.Not(), _call("decide", _Operands().visit(node.test)))
