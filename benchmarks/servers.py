@@ -27,27 +27,27 @@ from dscheck.simulation.search.series import GENERATION, SERIES
 Options = Mapping[str, Any]
 
 
-def _case(system: str, nodes: int, faults: str, workload: str | None = None, **options: Any) -> Options:
+def build_case(system: str, nodes: int, faults: str, workload: str | None = None, **options: Any) -> Options:
     return {"system": system, "nodes": nodes, "faults": faults.split(), "workload": workload, **options}
 
 
 _ALL_FAULTS: Final = "partition drop delay pause kill power"
 SAFE: Final = {
-    "redis": _case("redis", 3, _ALL_FAULTS, server_settings={"appendfsync": "always"}),
-    "etcd": _case("etcd", 3, _ALL_FAULTS),
-    "etcd-14370": _case("etcd", 1, "kill power", "set"),
-    "nats": _case("nats", 3, "partition pause", "set", consistency="lossless"),
-    "postgres": _case("postgres", 1, "kill power", "set"),
-    "postgres-replica": _case("postgres-replica", 2, _ALL_FAULTS, "append", level="applied"),
-    "zookeeper": _case("zookeeper", 3, _ALL_FAULTS, "set", level="synced"),
+    "redis": build_case("redis", 3, _ALL_FAULTS, server_settings={"appendfsync": "always"}),
+    "etcd": build_case("etcd", 3, _ALL_FAULTS),
+    "etcd-14370": build_case("etcd", 1, "kill power", "set"),
+    "nats": build_case("nats", 3, "partition pause", "set", consistency="lossless"),
+    "postgres": build_case("postgres", 1, "kill power", "set"),
+    "postgres-replica": build_case("postgres-replica", 2, _ALL_FAULTS, "append", level="applied"),
+    "zookeeper": build_case("zookeeper", 3, _ALL_FAULTS, "set", level="synced"),
 }
 """Settings in which a system should show no anomaly."""
 BUGS: Final = {
-    "redis": _case("redis", 3, "failover"),
-    "nats": _case("nats", 1, "power", "set"),
-    "etcd-stale": _case("etcd", 3, "partition", level="serializable", consistency="linearizable"),
+    "redis": build_case("redis", 3, "failover"),
+    "nats": build_case("nats", 1, "power", "set"),
+    "etcd-stale": build_case("etcd", 3, "partition", level="serializable", consistency="linearizable"),
     "postgres": {**SAFE["postgres"], "server_settings": {"synchronous_commit": "off"}},
-    "etcd": _case("etcd", 1, "power", "set", server_settings={"unsafe-no-fsync": "true"}),
+    "etcd": build_case("etcd", 1, "power", "set", server_settings={"unsafe-no-fsync": "true"}),
     "etcd-14370": SAFE["etcd-14370"],
 }
 """The last needs an affected release of etcd."""
