@@ -138,7 +138,8 @@ def main() -> None:
     args = parser.parse_args()
     args.into.mkdir(parents=True, exist_ok=True)
     row = search(args.bug, args.program, args.into, args.cpu, args.seed)
-    print(f"| bug | symptom found | runs | other failed or undecided runs | CPU s |\n|---|---|--:|--:|--:|\n{row}")
+    print("| bug | symptom found | runs | other failed or undecided runs | CPU s |")
+    print(f"|---|---|--:|--:|--:|\n{row}")
 
 
 if __name__ == "__main__":

@@ -1703,6 +1703,9 @@ class Supervisor:
         """Give the machine an IPv4 address. The input and the output of its turns are then segments."""
     def set_user(self, user: tuple[int, int] | None) -> None:
         """Set the user and the group of the programs that start from now on."""
+    def add_stall(self, is_at_clock: bool, count: int, deadline: int, end: int) -> int:
+        """See `Machine.stall_thread`. Return a number for `has_stalled`."""
+    def has_stalled(self, number: int) -> bool: ...
     def sync_disk(self) -> None:
         """Make all files durable as they are."""
     def serve_turns(self, descriptor: int) -> bytes:

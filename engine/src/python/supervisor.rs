@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
 
-use crate::supervisor::{self, FailedCall, Rules, isolation};
+use crate::supervisor::{self, FailedCall, Rules, Stall, StallPoint, isolation};
 
 #[pyclass(unsendable, module = "dscheck._engine")]
 struct Supervisor(supervisor::Supervisor);
@@ -101,6 +101,17 @@ impl Supervisor {
     /// Sends a signal other than `SIGKILL` and `SIGSTOP` to the first process of each program.
     fn signal_programs(&mut self, signal: i32) {
         self.0.signal_programs(signal);
+    }
+
+    /// Requests a `Stall`, and returns its number.
+    fn add_stall(&mut self, is_at_clock: bool, count: u32, deadline: i64, end: i64) -> usize {
+        let point = if is_at_clock { StallPoint::WallClock } else { StallPoint::Write };
+        self.0.stalls.push(Stall { point, remaining: count, deadline, end });
+        self.0.stalls.len() - 1
+    }
+
+    fn has_stalled(&self, number: usize) -> bool {
+        self.0.stalls.get(number).is_some_and(|stall| stall.remaining == 0)
     }
 
     fn kill(&mut self) {

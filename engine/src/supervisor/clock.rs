@@ -180,8 +180,8 @@ impl Clock {
         if value == NEVER { NEVER } else { value.saturating_sub(self.origin(id)) }
     }
 
-    pub fn allow_untrapped_reads(&self) {
-        self.page.reads_left.store(UNTRAPPED_READS, Relaxed);
+    pub fn allow_untrapped_reads(&self, is_allowed: bool) {
+        self.page.reads_left.store(if is_allowed { UNTRAPPED_READS } else { 0 }, Relaxed);
     }
 
     pub fn is_shared_file(&self, path: &Path) -> bool {

@@ -17,6 +17,7 @@
 //! * `calls`: answers a trapped call, lets the kernel execute it, or makes the thread wait.
 //! * `duplicates`: gives those handlers their own descriptors for the program's files.
 //! * `watchdog`, `spinning`: switch away from a thread that makes no system call.
+//! * `stalls`: holds one thread at a chosen call, before a crash.
 //! * `processes`: follows the starts and ends of threads.
 //! * `launch`, `isolation`: start the program, in namespaces of its own.
 //! * `network`: carries the connections of a server to other machines.
@@ -46,6 +47,7 @@ pub mod rdrand;
 mod rules;
 mod scheduler;
 mod spinning;
+mod stalls;
 mod streams;
 mod thread;
 mod tracee;
@@ -71,6 +73,7 @@ use network::Network;
 pub use os::FailedCall;
 pub use rules::Rules;
 use scheduler::Schedule;
+pub use stalls::{Stall, StallPoint};
 use streams::Streams;
 use thread::{Thread, Threads};
 use tracee::Tracee;
@@ -126,6 +129,8 @@ pub struct Supervisor {
     /// Whether a program has created a named pipe. Until then, no `open` needs to look for one.
     has_named_pipe: bool,
     schedule: Schedule,
+    /// All that the simulation has requested in this run.
+    pub stalls: Vec<Stall>,
     /// The source of the random bytes that the program reads.
     entropy: Random,
     /// The processes that `start` and `add_program` created. The end of one is the end of the program.
@@ -171,6 +176,7 @@ impl Supervisor {
             timers: Vec::new(),
             has_named_pipe: false,
             schedule: Schedule::new(0),
+            stalls: Vec::new(),
             entropy: Random::new(0, 0),
             roots: Vec::new(),
             exit_status: None,

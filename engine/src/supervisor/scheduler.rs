@@ -138,7 +138,7 @@ impl Supervisor {
 
     pub(super) fn run_to_next_stop(&mut self, id: Tracee) -> io::Result<()> {
         let process = self.threads[id].process;
-        self.clock.allow_untrapped_reads();
+        self.clock.allow_untrapped_reads(!self.traps_clock_reads());
         let stop = self.resume(id)?;
         self.clock.advance_to(self.clock.after(TICK));
         match stop {

@@ -31,7 +31,7 @@ _MAX_TIME: Final = 7 * 24 * 3600 * SECOND
 MAX_REAL_TIME: Final = 10**9 * SECOND
 """The limit for times in a real run: over 30 years, which stands for "no limit"."""
 
-Trigger = Literal["time", "healthy", "reply", "message", "write", "rename"]
+Trigger = Literal["time", "healthy", "reply", "message", "write", "rename", "clock-stall", "write-stall"]
 """What a fault waits for once its time has come:
 
     time     nothing
@@ -40,6 +40,9 @@ Trigger = Literal["time", "healthy", "reply", "message", "write", "rename"]
     message  any other message of that node
     write    a change of one of that node's files
     rename   the renaming of one of them
+
+With `clock-stall` and `write-stall`, a thread of that node is stalled before a read of the wall clock, or
+before a write to a file or socket. The other threads go on for a while, and then the fault begins.
 """
 
 

@@ -27,9 +27,9 @@ from typing import Final
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration, join_with_and
 from dscheck.harness.environment import Fault, Nodes
-from dscheck.harness.nemesis import Injection
+from dscheck.harness.nemesis import MAX_TRIGGER_WAIT, Injection
 from dscheck.harness.partitions import PARTITIONS, list_cut_links
-from dscheck.harness.plan import SECOND, FaultStep, get_fault_kind
+from dscheck.harness.plan import SECOND, FaultStep, Trigger, get_fault_kind
 from dscheck.simulation.disk_errors import DiskFault, describe_disk_errors
 from dscheck.simulation.events import RandomStream
 from dscheck.simulation.network import MAX_DELAY, LinkFault, Packet
@@ -46,6 +46,10 @@ _TRIGGER_WORDS: Final = {
     "rename": ("renamed or deleted", "file"),
 }
 """For each event that a fault may wait for, the verb and the noun that describe it."""
+STALL_TRIGGERS: Final[dict[Trigger, str]] = {"clock-stall": "clock read", "write-stall": "write"}
+"""For each trigger that stalls a thread, the calls that it counts."""
+_STALL_WINDOW: Final = MAX_TRIGGER_WAIT // 2
+"""The time from such a step to its fault. It outlasts the period of many a background thread."""
 
 _Links = list[tuple[str, str]]
 """Pairs of a sender and a receiver."""
@@ -75,6 +79,8 @@ class SimulatedNodes(Nodes):
         )
 
     def watch(self, node: str, step: FaultStep, action: Callable[[], None]) -> Callable[[], bool]:
+        if step.trigger in STALL_TRIGGERS:
+            return self._stall_thread(self._nodes[node], step, action)
         watches, watch = self._nodes[node].watches, Watch(step.trigger, step.trigger_count, action)
         watches.append(watch)
 
@@ -85,6 +91,22 @@ class SimulatedNodes(Nodes):
             return is_waiting
 
         return stop
+
+    def _stall_thread(self, node: Node, step: FaultStep, action: Callable[[], None]) -> Callable[[], bool]:
+        """As `watch`, but call `action` at the end of `_STALL_WINDOW`, if a thread has stalled by then."""
+        events, at_clock = self._world.events, step.trigger == "clock-stall"
+        deadline, end = events.now + _STALL_WINDOW, events.now + MAX_TRIGGER_WAIT
+        has_stalled = node.machine.stall_thread(step.trigger_count, deadline, end, at_clock=at_clock)
+        is_waiting = True
+
+        def begin_if_stalled() -> None:
+            nonlocal is_waiting
+            if has_stalled():
+                is_waiting = False
+                action()
+
+        events.schedule(deadline, begin_if_stalled)
+        return lambda: is_waiting
 
     def is_healthy(self) -> bool:
         return all(node.is_ready for node in self._nodes.values())
@@ -229,10 +251,13 @@ def describe_fault_step(step: FaultStep, injection: Injection | None) -> str:
     if step.kind not in FAULT_KINDS:  # a step of the user's system
         return f"{step.kind} {fault.detail}" + (f" ({fault.error})" if fault.error else "")
     text = f"{step.kind} {fault.detail} for {format_duration(step.duration / SECOND)}"
-    if step.trigger not in _TRIGGER_WORDS:
+    if step.trigger not in (*_TRIGGER_WORDS, *STALL_TRIGGERS):
         return text
     if not injection.watched_node:
         return f"{text}; its trigger did not come, so it began at {fault.begin / SECOND:.3f} s"
+    if call := STALL_TRIGGERS.get(step.trigger):
+        stall = f"a thread of {injection.watched_node} is stalled before {call} {step.trigger_count}"
+        return f"{text} at {fault.begin / SECOND:.3f} s, while {stall}"
     verb, noun = _TRIGGER_WORDS[step.trigger]
     events = f"a {noun}" if step.trigger_count == 1 else f"{step.trigger_count} {noun}s"
     return f"{text}, as soon as {injection.watched_node} has {verb} {events}"

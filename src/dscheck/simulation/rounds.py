@@ -32,7 +32,7 @@ from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep, get_f
 from dscheck.harness.roles import list_aimed_nodes
 from dscheck.simulation.disk_errors import FAILING_CALLS
 from dscheck.simulation.events import draw_log_uniform
-from dscheck.simulation.faults import list_nodes_to_stop
+from dscheck.simulation.faults import STALL_TRIGGERS, list_nodes_to_stop
 from dscheck.simulation.rules import Action, OpenPlan
 from dscheck.simulation.settings import (
     DISK_ERROR,
@@ -266,6 +266,9 @@ class _RuleRunner:
         """Perhaps let the fault wait for an event of its first node. Only events that it has already had are
         drawn."""
         rng, triggers = self._rng, sorted(self._world.nodes[step.nodes[0]].seen_triggers)
+        if action.stalls:
+            trigger = rng.choice(list(STALL_TRIGGERS))
+            return replace(step, trigger=trigger, trigger_count=int(draw_log_uniform(2, 80, rng)))
         if not triggers or rng.random() >= action.trigger_share:
             return step
         trigger = rng.choice(triggers)

@@ -24,6 +24,8 @@ class Action:
     """The probability that an occurrence is varied: it hits other nodes, or only one kind of message."""
     trigger_share: float = 0
     """The probability that an occurrence waits for a trigger, and begins directly after that."""
+    stalls: bool = False
+    """Whether one thread of its first node is stalled before each occurrence."""
     amounts: tuple[int, ...] = (10, 30, 60, 90)
     """For a fault of messages, the percentages that it may affect; for `disk-error`, those of the calls."""
     nodes: tuple[str, ...] = ()

@@ -1,4 +1,4 @@
-"""The styles of runs: eleven combinations of load and fault rules, which the seeds take in turn.
+"""The styles of runs: twelve combinations of load and fault rules, which the seeds take in turn.
 
 A deep bug needs several conditions at once, and one fault may hide the effect of another, as a restart
 repairs a node's state. So runs that draw everything independently find much less. Each style instead aims at
@@ -74,6 +74,10 @@ class _Choices:
         if len(others) < 2 or {"partition", LINK_PARTITION}.isdisjoint(self._settings.faults):
             return bridge, ()
         return bridge, (Action(LINK_PARTITION, nodes=tuple(others)),)
+
+    def draw_node(self, chance: float) -> tuple[str, ...]:
+        """With this chance, return one node; else none."""
+        return (self.rng.choice(self._settings.node_names),) if self.rng.random() < chance else ()
 
     def draw_interval(self, least: float, most: float) -> int:
         """Draw a rule's interval between two bounds in seconds. It is at most a third of the run."""
@@ -191,6 +195,16 @@ def _crash_during_work(choices: _Choices) -> Iterator[FaultRule]:
     yield choices.draw_power_loss_at_risk()
 
 
+def _crash_during_stall(choices: _Choices) -> Iterator[FaultRule]:
+    """Stall a thread while calls arrive, and restart its node after the other threads have gone on.
+
+    Most runs keep to one node, so that the others go on serving calls, and no time is spent on elections.
+    """
+    nodes = choices.draw_node(chance=0.75)
+    restart = choices.draw_actions(CRASHES, duration=_RESTART, stalls=True, nodes=nodes)
+    yield FaultRule(restart, choices.draw_interval(0.6, 0.9), calls=8)
+
+
 def _reorder(choices: _Choices) -> Iterator[FaultRule]:
     """Under many calls, move clocks, hold back messages, and perhaps restart a node before they arrive."""
     hold = choices.draw_actions(["delay"], variety=0.8, amounts=(100,))
@@ -258,10 +272,14 @@ _STYLES: Final = (
     Style(_restart_between_phases, CRASHES, length=0.3, calls=0.6, keys=(1, 2), nodes=2),
 )
 """Those with many restarts come late, because a program that starts slowly gets few runs."""
+_STALLS: Final = Style(_crash_during_stall, CRASHES, calls=2)
+"""With `Settings.stalls_threads`, it takes the seeds 5, 9, 13 and so on, since a stall has many points."""
 
 
 def choose_style(settings: Settings, seed: int) -> Style:
     """Return the style of a seed, among those that the user's faults and nodes allow."""
+    if settings.stalls_threads and seed > 1 and seed % 4 == 1 and _STALLS.suits(settings):
+        return _STALLS
     styles = [style for style in _STYLES if style is _MIXED or style.suits(settings)]
     # The size of a run also depends on its seed: large runs come at a fixed period. With `seed % len(styles)`
     # they could always fall on the same styles. So each cycle through the styles is shifted by one.

@@ -99,6 +99,9 @@ impl Supervisor {
             return self.run_to_next_stop(id);
         };
         let call = Call::new(id, number, registers);
+        if self.stall_before(&call) {
+            return Ok(());
+        }
         self.log_call(&call);
         let action =
             if self.rules.hides_host { self.dispatch_hiding_host(&call)? } else { self.dispatch(&call)? };

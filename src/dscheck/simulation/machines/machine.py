@@ -12,7 +12,7 @@ All times count from the start of the run.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, fields
 from types import MappingProxyType
 from typing import ClassVar, Final, NamedTuple
@@ -132,6 +132,14 @@ class Machine(ABC):
         `stop_at_file_change`, it ends directly after the first change of a file. A machine that runs in real
         time does not stop for that.
         """
+
+    def stall_thread(self, count: int, deadline: int, end: int, *, at_clock: bool) -> Callable[[], bool]:
+        """Stall one thread until `end`, before the program's `count`th write or read of the wall clock.
+
+        Only the calls from now to `deadline` count. Return a function that says whether a thread has been
+        stalled. In real time, none is.
+        """
+        return lambda: False
 
     @abstractmethod
     def set_paused(self, is_paused: bool) -> None:

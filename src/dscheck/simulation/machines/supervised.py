@@ -14,7 +14,7 @@ import re
 import socket
 import subprocess
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, suppress
 from dataclasses import asdict
 from pathlib import Path
@@ -271,6 +271,10 @@ class SupervisedMachine(Machine):
 
     def _fetch_caveats(self) -> None:
         self.caveats.update(Caveats(**self._request("run a node", ("take_caveats", ()))))
+
+    def stall_thread(self, count: int, deadline: int, end: int, *, at_clock: bool) -> Callable[[], bool]:
+        number = self._request("stall a thread", ("add_stall", (at_clock, count, deadline, end)))
+        return lambda: bool(self._request("stall a thread", ("has_stalled", (number,))))
 
     def set_paused(self, is_paused: bool) -> None:
         """Do nothing: the program runs only during a turn."""
