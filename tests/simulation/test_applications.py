@@ -253,7 +253,7 @@ SDK_CASES = pytest.mark.parametrize(
 @both_modes
 @SDK_CASES
 def test_assertions_of_the_python_sdk(record, mode, limit, code, texts):
-    path = Path(find_spec("antithesis").origin).parents[1]
+    path = Path(find_spec("antithesis.assertions").origin).parents[1]
     settings = ("--setting", f"LIMIT={limit}", "--setting", f"PYTHONPATH={path}")
     expect(record(*mode, *settings, code=SILENT), code, *texts)
 
