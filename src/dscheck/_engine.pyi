@@ -1713,6 +1713,10 @@ class Supervisor:
     def log_calls(self) -> None:
         """Log the trapped calls, until `take_call_log`."""
     def take_call_log(self) -> bytes: ...
+    def fix_host(self, files: list[tuple[str, bytes]], name: str | None) -> None:
+        """Show these contents instead of the host's files, and this name instead of the host's."""
+    def take_host_files(self) -> list[tuple[int, str]]:
+        """Return the host's files that were read, each with the time of its first use."""
     def take_caveats(self) -> dict[str, Any]:
         """Return the fields of the `Caveats` since the last call."""
     def signal_programs(self, signal: int) -> None: ...

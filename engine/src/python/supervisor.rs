@@ -6,7 +6,7 @@
 //!
 //! The `OSError` for a failed system call of the supervisor has the attributes `call` and `errno`.
 
-use std::ffi::{CString, NulError};
+use std::ffi::{CString, NulError, OsString};
 use std::io;
 use std::mem::ManuallyDrop;
 use std::os::fd::{FromRawFd, RawFd};
@@ -48,6 +48,7 @@ impl Supervisor {
             has_tcp_states: read("has_tcp_states")?,
             syncs_ranges: read("syncs_ranges")?,
             hides_host: read("hides_host")?,
+            fixes_host_files: read("fixes_host_files")?,
         };
         self.0.start(&to_c_strings(command)?, &to_c_strings(environment)?, seed, rules).map_err(to_error)?;
         Ok(self.0.layout_failure.map(|failure| (failure.call, failure.errno)))
@@ -65,6 +66,16 @@ impl Supervisor {
     /// With `None`, they are those of the supervisor.
     fn set_user(&mut self, user: Option<(u32, u32)>) {
         self.0.user = user;
+    }
+
+    /// Shows these contents instead of the host's files. A `name` replaces that of the host, if that is allowed.
+    fn fix_host(&mut self, files: Vec<(PathBuf, Vec<u8>)>, name: Option<&str>) {
+        self.0.host_files.fix(files);
+        _ = name.map(isolation::rename_host);
+    }
+
+    fn take_host_files(&mut self) -> Vec<(i64, OsString)> {
+        std::mem::take(&mut self.0.host_files.used)
     }
 
     fn sync_disk(&mut self) -> PyResult<()> {

@@ -128,6 +128,15 @@ fn bind(original: &File, path: &Path) -> io::Result<()> {
     mount(&os::link_to(original), path, c"", libc::MS_BIND | libc::MS_REC, c"")
 }
 
+/// Gives this process and its later children a host name of their own.
+pub fn rename_host(name: &str) -> io::Result<()> {
+    // SAFETY: the pointer is to a name of the given length.
+    unsafe {
+        check("unshare", libc::unshare(libc::CLONE_NEWUTS))?;
+        check("sethostname", libc::sethostname(name.as_ptr().cast(), name.len())).map(drop)
+    }
+}
+
 /// Draws the id of the next process, so that ids differ between nodes, as they would on one host.
 ///
 /// Otherwise each namespace would count from 1. An error is ignored, because not every kernel has this

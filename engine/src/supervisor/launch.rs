@@ -118,6 +118,9 @@ impl Supervisor {
         if self.rules.hides_host {
             rdrand::patch_new_image(thread);
         }
+        if self.rules.fixes_host_files {
+            self.note_executables(thread);
+        }
         let mut entry = find_auxiliary_vector(thread).ok_or(io::Error::other("its memory cannot be read"))?;
         while let Some([key, value]) = thread.read_words(entry) {
             match key as u64 {

@@ -64,6 +64,7 @@ use std::rc::Rc;
 use crate::util::random::Random;
 use calls::disk_errors::DiskErrors;
 use calls::host::Host;
+use calls::host_files::HostFiles;
 use calls::timers::Timer;
 use clock::Clock;
 use disk::{Disk, SparedFiles};
@@ -111,6 +112,7 @@ pub struct Supervisor {
     disk_errors: DiskErrors,
     inodes: Inodes,
     host: Host,
+    pub host_files: HostFiles,
     /// The text of `calls::log`; `None` if calls are not logged.
     pub call_log: Option<Vec<u8>>,
     watchdog: Watchdog,
@@ -163,6 +165,7 @@ impl Supervisor {
             clock: Clock::new()?,
             inodes: Inodes::new(folders.clone(), is_isolated),
             host: Host::default(),
+            host_files: HostFiles::default(),
             call_log: None,
             disk: Disk::new(folders),
             disk_errors: DiskErrors::default(),

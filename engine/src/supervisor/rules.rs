@@ -8,4 +8,5 @@ pub struct Rules {
     pub has_tcp_states: bool,
     pub syncs_ranges: bool,
     pub hides_host: bool,
+    pub fixes_host_files: bool,
 }

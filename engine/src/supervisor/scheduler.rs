@@ -125,6 +125,9 @@ impl Supervisor {
             if !can_go_on || self.streams.must_end_turn {
                 return Ok(());
             }
+            if self.threads[id].host_file.is_some() {
+                continue; // a series of calls on the host's files counts as one
+            }
             // Stalls before the first output would only make start-up slow.
             if let Some(duration) = self.schedule.draw_stall().filter(|_| self.streams.has_output) {
                 self.threads[id].stalled_until = self.clock.after(duration);
@@ -140,6 +143,10 @@ impl Supervisor {
         let process = self.threads[id].process;
         self.clock.allow_untrapped_reads(!self.traps_clock_reads());
         let stop = self.resume(id)?;
+        if self.continue_series(id, &stop) {
+            self.threads[id].state = State::AtCall;
+            return Ok(());
+        }
         self.clock.advance_to(self.clock.after(TICK));
         match stop {
             Stop::CallEntry => {

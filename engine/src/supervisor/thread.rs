@@ -11,6 +11,7 @@
 use std::fs::File;
 use std::io;
 use std::ops::{Index, IndexMut};
+use std::path::PathBuf;
 use std::rc::Rc;
 
 use libc::user_regs_struct as Registers;
@@ -173,6 +174,10 @@ pub struct Thread {
     pub spin_count: i64,
     /// The real CPU time for which it has been seen to run since its last trapped system call.
     pub spin_time: i64,
+    /// The host's file of its current call, if that is part of a series; see `calls::host_files`.
+    pub host_file: Option<PathBuf>,
+    /// The number of its calls in series since it last waited.
+    pub uncounted_calls: i64,
 }
 
 impl Thread {
@@ -199,6 +204,8 @@ impl Thread {
             call_count: 0,
             spin_count: 0,
             spin_time: 0,
+            host_file: None,
+            uncounted_calls: 0,
         }
     }
 

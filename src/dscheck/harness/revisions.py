@@ -15,7 +15,7 @@ from dataclasses import dataclass, field, fields
 from functools import cache
 from typing import Any, Final
 
-REVISION: Final = 4
+REVISION: Final = 5
 """The revision of new plans."""
 
 
@@ -69,6 +69,9 @@ class Rules:
     """A system that uses client libraries runs in a supervised process."""
     reads_assertions: bool = _since(5)
     """Servers get the environment variable that names the file for their assertions."""
+
+    fixes_host_files: bool = _since(5)
+    """The host's name and some files of /etc are fixed, and consecutive calls on its files count as one."""
 
 
 @cache

@@ -186,6 +186,10 @@ class Execution(ABC):
                 isinstance(step, CallStep) and step.number in world.clients.unstarted for step in plan.steps
             ),
             log_chunks={name: list(node.log) for name, node in world.programs.items()},
+            host_files=sorted(
+                (file for node in world.programs.values() for file in node.machine.host_files),
+                key=lambda file: file.time,
+            ),
             call_logs={name: node.machine.call_log for name, node in world.programs.items()},
             files=files,
             disk_events=world.surroundings.disk_events,

@@ -18,7 +18,7 @@ from dscheck.harness.environment import Fault
 from dscheck.harness.plan import Plan, Step
 from dscheck.histories.history import ASSERTIONS, Finding
 from dscheck.recording.assertions.results import AssertionCounts
-from dscheck.simulation.machines.machine import Caveats, Chunk
+from dscheck.simulation.machines.machine import Caveats, Chunk, HostFile
 from dscheck.simulation.settings import Settings
 
 Fate = Literal["delivered", "delayed", "duplicated", "dropped", "partitioned", "down", "pending"]
@@ -120,6 +120,8 @@ class Run:
     """The system calls of each node, if they were logged in order to compare two runs."""
     files: Mapping[str, Mapping[str, bytes]]
     """The files that each node left, by their relative paths."""
+    host_files: Sequence[HostFile] = ()
+    """The host's files that each node has read, in the order of time."""
     disk_events: Sequence[DiskEvent] = ()
     failure: Failure | None
     """The finding that ended the run early, if any."""

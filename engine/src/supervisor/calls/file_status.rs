@@ -257,13 +257,13 @@ fn read_statx_id(call: &Call, result: u64) -> Option<(u64, u64)> {
     Some((libc::makedev(device as u32, (device >> 32) as u32), inode as u64))
 }
 
-fn write_stat(call: &Call, result: u64, (device, inode): (u64, u64), times: Times) {
+pub(super) fn write_stat(call: &Call, result: u64, (device, inode): (u64, u64), times: Times) {
     call.thread.write_words(result, &[device as i64, inode as i64]);
     let place = result + offset_of!(libc::stat, st_atime) as u64;
     call.thread.write_words(place, [times.accessed, times.modified, times.changed].as_flattened());
 }
 
-fn write_statx(call: &Call, result: u64, (device, inode): (u64, u64), times: Times) {
+pub(super) fn write_statx(call: &Call, result: u64, (device, inode): (u64, u64), times: Times) {
     let halves = i64::from(libc::major(device)) | i64::from(libc::minor(device)) << 32;
     call.thread.write_words(result + STATX_DEVICE, &[halves]);
     call.thread.write_words(result + STATX_INODE, &[inode as i64]);

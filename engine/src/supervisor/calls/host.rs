@@ -53,6 +53,11 @@ impl Supervisor {
     /// Handles the calls that would show the host's state, and has all others handled by `dispatch`.
     pub(super) fn dispatch_hiding_host(&mut self, call: &Call) -> io::Result<Action> {
         use Sysno::*;
+        if self.rules.fixes_host_files {
+            if let Some(action) = self.use_host_file(call)? {
+                return Ok(action);
+            }
+        }
         match call.number {
             stat | lstat | fstat | newfstatat | statx => self.read_status(call),
             statfs | fstatfs => self.read_file_system(call),

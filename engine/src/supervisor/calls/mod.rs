@@ -26,6 +26,7 @@
 //! file_writes, file_names      changes of a file's content, and of its names
 //! file_syncs, disk_errors      fsync and its relatives; the writes and syncs that fail
 //! host, file_status            entropy, cores and memory; stat, and the times of files
+//! host_files                   the host's files, such as libraries and /etc/passwd
 //! proc_files, proc_text        the replacements for files of /proc and /sys
 //! sockets                      the entry point for a server's sockets
 //! tcp, udp, socket_options     their creation, addresses and options
@@ -51,6 +52,7 @@ mod file_writes;
 mod files;
 mod futex;
 pub mod host;
+pub mod host_files;
 mod local_tcp;
 mod log;
 mod proc_files;
@@ -222,6 +224,7 @@ impl Supervisor {
                 } else {
                     self.threads[call.thread].poll_count = 0;
                     self.threads[call.thread].call_count = 0;
+                    self.threads[call.thread].uncounted_calls = 0;
                 }
                 self.threads[call.thread].state = State::Waiting(Box::new(Wait { call, event, deadline }));
             }

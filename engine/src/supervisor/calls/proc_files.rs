@@ -34,18 +34,31 @@ impl Supervisor {
         };
         // `epoll_ctl` rejects a file in memory. It is not trapped, so the attempt itself cannot be noted.
         self.caveats.withheld.insert("epoll on /proc".to_owned());
-        // The thread creates the file itself, so that it gets the descriptor that `open` would have returned.
-        call.thread.write(call.scratch_address(), b"proc\0");
-        let closes = if flags & libc::O_CLOEXEC == 0 { 0 } else { libc::MFD_CLOEXEC };
-        let create = call.with_number(Sysno::memfd_create).with_argument(0, call.scratch_address());
-        let descriptor = self.execute(&create.with_argument(1, closes.into()))?;
-        if let Some(Ok(file)) =
-            self.threads.get(call.thread).map(|thread| thread.duplicate(descriptor as u64))
-        {
-            file.write_all_at(text.as_bytes(), 0)?;
+        let (descriptor, file) = self.open_in_memory(call, "proc", flags, text.as_bytes())?;
+        if let Some(file) = file {
             self.host.replaced_files.insert(identify(&file.metadata()?), path);
         }
         Ok(Some(Action::Return(descriptor)))
+    }
+
+    /// Executes an `open` as the creation of a file in memory. Returns the call's result, and the file.
+    pub(super) fn open_in_memory(
+        &mut self,
+        call: &Call,
+        name: &str,
+        flags: i32,
+        content: &[u8],
+    ) -> io::Result<(i64, Option<File>)> {
+        // The thread creates the file itself, so that it gets the descriptor that `open` would have returned.
+        call.thread.write(call.scratch_address(), format!("{name:.100}\0").as_bytes());
+        let closes = if flags & libc::O_CLOEXEC == 0 { 0 } else { libc::MFD_CLOEXEC };
+        let create = call.with_number(Sysno::memfd_create).with_argument(0, call.scratch_address());
+        let descriptor = self.execute(&create.with_argument(1, closes.into()))?;
+        let file = self.threads.get(call.thread).and_then(|thread| thread.duplicate(descriptor as u64).ok());
+        if let Some(file) = &file {
+            file.write_all_at(content, 0)?;
+        }
+        Ok((descriptor, file))
     }
 
     /// Returns the path, without links, of a file in /proc or /sys; `None` for any other file.
@@ -68,6 +81,9 @@ impl Supervisor {
             return self.inodes.note_read(file, self.read_timestamp());
         }
         let path = self.host.replaced_files.get(&identify(metadata)).cloned();
+        if path.is_none() && self.rules.fixes_host_files {
+            self.threads[thread].host_file.get_or_insert_default(); // it begins a series, and needs no path
+        }
         let path = path.filter(|_| os::seek(file, 0, libc::SEEK_CUR) == Some(0));
         if let Some(text) = path.and_then(|path| self.write_proc_text(thread, &path)) {
             _ = file.set_len(0).and_then(|()| file.write_all_at(text.as_bytes(), 0));

@@ -5,6 +5,7 @@ In reading order:
     machine       the interface
     program       the command to run
     supervised    a machine in virtual time
+    fixed_files   its versions of /etc/passwd and the like
     launcher      forks the supervisors
     restrictions  what a container may deny to them
     server        adds what real servers need, such as a network address

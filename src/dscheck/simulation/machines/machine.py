@@ -49,6 +49,15 @@ class Turn(NamedTuple):
     """Describes the injected error that has ended the turn, such as "fsync of log failed with EIO"."""
 
 
+class HostFile(NamedTuple):
+    """A file outside a machine's own folders that its programs have read or executed."""
+
+    time: int
+    path: str
+    table: str | None
+    """The text that they got, if it is one of the host's `tables`."""
+
+
 class ErrorRates(NamedTuple):
     """The percentages of the calls on files that fail."""
 
@@ -98,6 +107,8 @@ class Machine(ABC):
         self.caveats = Caveats()
         self.call_log = b""
         """Its system calls, if the host `logs_calls`. `read_files` fetches them."""
+        self.host_files: list[HostFile] = []
+        """In the order of their first use, and only in virtual time. `read_files` fetches them."""
         self.clock_offset = 0
         """What is added to the wall clock from the next turn on. The monotonic clock is not affected."""
         self.awaits_wall_clock = False
@@ -186,6 +197,8 @@ class Host(ABC):
     """Whether new machines log their system calls, which only those in virtual time can."""
     aliases: Mapping[str, str] = MappingProxyType({})
     """For each of these folders, the path at which the programs of new machines see it, if isolated."""
+    tables: Mapping[str, str] = MappingProxyType({})
+    """The tables of users, groups and host names that new machines get; see `fixed_files`."""
 
     @abstractmethod
     def create_machine(self) -> Machine:

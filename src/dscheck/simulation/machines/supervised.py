@@ -26,7 +26,8 @@ from dscheck import _engine
 from dscheck.common.errors import DscheckError
 from dscheck.harness.relocation import replace_paths
 from dscheck.simulation.machines import launcher
-from dscheck.simulation.machines.machine import Caveats, Chunk, Host, Machine, Turn
+from dscheck.simulation.machines.fixed_files import HOST_NAME, list_fixed_files, read_tables
+from dscheck.simulation.machines.machine import Caveats, Chunk, Host, HostFile, Machine, Turn
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.restrictions import FailedCall, explain
 
@@ -90,7 +91,7 @@ class SupervisedHost(Host):
     def __init__(self, program: Program, *, isolate: bool = True) -> None:
         if not hasattr(_engine, "Supervisor"):
             raise UnsupportedError("the supervisor needs Linux on x86-64")
-        self._program = program
+        self._program, self.tables = program, read_tables()
         self._machines: list[SupervisedMachine] = []
         self._control, launcher_end = socket.socketpair()
         with launcher_end:
@@ -155,7 +156,7 @@ class SupervisedHost(Host):
         configuration = (os.sched_getaffinity(0), self.is_isolated, self._folders, visible, aliases)
         machine = machine_class(program, launcher.Connection(own_end), configuration)
         machine.aliases, machine.is_isolated = aliases, self.is_isolated
-        machine.common_folder = self.working_folder
+        machine.common_folder, machine.tables = self.working_folder, self.tables
         if self.logs_calls:
             machine.log_calls()
         self._machines = [*(other for other in self._machines if not other.is_closed), machine]
@@ -176,6 +177,7 @@ class SupervisedMachine(Machine):
 
     aliases: Mapping[str, str]
     """Those of its host, which apply to its commands and their environments."""
+    tables: Mapping[str, str]
     is_isolated: bool
     common_folder: str
     """The `working_folder` of its host."""
@@ -221,6 +223,9 @@ class SupervisedMachine(Machine):
 
     def _execute(self, program: Program, method: str, *arguments: object) -> Any:
         """Start a program, by the supervisor's method `start` or `add_program`."""
+        if method == "start" and self.rules.fixes_host_files:
+            files = list_fixed_files(self.tables, is_isolated=self.is_isolated)
+            self._request("set up a node", ("fix_host", (files, HOST_NAME if self.is_isolated else None)))
         # Of nested folders the innermost counts, so this changes only the paths that an alias would hide.
         hidden = dict.fromkeys(self.aliases.values(), "") | {folder: folder for folder in self.aliases}
         if any(replace_paths(word, hidden) != word for word in program.command):
@@ -288,8 +293,10 @@ class SupervisedMachine(Machine):
         return count
 
     def finish(self) -> None:
-        """End the program, and complete `call_log`."""
+        """End the program, and complete `call_log` and `host_files`."""
         self.kill()
+        used = self._request("list the files that a node has read", ("take_host_files", ()))
+        self.host_files += [HostFile(time, path, self.tables.get(path)) for time, path in used]
         log: bytes = self._request("log a node's system calls", ("take_call_log", ()))
         if not self.is_isolated:  # these paths would always be the first difference between two logs
             log = re.sub(rb"/proc/\d+", b"/proc/PID", log.replace(os.fsencode(self._folder), b"$TMPDIR"))

@@ -14,6 +14,7 @@ In reading order:
     shrinking          reduces the plan of that failure, by `blocks` of steps far from its `witness`
     result             reports the outcome, and `failed_run` explains a failure in it
     folder, replay     save a run, and run a saved one again
+    host_files         compares the programs and libraries that those two runs have read
 
 A step here is a plan step. The *parent* of a variation is the run that it repeats.
 """

@@ -4,6 +4,7 @@ lin-kv-17/
     plan.json        the command, the settings and the steps: all that a replay needs
     history.jsonl    the clients' calls, for `dscheck verify`
     messages.jsonl   each message, with its times and its fate
+    host-files.json  the programs, libraries and other files of the host that the run has read
     n0.log           a node's standard error
     n0/              the files that it left
     page.html        the report, with a sequence diagram
@@ -30,6 +31,7 @@ from dscheck.harness.plan import PLAN_FILE, Plan
 from dscheck.harness.relocation import PLACE_SHAPE, Place, describe_place, replace_paths
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.search.failed_run import describe_steps
+from dscheck.simulation.search.host_files import HostFiles
 from dscheck.simulation.search.result import Simulation
 from dscheck.simulation.search.starting import FailedStart, StartError, check_process_arguments
 from dscheck.simulation.search.trial import Setup, Trial
@@ -65,6 +67,7 @@ class SavedRun(NamedTuple):
     """The names of what was wrong with the run; empty if it did not fail."""
     digest: str
     place: Place
+    host_files: HostFiles
 
 
 def check_new_folder(path: Path) -> None:
@@ -142,6 +145,7 @@ def _write_run(folder: Path, setup: Setup, trial: Trial) -> None:
     aliases = {json.dumps(path)[1:-1]: json.dumps(alias)[1:-1] for path, alias in setup.aliases.items()}
     (folder / PLAN_FILE).write_text(replace_paths(json.dumps(stored, indent=1), aliases) + "\n", "utf-8")
     (folder / "history.jsonl").write_bytes(run.history)
+    HostFiles.of(run, setup.aliases).write(folder)
     _write_output(folder, run)
 
 
@@ -194,7 +198,7 @@ def read_run(folder: Path) -> SavedRun:
             servers = ServerSetup.from_json(PLAN.read(file, {**_SHAPE, **SERVERS_SHAPE}, _FIX), settings)
         except OptionError as error:
             raise StoredFileError(f"{file} is damaged: {_FIX} ({error})") from None
-        return SavedRun(servers, plan, stored["anomalies"], stored["digest"], place)
+        return SavedRun(servers, plan, stored["anomalies"], stored["digest"], place, HostFiles.read(folder))
     setup = Setup(
         program=Program(tuple(stored["command"]), stored["environment"]),
         variables=stored["variables"],
@@ -203,4 +207,4 @@ def read_run(folder: Path) -> SavedRun:
         consistency=tuple(stored["consistency"]),
         real_time=stored["time"] == "real",
     )
-    return SavedRun(setup, plan, stored["anomalies"], stored["digest"], place)
+    return SavedRun(setup, plan, stored["anomalies"], stored["digest"], place, HostFiles.read(folder))

@@ -26,6 +26,7 @@ from dscheck.simulation.search.folder import (
     save_run,
     saving_failed_start,
 )
+from dscheck.simulation.search.host_files import HostFiles
 from dscheck.simulation.search.result import Simulation, build_result, qualify_failure
 from dscheck.simulation.search.starting import require_start
 from dscheck.simulation.search.tally import Summary, Tally
@@ -39,6 +40,7 @@ class Replay(Simulation):
     _saved: SavedRun
     _example: Trial
     """The new run."""
+    _file_differences: Sequence[Fact] = ()
 
     @property
     def verdict(self) -> Verdict:
@@ -68,6 +70,7 @@ class Replay(Simulation):
         yield from ()
 
     def _list_next_steps(self) -> Iterator[Fact]:
+        yield from self._file_differences
         # The usual advice is left out if the run equals the saved one and was not saved to a new `folder`.
         if self.folder or self._example.run.digest != self._saved.digest:
             yield from super()._list_next_steps()
@@ -114,6 +117,9 @@ def replay_folder(
     result = Replay(**vars(build_result(runner, tally, trial, budget.elapsed())), _saved=saved)
     if runner.host.is_virtual and trial.run.digest != saved.digest:
         result = replace(result, difference=compare_with_saved(folder, trial.run))
+        if saved.host_files.digests:
+            facts = HostFiles.of(trial.run, runner.setup.aliases).compare(saved.host_files, setup.relocation)
+            result = replace(result, _file_differences=tuple(facts))
     if not result.failure:  # a shrunk plan is not meant to cover every function and fault
         result = replace(result, account=replace(result.account, untested=()))
     return save_run(result, into) if into else result
@@ -123,7 +129,8 @@ def _repeat(setup: Setup, saved: SavedRun, budget: Budget) -> tuple[Runner, Tria
     """Run a saved plan. If the run differs, try the other setups in which it may have been saved.
 
     In another checkout, one has the files at their saved paths: even the length of a path can change a run,
-    as it does for Node.js. But at its saved path, a checkout may hide other files. So a further run counts
+    as it does for Node.js. But at its saved path, a checkout may hide other files. On another host, one has
+    the saved tables of users and hosts, which may lack a user that a server now has. So a further run counts
     only if it repeats the saved one, or alone shows its failure.
     """
 
@@ -136,6 +143,9 @@ def _repeat(setup: Setup, saved: SavedRun, budget: Budget) -> tuple[Runner, Tria
 
     runner, trial = attempt(setup)
     variants = setup.list_variants()
+    tables = saved.host_files.tables
+    if any(runner.host.tables.get(path) != text for path, text in tables.items()):
+        variants += [replace(variant, tables=tables) for variant in (setup, *variants)]
     if aliases := {new: old for old, new in setup.relocation.moves.items()}:
         variants += [replace(variant, aliases=aliases) for variant in (setup, *variants)]
     for variant in variants:

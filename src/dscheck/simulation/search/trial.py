@@ -52,7 +52,7 @@ after the faults.
 def open_runner(setup: Setup) -> Iterator[Runner]:
     """Yield a runner in virtual time, or in real time if that is requested or the supervisor cannot run."""
     host, reason = setup.create_host()
-    host.aliases = setup.aliases
+    host.aliases, host.tables = setup.aliases, {**host.tables, **setup.tables}
     with closing(host):
         yield Runner(setup, host, reason)
 
@@ -184,6 +184,8 @@ class Setup:
     """In a replay, where the saved files are now."""
     aliases: Mapping[str, str] = field(default_factory=dict)
     """For each of these folders, the path at which the nodes see it."""
+    tables: Mapping[str, str] = field(default_factory=dict)
+    """In a replay, the saved run's /etc/passwd and the like, if the nodes get those instead of the host's."""
 
     @property
     def run_seconds(self) -> float:
