@@ -96,6 +96,35 @@ def see_refused_datagrams():
     return sender.send(b"a"), attempt(sender.recv, 1), attempt(sender.send, bytes(70_000))
 
 
+def see_refusal_in_a_poll_that_does_not_wait():
+    client, poller, event = socket.socket(), select.epoll(), (ctypes.c_uint32 * 3)()
+    client.setblocking(False)
+    result = client.connect_ex(("127.0.0.1", 7006))
+    poller.register(client)
+    select.select([], [client], [])
+    return result, call("epoll_pwait", poller.fileno(), event, 1, 0, None), event[0]
+
+
+def see_agreement_of_clocks():
+    precise, zoned, stored = (ctypes.c_long * 2)(), (ctypes.c_long * 2)(), ctypes.c_long()
+    seen = set()
+    for _ in range(100):  # so that some reads are trapped
+        before = time.time_ns() // 1000
+        results = libc.gettimeofday(precise, None), libc.gettimeofday(zoned, ctypes.byref(stored))
+        first, second = (seconds * 10**6 + fraction for seconds, fraction in (precise, zoned))
+        seen.add((results, before <= first <= second <= time.time_ns() // 1000))
+        seen.add(precise[0] - 1 <= libc.time(ctypes.byref(stored)) == stored.value <= libc.time(None))
+    return sorted(map(str, seen))
+
+
+def see_large_allocations():
+    file, size = os.memfd_create("log"), 4 << 20
+    os.write(file, b"ab")
+    os.posix_fallocate(file, 1, size)
+    errors = attempt(os.posix_fallocate, file, -1, size), attempt(os.posix_fallocate, os.pipe()[1], 0, size)
+    return os.fstat(file).st_size, os.pread(file, 3, 0), os.pread(file, 3, size), errors
+
+
 def see_ends_of_connections():
     fresh = socket.socket()
     seen = [attempt(fresh.recv, 1), attempt(fresh.shutdown, socket.SHUT_WR), attempt(fresh.getpeername)]

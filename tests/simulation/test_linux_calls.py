@@ -64,6 +64,35 @@ for _ in range(5): _signal.alarm(1); _signal.pause()
 
 
 @pytest.mark.slow
+def test_a_server_that_spins_in_one_loop_again_repeats_exactly() -> None:
+    code = """
+import ctypes, threading, time
+libc, lock = ctypes.CDLL(None), ctypes.byref(ctypes.c_int())
+libc.pthread_spin_init(lock, 0); libc.pthread_spin_lock(lock)
+for seconds in (0.001, 0.001, 0.05):
+    threading.Timer(seconds, libc.pthread_spin_unlock, [lock]).start()
+    libc.pthread_spin_lock(lock); print(time.time_ns())
+"""
+    caveats = Caveats()
+    first, second = (run_supervised(run_python("-c", code), caveats=caveats) for _ in range(2))
+    assert first == second
+    assert len(first.split()) == 3
+    assert not caveats.was_preempted
+
+
+@pytest.mark.slow
+def test_short_sleeps_are_stretched_only_while_a_thread_does_nothing_else() -> None:
+    code = """
+import os, time
+for action in (int, lambda: os.write(1, b"")):
+    start = time.monotonic()
+    for _ in range(50): action(); time.sleep(1e-5)
+    print(time.monotonic() - start > 0.1)
+"""
+    assert run_supervised(run_python("-c", code)).split() == ["True", "False"]
+
+
+@pytest.mark.slow
 def test_what_differs_from_linux_is_named() -> None:
     code = """
 from _socket import *

@@ -45,6 +45,7 @@ impl Supervisor {
         let rules = Rules {
             journals_names: read("journals_names")?,
             has_linux_calls: read("has_linux_calls")?,
+            saves_stops: read("saves_stops")?,
             has_tcp_states: read("has_tcp_states")?,
             syncs_ranges: read("syncs_ranges")?,
             hides_host: read("hides_host")?,
@@ -59,8 +60,8 @@ impl Supervisor {
     }
 
     /// Call it before `start`.
-    fn join_network(&mut self, address: [u8; 4]) {
-        self.0.join_network(address.into());
+    fn join_network(&mut self, address: [u8; 4]) -> PyResult<()> {
+        self.0.join_network(address.into()).map_err(to_error)
     }
 
     /// With `None`, they are those of the supervisor.

@@ -24,6 +24,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
 
+use super::Rules;
 use super::os::{check, create_memory_file, own};
 use super::tracee::Tracee;
 use crate::util::random::Random;
@@ -49,6 +50,9 @@ pub const SHARED_SIZE: u64 = 2 * PAGE_SIZE;
 pub const SHARED_ADDRESS: u64 = 0x6ff0_0000_0000;
 /// The descriptor under which the program inherits them.
 pub const SHARED_DESCRIPTOR: i32 = 63;
+/// Where two further functions begin in the second page. Both call its `clock_gettime`.
+const GETTIMEOFDAY_OFFSET: u64 = 128;
+const TIME_OFFSET: u64 = 192;
 
 #[repr(C)]
 struct Page {
@@ -60,13 +64,13 @@ struct Page {
 
 // The code of the second page, as in the module's comment. `edi` has the clock's id, and `rsi` points to the
 // `timespec` for the result. `r8` points to the `Page`, which has `now` at offset 0, `reads_left` at 8 and
-// `origins` at 16. The supervisor only copies this code, padded to 128 bytes, so it is data here.
+// `origins` at 16. The supervisor only copies this code, padded to 256 bytes, so it is data here.
 std::arch::global_asm!(
     ".pushsection .rodata",
     ".globl dscheck_clock_gettime",
     ".hidden dscheck_clock_gettime",
     "dscheck_clock_gettime:",
-    "cmp edi, {count}",
+    "4: cmp edi, {count}",
     "jae 2f",
     "movabs r8, {page}",
     "dec qword ptr [r8 + 8]",
@@ -83,10 +87,42 @@ std::arch::global_asm!(
     "xor eax, eax",
     "ret",
     "2: mov eax, {call}",
-    "syscall",
+    "3: syscall",
     "ret",
-    ".org dscheck_clock_gettime + 128",
+    // `gettimeofday(result, zone)`. The kernel's call is left for a zone, or for no result.
+    ".org dscheck_clock_gettime + {gettimeofday}",
+    "mov eax, {gettimeofday_call}",
+    "test rsi, rsi",
+    "jnz 3b",
+    "test rdi, rdi",
+    "jz 3b",
+    "xchg rdi, rsi", // the clock 0 is `CLOCK_REALTIME`
+    "call 4b",
+    "mov eax, [rsi + 8]",
+    "xor edx, edx",
+    "mov ecx, 1000",
+    "div ecx",
+    "mov [rsi + 8], rax",
+    "xor eax, eax",
+    "ret",
+    // `time(result)`
+    ".org dscheck_clock_gettime + {time}",
+    "mov r9, rdi",
+    "sub rsp, 16",
+    "mov rsi, rsp",
+    "xor edi, edi",
+    "call 4b",
+    "pop rax",
+    "pop rcx",
+    "test r9, r9",
+    "jz 5f",
+    "mov [r9], rax",
+    "5: ret",
+    ".org dscheck_clock_gettime + 256",
     ".popsection",
+    gettimeofday = const GETTIMEOFDAY_OFFSET,
+    gettimeofday_call = const libc::SYS_gettimeofday,
+    time = const TIME_OFFSET,
     count = const CLOCK_COUNT,
     page = const SHARED_ADDRESS,
     tick = const TICK,
@@ -95,7 +131,7 @@ std::arch::global_asm!(
 );
 
 unsafe extern "C" {
-    safe static dscheck_clock_gettime: [u8; 128];
+    safe static dscheck_clock_gettime: [u8; 256];
 }
 
 pub struct Clock {
@@ -192,24 +228,27 @@ impl Clock {
 
 /// Redirects the vDSO, at the address `vdso`, of a program that has mapped the shared pages. Returns whether
 /// that succeeded.
-pub fn patch_vdso(thread: Tracee, vdso: u64) -> bool {
+pub fn patch_vdso(thread: Tracee, vdso: u64, rules: Rules) -> bool {
     // movabs rax, ADDRESS; jmp rax
-    let jump = [&[0x48, 0xb8], &(SHARED_ADDRESS + PAGE_SIZE).to_le_bytes()[..], &[0xff, 0xe0]].concat();
+    let jump = |offset: u64| {
+        [&[0x48, 0xb8], &(SHARED_ADDRESS + PAGE_SIZE + offset).to_le_bytes()[..], &[0xff, 0xe0]].concat()
+    };
     // mov eax, NUMBER; syscall; ret
     let call = |number: i64| [&[0xb8], &(number as u32).to_le_bytes()[..], &[0x0f, 0x05, 0xc3]].concat();
+    let read_clock = |offset, number| if rules.saves_stops { jump(offset) } else { call(number) };
     // mov rax, -ENOSYS; ret
     let refuse = [&[0x48, 0xc7, 0xc0], &(-libc::ENOSYS).to_le_bytes()[..], &[0xc3]].concat();
     let patch = |name, code: &[u8]| find_in_vdso(name).map(|offset| thread.patch_code(vdso + offset, code));
-    // These functions would also bypass the supervisor. The first three become system calls. `getrandom`
+    // These functions would also bypass the supervisor. The first three are redirected. `getrandom`
     // fails, so that its caller uses the system call, which returns seeded bytes. A kernel's vDSO may lack
     // any of them, and `patch` then returns `None`, which is no failure.
     let optional = [
-        patch(c"__vdso_gettimeofday", &call(libc::SYS_gettimeofday)),
-        patch(c"__vdso_time", &call(libc::SYS_time)),
+        patch(c"__vdso_gettimeofday", &read_clock(GETTIMEOFDAY_OFFSET, libc::SYS_gettimeofday)),
+        patch(c"__vdso_time", &read_clock(TIME_OFFSET, libc::SYS_time)),
         patch(c"__vdso_getcpu", &call(libc::SYS_getcpu)),
         patch(c"__vdso_getrandom", &refuse),
     ];
-    patch(c"__vdso_clock_gettime", &jump) == Some(true) && !optional.contains(&Some(false))
+    patch(c"__vdso_clock_gettime", &jump(0)) == Some(true) && !optional.contains(&Some(false))
 }
 
 /// Returns the offset of a function in the vDSO, which has the same layout in every process.

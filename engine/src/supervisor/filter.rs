@@ -6,7 +6,7 @@
 //! ```text
 //! if the architecture is not x86-64: kill the process
 //! if the call is an executable or a shared mmap of a file: stop
-//! if the call is in the list: allow it
+//! if the call is in the list, or its arguments make it harmless: allow it
 //! stop
 //! ```
 
@@ -50,18 +50,51 @@ const STATUS_CALLS: &[Sysno] = &[
     stat, fstat, lstat, newfstatat, statx, statfs, fstatfs, chmod, fchmod, fchmodat, chown, fchown, fchownat,
 ];
 
+/// The calls that `saves_stops` allows if the argument with this index has one of these values.
+const HARMLESS_USES: &[(Sysno, usize, &[i32])] = &[
+    // Go and libuv make it in each round. They also read the clock, so a busy loop still stops.
+    (epoll_pwait, 3, &[0]),
+    (fcntl, 1, &[libc::F_GETFD, libc::F_SETFD, libc::F_GETFL, libc::F_SETFL]),
+    (ioctl, 1, &[libc::FIONBIO as i32, libc::FIOCLEX as i32, libc::TCGETS as i32]),
+];
+
+fn statement(code: u32, k: u32) -> sock_filter {
+    sock_filter { code: code as u16, jt: 0, jf: 0, k }
+}
+
+fn load(offset: usize) -> sock_filter {
+    statement(BPF_LD | BPF_W | BPF_ABS, offset as u32)
+}
+
+/// Loads the lower half of an argument.
+fn argument(index: usize) -> sock_filter {
+    load(std::mem::offset_of!(libc::seccomp_data, args) + index * size_of::<u64>())
+}
+
+fn skip_if_equal(value: u32, count: usize) -> sock_filter {
+    let jt = count.try_into().expect("a jump has at most 255 instructions");
+    sock_filter { jt, ..statement(BPF_JMP | BPF_JEQ, value) }
+}
+
+/// Returns a further filter that traps each use of a call, as the words of its instructions.
+pub fn encode_trap(call: Sysno) -> [i64; 4] {
+    let program = [
+        load(std::mem::offset_of!(libc::seccomp_data, nr)),
+        skip_if_equal(call.id() as u32, 1),
+        statement(BPF_RET, libc::SECCOMP_RET_ALLOW),
+        statement(BPF_RET, libc::SECCOMP_RET_TRACE),
+    ];
+    program.map(|sock_filter { code, jt, jf, k }| {
+        i64::from(code) | i64::from(jt) << 16 | i64::from(jf) << 24 | i64::from(k) << 32
+    })
+}
+
 pub fn build(has_network: bool, rules: Rules) -> Vec<sock_filter> {
     let mut allowed = [DETERMINISTIC, if has_network { &[] } else { SOCKET_QUERIES }].concat();
     if has_network && rules.has_linux_calls {
         allowed.retain(|call| ![listen, shutdown].contains(call));
     }
     allowed.retain(|call| !(rules.hides_host && STATUS_CALLS.contains(call)));
-    let statement = |code: u32, k: u32| sock_filter { code: code as u16, jt: 0, jf: 0, k };
-    let load = |offset: usize| statement(BPF_LD | BPF_W | BPF_ABS, offset as u32);
-    let skip_if_equal = |value: u32, count: usize| sock_filter {
-        jt: count.try_into().expect("a jump has at most 255 instructions"),
-        ..statement(BPF_JMP | BPF_JEQ, value)
-    };
     let mut program = vec![
         load(std::mem::offset_of!(libc::seccomp_data, arch)),
         skip_if_equal(AUDIT_ARCH_X86_64, 1),
@@ -70,8 +103,6 @@ pub fn build(has_network: bool, rules: Rules) -> Vec<sock_filter> {
     ];
     if rules.hides_host {
         // Code from a file may contain `rdrand`. Each jump leads to the last instruction of this block.
-        let argument =
-            |index: usize| load(std::mem::offset_of!(libc::seccomp_data, args) + index * size_of::<u64>());
         let test_bit = |bit: i32, jt: u8, jf: u8| sock_filter {
             jt,
             jf,
@@ -92,12 +123,21 @@ pub fn build(has_network: bool, rules: Rules) -> Vec<sock_filter> {
         // which files are mapped in that way. They have MAP_SHARED set, and MAP_ANONYMOUS clear.
         program.extend([
             sock_filter { jf: 5, ..skip_if_equal(mmap.id() as u32, 0) }, // any other call skips this block
-            load(std::mem::offset_of!(libc::seccomp_data, args) + 3 * size_of::<u64>()), // the flags
+            argument(3),                                                 // the flags
             statement(BPF_ALU | BPF_AND, (libc::MAP_SHARED | libc::MAP_ANONYMOUS) as u32),
             skip_if_equal(libc::MAP_SHARED as u32, 1),
             statement(BPF_RET, libc::SECCOMP_RET_ALLOW),
             statement(BPF_RET, libc::SECCOMP_RET_TRACE),
         ]);
+    }
+    for &(call, index, values) in if rules.saves_stops { HARMLESS_USES } else { &[] } {
+        program.push(sock_filter { jf: values.len() as u8 + 3, ..skip_if_equal(call.id() as u32, 0) });
+        program.push(argument(index));
+        for (position, &value) in values.iter().enumerate() {
+            program.push(skip_if_equal(value as u32, values.len() - position));
+        }
+        program.push(statement(BPF_RET, libc::SECCOMP_RET_TRACE));
+        program.push(statement(BPF_RET, libc::SECCOMP_RET_ALLOW));
     }
     // Each match jumps to the last instruction.
     for (index, call) in allowed.iter().enumerate() {

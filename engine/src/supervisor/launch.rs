@@ -127,7 +127,8 @@ impl Supervisor {
                 libc::AT_NULL => break,
                 libc::AT_RANDOM => _ = self.write_entropy(thread, value as u64, 16),
                 libc::AT_SYSINFO_EHDR => {
-                    let is_patched = self.map_clock(thread)? && clock::patch_vdso(thread, value as u64);
+                    let is_patched =
+                        self.map_clock(thread)? && clock::patch_vdso(thread, value as u64, self.rules);
                     if !is_patched {
                         // Without a vDSO, each read of the clock is a system call.
                         thread.write_words(entry, &[libc::AT_IGNORE as i64]);

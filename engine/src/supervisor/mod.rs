@@ -116,6 +116,7 @@ pub struct Supervisor {
     /// The text of `calls::log`; `None` if calls are not logged.
     pub call_log: Option<Vec<u8>>,
     watchdog: Watchdog,
+    known_loop: spinning::KnownLoop,
     pub caveats: Caveats,
     streams: Streams,
     /// Only a server has one. The input and the output of a turn are then TCP and UDP segments, and its
@@ -170,6 +171,7 @@ impl Supervisor {
             disk: Disk::new(folders),
             disk_errors: DiskErrors::default(),
             watchdog: Watchdog::start(),
+            known_loop: Default::default(),
             caveats: Caveats::default(),
             streams: Streams::new()?,
             network: None,
@@ -192,8 +194,9 @@ impl Supervisor {
     }
 
     /// Gives the machine an address on a simulated network. Call it before `start`.
-    pub fn join_network(&mut self, address: Ipv4Addr) {
-        self.network = Some(Network::new(address, self.is_isolated));
+    pub fn join_network(&mut self, address: Ipv4Addr) -> io::Result<()> {
+        self.network = Some(Network::new(address, self.is_isolated)?);
+        Ok(())
     }
 
     /// Starts a program in the current directory, and stops it before its first instruction.
@@ -207,6 +210,7 @@ impl Supervisor {
         rules: Rules,
     ) -> io::Result<()> {
         self.kill();
+        let rules = Rules { saves_stops: rules.saves_stops && self.network.is_some(), ..rules };
         (self.rules, self.disk.rules) = (rules, rules);
         self.exit_status = None;
         self.entropy = Random::new(seed, 0);

@@ -98,6 +98,20 @@ pub fn poll(entries: &mut [libc::pollfd]) -> bool {
     !entries.is_empty() && unsafe { libc::poll(entries.as_mut_ptr(), entries.len() as libc::nfds_t, 0) > 0 }
 }
 
+pub fn create_epoll() -> io::Result<File> {
+    // SAFETY: the call takes no pointer, and returns a new descriptor.
+    unsafe { own("epoll_create1", libc::epoll_create1(libc::EPOLL_CLOEXEC)) }
+}
+
+/// Makes `epoll` readable while the socket's peer has stopped writing, until the socket is closed.
+pub fn watch_for_close(epoll: &File, socket: &File) -> io::Result<()> {
+    let mut event = libc::epoll_event { events: libc::EPOLLRDHUP as u32, u64: 0 };
+    // SAFETY: the pointer is to a local value.
+    let result =
+        unsafe { libc::epoll_ctl(epoll.as_raw_fd(), libc::EPOLL_CTL_ADD, socket.as_raw_fd(), &mut event) };
+    check("epoll_ctl", result).map(drop)
+}
+
 pub fn read_status_flags(file: &File) -> i32 {
     // SAFETY: the call takes no pointer.
     unsafe { libc::fcntl(file.as_raw_fd(), libc::F_GETFL) }

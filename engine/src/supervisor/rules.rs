@@ -5,6 +5,8 @@
 pub struct Rules {
     pub journals_names: bool,
     pub has_linux_calls: bool,
+    /// It is false on a machine that is no server.
+    pub saves_stops: bool,
     pub has_tcp_states: bool,
     pub syncs_ranges: bool,
     pub hides_host: bool,

@@ -72,37 +72,48 @@ impl Supervisor {
     pub(super) fn run_threads(&mut self, until: Time) -> io::Result<Option<Time>> {
         let until = until.max(self.clock.after(MIN_TURN));
         let mut ready = Vec::new();
+        // Polling is much of the cost of a switch. It is left out while nothing can have changed a file.
+        let (mut next_poll, mut has_closes) = (0, false);
         while self.exit_status.is_none() {
-            self.streams.feed_input()?;
-            if let Some(network) = &mut self.network {
-                network.flush();
-            }
             let now = self.clock.now();
+            if now >= next_poll {
+                self.streams.feed_input()?;
+                if let Some(network) = &mut self.network {
+                    network.flush();
+                }
+                next_poll = self.fire_timers();
+                has_closes = self.threads.poll_files(self.network.as_ref().map(|network| &network.closes));
+            }
             // The earliest time at which a timer fires or a thread can run. It is `now` if a thread is ready.
-            let mut next_time = self.fire_timers();
+            let (mut next_time, mut due_time) = (next_poll, next_poll);
             ready.clear();
-            for (thread, time) in self.threads.poll_ready_times() {
-                let time = time.max(now);
+            for thread in self.threads.iter() {
+                let time = thread.ready_time().max(now);
                 next_time = next_time.min(time);
+                due_time = due_time.min(thread.due_time().max(now));
                 if time == now {
-                    ready.push(thread);
+                    ready.push(thread.id);
                 }
             }
             let is_last = next_time > until || self.streams.must_end_turn;
             // Once all of a server's threads wait or the turn ends, its closes are sent.
             let is_due = ready.is_empty() || (is_last && self.rules.has_tcp_states);
             if let Some(network) = self.network.as_mut().filter(|_| is_due) {
-                network.collect_closes();
+                if has_closes {
+                    network.collect_closes();
+                    next_poll = now;
+                }
                 self.capture_segments();
             }
             if is_last || self.streams.must_end_turn {
-                return Ok((next_time != NEVER).then_some(next_time));
+                return Ok((due_time != NEVER).then_some(due_time));
             }
             if ready.is_empty() {
                 self.pass_time(next_time);
             } else {
                 let chosen = self.schedule.random.pick(&ready);
                 self.run_thread(chosen)?;
+                next_poll = now;
             }
         }
         Ok(None)

@@ -11,11 +11,16 @@
 //! A state has only the registers and the top of the stack. A loop that ends by itself can therefore look
 //! like a cycle, if it keeps its counter elsewhere. So a cycle that the watchdog has found counts only if the
 //! next search finds it again.
+//!
+//! Single steps are slow, and a server tends to spin in the same loop again. So its first stalls are at one
+//! instruction of the loop, the *anchor*, where a breakpoint can later recognise the cycle in two stops.
 
+use std::cmp::Reverse;
+use std::collections::HashSet;
 use std::io;
 
 use super::Supervisor;
-use super::clock::{MICROSECOND, MILLISECOND, Time};
+use super::clock::{MICROSECOND, MILLISECOND, TICK, Time};
 use super::tracee::{Stop, Tracee};
 
 const MAX_CYCLE_INSTRUCTIONS: usize = 3000;
@@ -25,6 +30,32 @@ const MAX_STALL: Time = 100 * MILLISECOND;
 /// The bytes below the stack pointer that a function may use.
 const RED_ZONE: u64 = 128;
 const COMPARED_STACK_BYTES: usize = 1024;
+/// A thread that goes on spinning after so many stalls may hold a lock at the anchor.
+const STALLS_AT_ANCHOR: i64 = 3;
+const MAX_BREAKPOINT_HITS: usize = 4;
+
+/// The loop in which a thread of this machine has last spun.
+#[derive(Default)]
+pub struct KnownLoop {
+    anchor: u64,
+    /// The instructions from which the breakpoint is worth trying. They do not affect the run.
+    addresses: HashSet<u64>,
+}
+
+impl KnownLoop {
+    /// Returns the position of a cycle's anchor, which occurs only once in it. That is the known one if
+    /// possible, as the breakpoint would have found, and otherwise the first of the outermost function.
+    fn learn(&mut self, cycle: &[[u64; 17]]) -> Option<usize> {
+        let is_unique = |rip| cycle.iter().filter(|registers| registers[0] == rip).count() == 1;
+        let (position, &[anchor, ..]) = cycle
+            .iter()
+            .enumerate()
+            .filter(|&(_, &[rip, ..])| is_unique(rip))
+            .min_by_key(|&(_, &[rip, rsp, ..])| (rip != self.anchor, Reverse(rsp), rip))?;
+        *self = KnownLoop { anchor, addresses: cycle.iter().map(|&[rip, ..]| rip).collect() };
+        Some(position)
+    }
+}
 
 impl Supervisor {
     /// Stalls a stopped thread if it is in a cycle, and then returns `Stop::Interrupt`.
@@ -32,6 +63,18 @@ impl Supervisor {
     /// If the thread reaches another stop during the search, such as a system call, it returns that stop. If
     /// no state recurs, it returns `None`. `is_timed` says whether the watchdog has started the search.
     pub(super) fn stall_if_spinning(&mut self, id: Tracee, is_timed: bool) -> io::Result<Option<Stop>> {
+        let uses_anchor = self.rules.saves_stops && self.threads[id].spin_count < STALLS_AT_ANCHOR;
+        let known = &self.known_loop;
+        if uses_anchor
+            && known.addresses.contains(&id.registers().rip)
+            && id.set_breakpoint(Some(known.anchor))
+        {
+            let stop = self.stall_at_breakpoint(id);
+            id.set_breakpoint(None);
+            if let Some(stop) = stop? {
+                return Ok(Some(stop));
+            }
+        }
         // The first step may only leave a system call or enter a signal handler.
         if let Some(stop) = self.step(id)? {
             return Ok(Some(stop));
@@ -59,18 +102,49 @@ impl Supervisor {
         if is_timed && self.rules.hides_host && !self.watchdog.confirm_cycle(cycle[least]) {
             return Ok(None);
         }
-        for _ in 0..(least + self.schedule.random.below(cycle.len())) % cycle.len() {
+        let anchor = if uses_anchor { self.known_loop.learn(&cycle) } else { None };
+        for _ in 0..anchor.unwrap_or_else(|| (least + self.schedule.random.below(cycle.len())) % cycle.len())
+        {
             if let Some(stop) = self.step(id)? {
                 return Ok(Some(stop));
             }
         }
-        self.log_event(id, || {
-            format!("spins in a loop of {} instructions at {:#x}", cycle.len(), id.registers().rip)
-        });
+        Ok(Some(self.stall_spinner(id)))
+    }
+
+    /// Like `stall_if_spinning`, for a thread that has a breakpoint at the known anchor.
+    fn stall_at_breakpoint(&mut self, id: Tracee) -> io::Result<Option<Stop>> {
+        let mut last_state = None;
+        for _ in 0..MAX_BREAKPOINT_HITS {
+            id.resume(0);
+            match self.wait_for_stop(id)? {
+                Stop::Signal(libc::SIGTRAP) if id.registers().rip == self.known_loop.anchor => {}
+                Stop::Interrupt if !self.watchdog.has_preempted => {
+                    self.known_loop.addresses.clear(); // it is in another loop
+                    break;
+                }
+                stop => return Ok(Some(stop)),
+            }
+            let state = Some((read_general_registers(id), read_other_state(id)));
+            if state == last_state {
+                return Ok(Some(self.stall_spinner(id)));
+            }
+            last_state = state;
+        }
+        Ok(None)
+    }
+
+    fn stall_spinner(&mut self, id: Tracee) -> Stop {
+        self.log_event(id, || format!("spins in a loop at {:#x}", id.registers().rip));
+        // It probably waits for a stalled thread, and each further look at it takes many single steps.
+        let others = self.threads.iter().filter(|other| other.spin_count == 0 && self.rules.saves_stops);
+        let end_of_stalls =
+            others.map(|other| other.stalled_until).max().unwrap_or(0).min(self.clock.after(MAX_STALL));
         let thread = &mut self.threads[id];
         thread.spin_count += 1;
-        thread.stalled_until = self.clock.after((thread.spin_count * STALL_INCREMENT).min(MAX_STALL));
-        Ok(Some(Stop::Interrupt))
+        thread.stalled_until =
+            self.clock.after((thread.spin_count * STALL_INCREMENT).min(MAX_STALL)).max(end_of_stalls + TICK);
+        Stop::Interrupt
     }
 
     /// Executes one instruction, and returns `None`. If another stop comes first, returns that stop.

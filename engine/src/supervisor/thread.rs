@@ -15,9 +15,10 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use libc::user_regs_struct as Registers;
+use smallvec::SmallVec;
 use syscalls::Sysno;
 
-use super::clock::{NEVER, Time};
+use super::clock::{MILLISECOND, NEVER, Time};
 use super::disk::PendingSync;
 use super::duplicates::{Duplicator, Receiver};
 use super::os;
@@ -26,6 +27,8 @@ use super::tracee::Tracee;
 /// As the number of a system call, it makes the kernel skip the call.
 pub const NO_CALL: u64 = u64::MAX;
 pub const SYSCALL_INSTRUCTION: [u8; 2] = [0x0f, 0x05];
+const MONITOR_BACK_OFFS: i64 = 16;
+const MAX_MONITOR_DELAY: Time = 50 * MILLISECOND;
 
 /// A system call at which a thread is stopped. Its methods edit the thread's registers, to change the call,
 /// to skip it, or to repeat it later.
@@ -123,13 +126,13 @@ impl Wait {
         os::poll(&mut entries)
     }
 
-    fn list_files(&self, entries: &mut Vec<libc::pollfd>) {
+    fn list_files(&self, entries: &mut impl Extend<libc::pollfd>) {
         match &self.event {
             Event::Descriptors(files) => {
                 entries.extend(files.iter().map(|(file, events)| os::poll_entry(file, *events)));
             }
-            Event::Transfer { file, events, .. } => entries.push(os::poll_entry(file, *events)),
-            Event::Space { file, .. } => entries.push(os::poll_entry(file, libc::POLLOUT)),
+            Event::Transfer { file, events, .. } => entries.extend([os::poll_entry(file, *events)]),
+            Event::Space { file, .. } => entries.extend([os::poll_entry(file, libc::POLLOUT)]),
             _ => {}
         }
     }
@@ -154,6 +157,10 @@ pub struct Thread {
     /// The threads of a process share it.
     pub duplicator: Rc<Duplicator>,
     pub state: State,
+    /// Whether a file of its wait was ready at the last `poll_files`.
+    pub has_ready_file: bool,
+    /// Whether `trap_all_polls` has been called for its process. Only the first thread has it set.
+    pub traps_all_polls: bool,
     /// It is not scheduled before this time.
     pub stalled_until: Time,
     /// The signal to deliver when it is resumed, or 0.
@@ -170,6 +177,8 @@ pub struct Thread {
     pub poll_count: i64,
     /// The number of its trapped calls since it last waited.
     pub call_count: i64,
+    /// The number of its back-offs since it last read, wrote or waited without a limit; see `draw_oversleep`.
+    pub back_off_count: i64,
     /// How often it was found spinning in a loop since its last trapped system call.
     pub spin_count: i64,
     /// The real CPU time for which it has been seen to run since its last trapped system call.
@@ -195,6 +204,8 @@ impl Thread {
             process,
             duplicator,
             state: State::Ready,
+            has_ready_file: false,
+            traps_all_polls: false,
             stalled_until: 0,
             next_signal: 0,
             may_have_signal: false,
@@ -202,6 +213,7 @@ impl Thread {
             may_have_unread_signal: true,
             poll_count: 0,
             call_count: 0,
+            back_off_count: 0,
             spin_count: 0,
             spin_time: 0,
             host_file: None,
@@ -222,11 +234,23 @@ impl Thread {
         }
     }
 
+    /// Returns whether it seems only to watch the other threads of a server, like Go's `sysmon`.
+    pub fn is_monitor(&self) -> bool {
+        self.back_off_count > MONITOR_BACK_OFFS
+    }
+
+    /// Returns the time by which it needs a turn. A monitor's timer waits a while for that of another thread.
+    pub fn due_time(&self) -> Time {
+        let can_wait =
+            self.is_monitor() && self.wait().is_some_and(|wait| wait.deadline == self.ready_time());
+        self.ready_time().saturating_add(if can_wait { MAX_MONITOR_DELAY } else { 0 })
+    }
+
     /// Returns the time from which it can run, unless another thread or new input wakes it earlier.
-    fn ready_time(&self, has_ready_file: bool) -> Time {
+    pub fn ready_time(&self) -> Time {
         match &self.state {
             State::Ready | State::AtCall => self.stalled_until,
-            State::Waiting(_) if self.may_have_signal || has_ready_file => self.stalled_until,
+            State::Waiting(_) if self.may_have_signal || self.has_ready_file => self.stalled_until,
             State::Waiting(wait) => wait.deadline.max(self.stalled_until),
             State::InVfork(_) | State::Finished => NEVER,
         }
@@ -254,22 +278,25 @@ impl Threads {
         self.0.iter_mut()
     }
 
-    /// Returns each thread with the time from which it can run. One call polls the files of all.
-    pub fn poll_ready_times(&self) -> impl Iterator<Item = (Tracee, Time)> {
-        let (mut entries, mut ranges) = (Vec::new(), Vec::with_capacity(self.0.len()));
-        for thread in self.iter() {
-            let start = entries.len();
+    /// Sets `has_ready_file` in all threads, by one system call. Returns whether `further` is readable.
+    pub fn poll_files(&mut self, further: Option<&File>) -> bool {
+        let mut entries = SmallVec::<[libc::pollfd; 32]>::new();
+        let mut owners = SmallVec::<[usize; 32]>::new();
+        for (index, thread) in self.0.iter_mut().enumerate() {
+            thread.has_ready_file = false;
             // A thread that may have a signal counts as ready anyway. Its files are not polled, because a
             // poll by the supervisor would lose the event of a `signalfd` among them.
             if let Some(wait) = thread.wait().filter(|_| !thread.may_have_signal) {
                 wait.list_files(&mut entries);
+                owners.resize(entries.len(), index);
             }
-            ranges.push(start..entries.len());
         }
+        entries.extend(further.map(|file| os::poll_entry(file, libc::POLLIN)));
         os::poll(&mut entries);
-        self.iter().zip(ranges).map(move |(thread, range)| {
-            (thread.id, thread.ready_time(entries[range].iter().any(|entry| entry.revents != 0)))
-        })
+        for (&index, entry) in owners.iter().zip(&entries) {
+            self.0[index].has_ready_file |= entry.revents != 0;
+        }
+        entries.get(owners.len()).is_some_and(|entry| entry.revents != 0)
     }
 
     pub fn remove_if(&mut self, condition: impl Fn(&Thread) -> bool) {

@@ -3,8 +3,8 @@
 //! A request for a thread that has been killed has no effect. The next `wait` reports its end.
 
 use std::ffi::OsStr;
-use std::fs::{self, File};
-use std::io;
+use std::fs::File;
+use std::io::{self, Read};
 use std::mem::zeroed;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
@@ -97,6 +97,16 @@ impl Tracee {
 
     pub fn single_step(self) {
         unsafe { libc::ptrace(libc::PTRACE_SINGLESTEP, self.0, 0u64, 0u64) };
+    }
+
+    /// Sets or clears a hardware breakpoint, which raises `SIGTRAP`. Returns whether the kernel allowed that.
+    pub fn set_breakpoint(self, address: Option<u64>) -> bool {
+        let set_debug_register = |index: usize, value: u64| unsafe {
+            let offset = std::mem::offset_of!(libc::user, u_debugreg) + index * size_of::<u64>();
+            libc::ptrace(libc::PTRACE_POKEUSER, self.0, offset, value) == 0
+        };
+        address.is_none_or(|address| set_debug_register(0, address))
+            && set_debug_register(7, address.is_some().into())
     }
 
     pub fn interrupt(self) {
@@ -199,7 +209,11 @@ impl Tracee {
     }
 
     pub fn read_path(self, address: u64) -> PathBuf {
-        let bytes = self.read(address, libc::PATH_MAX as usize);
+        // Most paths are short, and each further page takes time.
+        let mut bytes = self.read(address, 256);
+        if !bytes.contains(&0) {
+            bytes = self.read(address, libc::PATH_MAX as usize);
+        }
         OsStr::from_bytes(bytes.split(|&byte| byte == 0).next().unwrap_or_default()).into()
     }
 
@@ -284,9 +298,16 @@ impl Tracee {
         time.tv_sec * 1_000_000_000 + time.tv_nsec
     }
 
+    /// Returns the number of its minor page faults so far.
+    pub fn count_page_faults(self) -> Option<u64> {
+        let status = self.read_proc(&format!("task/{}/stat", self.0));
+        status.rsplit_once(')')?.1.split_whitespace().nth(7)?.parse().ok()
+    }
+
     /// Returns a file of /proc, such as "maps". It is empty if the thread has ended.
     pub fn read_proc(self, name: &str) -> String {
-        String::from_utf8_lossy(&fs::read(format!("/proc/{}/{name}", self.0)).unwrap_or_default())
-            .into_owned()
+        let mut bytes = Vec::with_capacity(4096); // the file has no size, so `fs::read` would take many calls
+        _ = File::open(format!("/proc/{}/{name}", self.0)).and_then(|mut file| file.read_to_end(&mut bytes));
+        String::from_utf8_lossy(&bytes).into_owned()
     }
 }

@@ -4,7 +4,7 @@
 //! supervisor look at the CPU time that the thread has used since its last stop:
 //!
 //! ```text
-//! 20 ms, and then after ever longer times   interrupt it, so that `spinning` can look for a cycle
+//! 15 ms, and then after ever longer times   interrupt it, so that `spinning` can look for a cycle
 //! 1 s, or it is asleep at 4 alarms          preempt it, and from then on any thread after 5 ms
 //! 3 s in the same loop                      let virtual time pass 50 times as fast as CPU time
 //! ```
@@ -18,7 +18,8 @@ use super::clock::{MICROSECOND, MILLISECOND, SECOND, Time};
 use super::thread::Thread;
 
 /// The CPU time without a stop after which the first search for a cycle begins.
-const FIRST_SEARCH: i64 = 20 * MILLISECOND;
+const FIRST_SEARCH: i64 = 15 * MILLISECOND;
+const ALARM_INTERVAL: i64 = 20 * MILLISECOND;
 /// The CPU time for which a thread must stay in a cycle that a search has found.
 const CONFIRMATION: i64 = 30 * MILLISECOND;
 /// The CPU time without a stop after which the first preemption comes. Compilers and start-up need less.
@@ -38,6 +39,8 @@ pub struct Watchdog {
     first_sample: Option<i64>,
     /// The CPU time after which the next search for a cycle begins.
     next_search: i64,
+    /// The page faults of the running thread at the last alarm.
+    page_faults: Option<u64>,
     /// The registers at the start of the cycle that the last search has found.
     last_cycle: Option<[u64; 17]>,
     /// The CPU time at which that search began.
@@ -59,11 +62,12 @@ impl Watchdog {
             libc::sigaction(libc::SIGALRM, &action, null_mut());
             libc::sigprocmask(libc::SIG_SETMASK, &std::mem::zeroed(), null_mut());
         }
-        set_alarm_interval(FIRST_SEARCH);
+        set_alarm_interval(ALARM_INTERVAL);
         Watchdog {
             slice: FIRST_SLICE,
             first_sample: None,
             next_search: FIRST_SEARCH,
+            page_faults: None,
             last_cycle: None,
             last_search: 0,
             sleep_count: 0,
@@ -94,13 +98,16 @@ impl Watchdog {
         let Some(first_sample) = self.first_sample else {
             // The CPU time is read only at alarms, so the first one starts the measurement.
             self.first_sample = Some(sample);
+            self.page_faults = thread.id.count_page_faults();
             return None;
         };
         let used = sample - first_sample;
         let is_asleep = thread.id.read_proc("status").contains("State:\tS");
         self.sleep_count = if is_asleep { self.sleep_count + 1 } else { 0 };
         if used < self.slice && self.sleep_count < MAX_SLEEP_COUNT {
-            if used >= self.next_search {
+            // A thread that touches new memory is in no cycle. This spares the start of a runtime any search.
+            let faults = thread.id.count_page_faults();
+            if std::mem::replace(&mut self.page_faults, faults) == faults && used >= self.next_search {
                 self.last_search = used;
                 self.next_search = 6 * used; // single-stepping is slow, so searches become rarer
                 thread.id.interrupt();

@@ -17,7 +17,8 @@ from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
-from dscheck.histories.history import ASSERTIONS, OK, REACHED_ASSERTIONS, History
+from dscheck.histories.assertion_names import ASSERTIONS, REACHED_ASSERTIONS
+from dscheck.histories.history import OK, History
 
 _ALGORITHM: Final = "checks by the workload and the programs during the run"
 

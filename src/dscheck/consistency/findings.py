@@ -16,7 +16,8 @@ from dscheck.common.formatting import plural
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.level_result import Anomaly, LevelResult, Witness
-from dscheck.histories.history import ASSERTIONS, OK, Finding, History, NodeFailure
+from dscheck.histories.assertion_names import ASSERTIONS
+from dscheck.histories.history import OK, Finding, History, NodeFailure
 from dscheck.histories.values import NIL
 
 CRASH_FREE: Final = "crash-free"

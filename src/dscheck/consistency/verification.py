@@ -42,9 +42,10 @@ from dscheck.consistency.reports.anomaly_groups import (
 from dscheck.consistency.reports.evidence import describe_nearby_events, format_all_anomalies, format_evidence
 from dscheck.consistency.reports.next_steps import format_remedy, list_next_steps
 from dscheck.histories.accounting import list_other_warnings
+from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import shorten_words
-from dscheck.histories.history import ASSERTIONS, History
+from dscheck.histories.history import History
 from dscheck.histories.sources.raw_input import describe_progress
 
 _FORMER_FIELDS: Final = {

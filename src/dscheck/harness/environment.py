@@ -11,11 +11,13 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from heapq import heappush
 from itertools import count
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dscheck.common.account import Doubt
 from dscheck.harness.plan import CallStep, FaultStep, get_fault_kind
-from dscheck.histories.capture.recorder import Recorder
+
+if TYPE_CHECKING:
+    from dscheck.histories.capture.recorder import Recorder
 
 
 class Clock(ABC):
@@ -29,7 +31,7 @@ class Clock(ABC):
 
     def schedule(self, time: int, action: Callable[..., object], *arguments: Any) -> None:
         """Let `advance` call `action(*arguments)` at this time, or at once if the time has passed."""
-        heappush(self._events, (max(time, self.now), next(self._order), action, arguments))
+        heappush(self._events, (time if time > self.now else self.now, next(self._order), action, arguments))
 
     @abstractmethod
     def advance(self, duration: int, until: Callable[[], bool] | None = None) -> bool:

@@ -69,6 +69,8 @@ class Rules:
     """A system that uses client libraries runs in a supervised process."""
     reads_assertions: bool = _since(5)
     """Servers get the environment variable that names the file for their assertions."""
+    saves_stops: bool = _since(5)
+    """A server runs with fewer stops and turns; see "Cost" in docs/design/supervisor.md."""
 
     fixes_host_files: bool = _since(5)
     """The host's name and some files of /etc are fixed, and consecutive calls on its files count as one."""

@@ -3,6 +3,7 @@
 `reading.read` makes a `History` from files, and `dscheck.consistency` checks it. In reading order:
 
     history, values      the `History` type, and the value codes in its columns
+    assertion_names      the level and the hint of a test's assertions
     errors               `HistoryError`, and how its advice names options
     building             `Builder`, which makes a history one operation at a time
     reading              the entry point, which detects the format and runs these four stages:

@@ -297,12 +297,6 @@ NODE_FAILURES: Final = "node_failures"
 FINDINGS: Final = "findings"
 """The hint that lists each `Finding` of a test run."""
 
-ASSERTIONS: Final = "assertions"
-"""The level at which no assertion of a test run fails, and the data type of calls that only those check."""
-
-REACHED_ASSERTIONS: Final = "reached_assertions"
-"""The hint with the number of assertions that a test run has reached."""
-
 WHOLE_FINAL_READS: Final = "whole_final_reads"
 """The hint behind `Metadata.has_whole_final_reads`."""
 

@@ -9,8 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
+from dscheck.histories.assertion_names import REACHED_ASSERTIONS
 from dscheck.histories.formats.encoding import to_json
-from dscheck.histories.history import FINDINGS, NODE_FAILURES, REACHED_ASSERTIONS, History
+from dscheck.histories.history import FINDINGS, NODE_FAILURES, History
 from dscheck.specifications.catalogue import DETECTION_ORDER, SPECIFICATIONS, canonical
 
 _DESCRIPTIONS: Final = {

@@ -32,8 +32,9 @@ from dscheck.harness.environment import Environment
 from dscheck.harness.plan import MILLISECOND, SECOND, Plan, to_nanoseconds
 from dscheck.harness.recovery import RecoveryRules
 from dscheck.harness.run import Harness
+from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.histories.capture.recorder import Recorder, SharedRecorder
-from dscheck.histories.history import ASSERTIONS, FINDINGS, NODE_FAILURES, WHOLE_FINAL_READS, Finding
+from dscheck.histories.history import FINDINGS, NODE_FAILURES, WHOLE_FINAL_READS, Finding
 from dscheck.recording import load as real_load
 from dscheck.recording.accounting import (
     build_account,

@@ -25,7 +25,8 @@ from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.levels import DURABLE, list_implied
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
-from dscheck.histories.history import ASSERTIONS, OK
+from dscheck.histories.assertion_names import ASSERTIONS
+from dscheck.histories.history import OK
 from dscheck.simulation.final_reads import (
     add_lost_writes,
     declare_final_reads,

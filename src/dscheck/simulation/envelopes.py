@@ -30,6 +30,8 @@ class Envelope(NamedTuple):
     """The message as JSON. Like Maelstrom, dscheck encodes it again, so the sender's formatting is lost."""
     data: bytes = b""
     """The bytes of a real server's message, which `line` only describes."""
+    kind: str = ""
+    """The result of `classify_message`, if the sender knows it."""
 
 
 def is_client(name: str) -> bool:

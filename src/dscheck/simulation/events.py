@@ -68,7 +68,10 @@ class EventQueue(Clock):
                 self._move_to(end)
                 return False
             time, _, action, arguments = heappop(events)
-            self._move_to(time)
+            if self.is_virtual and monotonic() < self._deadline:
+                self.now = time
+            else:
+                self._move_to(time)
             action(*arguments)
         return True
 

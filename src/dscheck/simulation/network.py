@@ -151,9 +151,10 @@ class Network:
         """When the last message that a fault has delayed or duplicated arrives."""
 
     def get_link(self, sender: str, receiver: str) -> Link:
-        if (sender, receiver) not in self._links:
-            self._links[sender, receiver] = Link(RandomStream(self._seed, f"{sender} {receiver}"), [])
-        return self._links[sender, receiver]
+        link = self._links.get((sender, receiver))
+        if link is None:
+            link = self._links[sender, receiver] = Link(RandomStream(self._seed, f"{sender} {receiver}"), [])
+        return link
 
     def post(self, sender: str, receiver: str, body: dict[str, object]) -> None:
         """Send the message of a client or a service."""
@@ -169,7 +170,9 @@ class Network:
             return message
         if self.on_send:
             self.on_send(message)
-        requests = self._requests.get((receiver, sender, str(envelope.body.get("in_reply_to"))))
+        requests = self._requests and self._requests.get(
+            (receiver, sender, str(envelope.body.get("in_reply_to")))
+        )
         requester = requests.pop(0).incarnation if requests else None
         packet = Packet(number, envelope, message, "delivered", incarnation, requester)
         link = self.get_link(sender, receiver)
@@ -210,7 +213,7 @@ class Network:
     def _record(self, sender: str, envelope: Envelope) -> Message:
         if len(self.messages) >= self._limit:
             raise RunEnded(explain_message_limit(self.messages, self._settings, self.latency))
-        kind = classify_message(envelope.body)
+        kind = envelope.kind or classify_message(envelope.body)
         message = Message(sender, envelope.dest, envelope.line, self._events.now, kind=kind)
         self.messages.append(message)
         if envelope.data:

@@ -16,6 +16,7 @@ import signal
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from functools import cache
 from typing import Any, ClassVar, Final
 
 from dscheck.common.formatting import format_duration
@@ -114,6 +115,7 @@ class Node:
         self.setup = NodeSetup(name, setup, settings, self._events, self._network, self._pauses, self.receive)
         self._incarnation = 0
         """How often it has been killed."""
+        self._next_lookahead = cache(self._choose_lookahead)
         self._log_size = 0
         self.log = deque[Chunk]()
         """The end of its standard error."""
@@ -261,13 +263,13 @@ class Node:
             self._pauses.missed_turns += 1
             return
         now, data = self._events.now, self._drain_inbox(process)
-        process.lookahead = self._choose_lookahead(0 if data else process.lookahead)
+        process.lookahead = self._next_lookahead(0 if data else process.lookahead)
         until = now + process.lookahead
         # Stop at the next fault, but let the turn have its minimum length.
-        if self.fault_times:
-            until = min(until, max(self.fault_times[0], now + MIN_LOOKAHEAD))
+        if self.fault_times and self.fault_times[0] < until:
+            until = max(self.fault_times[0], now + MIN_LOOKAHEAD)
         # If a fault waits for an event, the turn ends at such an event, so that the fault can follow at once.
-        watches_files = any(watch.trigger in FILE_TRIGGERS for watch in self.watches)
+        watches_files = bool(self.watches) and any(watch.trigger in FILE_TRIGGERS for watch in self.watches)
         # No errors during the setup: an error reply to `init` would count as a failure of the node.
         disk_fault = self.disk_faults[-1] if self.disk_faults and self.is_ready else None
         self.machine.error_rates = disk_fault.rates if disk_fault else NO_ERRORS
@@ -276,8 +278,8 @@ class Node:
         )
         # A fault that is drawn later must not fall within this turn. A replay would know that fault in
         # advance, and would end the turn earlier. A turn of the minimum length is the same either way.
-        if until > now + MIN_LOOKAHEAD:
-            self.horizon = max(self.horizon, turn.time)
+        if until > now + MIN_LOOKAHEAD and turn.time > self.horizon:
+            self.horizon = turn.time
         if turn.output or turn.log:
             self._read_output(process, turn)
         if turn.has_changed_file:
@@ -339,9 +341,10 @@ class Node:
             self._log_size += len(chunk.data)
             while self._log_size - len(self.log[0].data) >= KEPT_LOG_BYTES:
                 self._log_size -= len(self.log.popleft().data)
-        self._surroundings.meter.add(
-            self.name, turn.time, sum(len(chunk.data) for chunk in turn.output + turn.log)
-        )
+        size = 0
+        for chunk in turn.output + turn.log:
+            size += len(chunk.data)
+        self._surroundings.meter.add(self.name, turn.time, size)
         for time, data in turn.output:
             self._handle_output(process, time, data)
 
@@ -369,10 +372,12 @@ class Node:
 
     def _fire_watches(self, time: int, trigger: Trigger) -> None:
         """Note an event of the node, and begin the faults that were waiting for it."""
-        if self.is_ready:
+        if trigger not in self.seen_triggers and self.is_ready:
             self.seen_triggers.add(trigger)
         if trigger in FILE_TRIGGERS:
             self._surroundings.disk_events.append(DiskEvent(time, self.name, trigger))
+        if not self.watches:
+            return
         for watch in [watch for watch in self.watches if watch.trigger == trigger]:
             watch.remaining -= 1
             if watch.remaining:

@@ -43,7 +43,8 @@ from dscheck.consistency.levels import (
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
-from dscheck.histories.history import ASSERTIONS, WHOLE_FINAL_READS, History
+from dscheck.histories.assertion_names import ASSERTIONS
+from dscheck.histories.history import WHOLE_FINAL_READS, History
 from dscheck.histories.reading import read
 from dscheck.recording.systems.system import System
 from dscheck.specifications.catalogue import by_name, canonical, is_own

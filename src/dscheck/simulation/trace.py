@@ -16,7 +16,8 @@ from typing import Final, Literal, NamedTuple
 from dscheck.common.account import Account, Doubt
 from dscheck.harness.environment import Fault
 from dscheck.harness.plan import Plan, Step
-from dscheck.histories.history import ASSERTIONS, Finding
+from dscheck.histories.assertion_names import ASSERTIONS
+from dscheck.histories.history import Finding
 from dscheck.recording.assertions.results import AssertionCounts
 from dscheck.simulation.machines.machine import Caveats, Chunk, HostFile
 from dscheck.simulation.settings import Settings

@@ -54,14 +54,13 @@ class Traffic:
         """A message of each node's last broadcast."""
 
     def add(self, message: Message) -> Novelty:
-        recent, message_type = self._recent[message.sender], get_type(message)
-        is_onset = all(earlier.kind != message.kind for earlier in recent)
-        is_broadcast = any(
-            earlier.receiver != message.receiver
-            and message.sent - earlier.sent <= _BROADCAST_WINDOW
-            and get_type(earlier) == message_type
-            for earlier in recent
-        )
+        recent, is_onset, is_broadcast = self._recent[message.sender], True, False
+        window_start = message.sent - _BROADCAST_WINDOW
+        for earlier in recent:
+            if earlier.kind == message.kind:
+                is_onset = False
+            if not is_broadcast and earlier.sent >= window_start and earlier.receiver != message.receiver:
+                is_broadcast = get_type(earlier) == get_type(message)
         recent.append(message)
         self._onsets[message.kind] += is_onset
         is_new_broadcast = is_broadcast and self._add_broadcast(message)

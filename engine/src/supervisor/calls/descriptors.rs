@@ -24,11 +24,15 @@ use crate::supervisor::{Supervisor, os};
 const RANDOM_DEVICES: [u64; 2] = [libc::makedev(1, 8), libc::makedev(1, 9)];
 /// The second byte of the requests for terminals, and for the flags and the fill level of any descriptor.
 const GENERIC_IOCTL_GROUP: u8 = b'T';
+/// From this timeout on, a server's `epoll_pwait` ends a millisecond late. Go rounds its timeouts down
+/// to milliseconds, so it would otherwise wake early, and need a second round for each timer.
+const MIN_LATE_TIMEOUT: Time = 5 * MILLISECOND;
 pub(super) const POLLFD_SIZE: usize = size_of::<libc::pollfd>();
 
 impl Supervisor {
     /// Handles `read`, `recvfrom`, `accept` and the like. The random devices return seeded bytes.
     pub(super) fn read(&mut self, call: &Call) -> io::Result<Action> {
+        self.threads[call.thread].back_off_count = 0;
         let Some((file, metadata)) = self.inspect(call, 0) else { return Ok(Action::Execute) };
         if metadata.file_type().is_char_device() && RANDOM_DEVICES.contains(&metadata.rdev()) {
             let buffers = list_buffers(call).into_iter();
@@ -44,10 +48,14 @@ impl Supervisor {
         if metadata.is_file() || self.has_signal_to_read(call, &file) {
             return Ok(Action::Execute);
         }
+        if let Some(action) = self.check_tcp_read(call, &file, metadata.ino()) {
+            return Ok(action);
+        }
         self.read_in_parts(call, file)
     }
 
     pub(super) fn write(&mut self, call: &Call) -> io::Result<Action> {
+        self.threads[call.thread].back_off_count = 0;
         let Some((file, metadata)) = self.inspect(call, 0) else { return Ok(Action::Execute) };
         let is_send = matches!(call.number, Sysno::sendto | Sysno::sendmsg);
         // The standard streams are not sockets, so a `send` to them is left to the kernel.
@@ -57,11 +65,17 @@ impl Supervisor {
             self.capture(&metadata, data);
             return Ok(Action::Return(size));
         }
-        if self.network.is_some() && self.rules.has_linux_calls && is_internet_socket(&file) {
-            return Ok(self.send_datagram(call, &file));
-        }
-        if let Some(action) = metadata.file_type().is_socket().then(|| self.send(call, &file)).flatten() {
-            return Ok(action);
+        if metadata.file_type().is_socket() {
+            let may_be_udp = self
+                .network
+                .as_ref()
+                .is_some_and(|network| network.sockets.get_by_inode(metadata.ino()).is_none());
+            if may_be_udp && self.rules.has_linux_calls && is_internet_socket(&file) {
+                return Ok(self.send_datagram(call, &file));
+            }
+            if let Some(action) = self.send(call, &file) {
+                return Ok(action);
+            }
         }
         // A regular file never blocks.
         if metadata.is_file() {
@@ -116,7 +130,11 @@ impl Supervisor {
                 }
             }
         }
-        Action::Wait(Event::Descriptors(files), self.clock.after(read_timeout(call)))
+        let timeout = read_timeout(call);
+        let is_late =
+            self.rules.saves_stops && call.number == Sysno::epoll_pwait && timeout >= MIN_LATE_TIMEOUT;
+        let slack = if is_late { MILLISECOND } else { 0 };
+        Action::Wait(Event::Descriptors(files), self.clock.after(timeout.saturating_add(slack)))
     }
 
     /// Handles `socket`, `bind` and `connect` on a machine without a simulated network.

@@ -10,6 +10,7 @@
 
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 
 use syscalls::Sysno;
 
@@ -21,6 +22,8 @@ use crate::supervisor::{Supervisor, os};
 pub(super) const SYNCHRONOUS: i32 = libc::O_DSYNC | libc::O_DIRECT;
 /// The same for `pwritev2`.
 const SYNCHRONOUS_WRITE: i32 = libc::RWF_DSYNC | libc::RWF_SYNC;
+/// Smaller allocations are cheap, and larger ones must fail, since they exceed a node's disk.
+const SPARSE_ALLOCATIONS: Range<u64> = 1 << 20..1 << 30;
 pub(super) const BEFORE_RANGES: &str =
     "in a plan of this revision, one synchronous descriptor syncs all writes";
 
@@ -62,7 +65,7 @@ impl Supervisor {
         if let Some(errno) = self.find_write_error(call, &file, flags)? {
             return Ok(Action::Fail(errno));
         }
-        let Ok(count) = u64::try_from(self.execute(call)?) else { return Ok(Action::Done) };
+        let Ok(count) = u64::try_from(self.execute_change(call)?) else { return Ok(Action::Done) };
         let mut action = Action::Done;
         if matches!(call.number, Sysno::ftruncate | Sysno::fallocate) {
             if call.number == Sysno::ftruncate || call.arguments[1] as i32 & !libc::FALLOC_FL_KEEP_SIZE == 0 {
@@ -78,6 +81,19 @@ impl Supervisor {
         }
         self.note_change(&file);
         Ok(action)
+    }
+
+    /// Of a large `fallocate`, only the last byte is allocated. The rest is a hole, which reads the same.
+    fn execute_change(&mut self, call: &Call) -> io::Result<i64> {
+        let [_, mode, offset, size, ..] = call.arguments;
+        let allocates = call.number == Sysno::fallocate && mode as i32 & !libc::FALLOC_FL_KEEP_SIZE == 0;
+        if !(self.rules.saves_stops && allocates && SPARSE_ALLOCATIONS.contains(&size) && offset as i64 >= 0)
+        {
+            return self.execute(call);
+        }
+        let result = self.execute(&call.with_argument(2, offset + size - 1).with_argument(3, 1))?;
+        call.finish(result); // this restores its arguments
+        Ok(result)
     }
 
     /// Returns the `errno` with which the fault `disk-error` fails a change of a file, if it does.

@@ -7,7 +7,6 @@
 use std::io;
 
 use super::Action;
-use super::time::{TIMESPEC, read_time};
 use crate::supervisor::Supervisor;
 use crate::supervisor::thread::{Call, Event, State, Thread, Wait};
 
@@ -47,10 +46,10 @@ impl Supervisor {
     fn wait_for_futex(&self, call: &Call) -> Action {
         let [address, flags, value, timeout, ..] = call.arguments;
         let (flags, value) = (flags as i32, value as u32);
+        let Some(timeout) = self.read_valid_time(call, timeout) else { return Action::Fail(libc::EINVAL) };
         if call.thread.read_u32(address) != Some(value) {
             return Action::Fail(libc::EAGAIN);
         }
-        let timeout = read_time(call.thread, timeout, TIMESPEC);
         // The timeout of `FUTEX_WAIT` is relative, and that of `FUTEX_WAIT_BITSET` is absolute.
         let deadline = if flags & libc::FUTEX_CMD_MASK == libc::FUTEX_WAIT {
             self.clock.after(timeout)

@@ -25,8 +25,8 @@ use crate::supervisor::{Supervisor, os};
 
 impl Supervisor {
     /// Returns the result of a read, if it is not that of the Unix socket.
-    pub(super) fn check_tcp_read(&mut self, call: &Call, file: &File) -> Option<Action> {
-        let socket = self.network.as_ref()?.sockets.get(file)?;
+    pub(super) fn check_tcp_read(&mut self, call: &Call, file: &File, inode: u64) -> Option<Action> {
+        let socket = self.network.as_ref()?.sockets.get_by_inode(inode)?;
         if matches!(call.number, Sysno::accept | Sysno::accept4) {
             None
         } else if read_flags(call) & libc::MSG_ERRQUEUE != 0 {

@@ -218,6 +218,9 @@ impl Supervisor {
             Action::Return(result) => call.finish(result),
             Action::Fail(errno) => call.finish(-i64::from(errno)),
             Action::Wait(event, deadline) => {
+                if deadline == NEVER {
+                    self.threads[call.thread].back_off_count = 0;
+                }
                 // A very short wait is a form of polling. Only a longer one shows that there is no busy loop.
                 if deadline < self.clock.after(MILLISECOND / 2) {
                     self.count_poll(call.thread);
@@ -243,7 +246,11 @@ impl Supervisor {
         }
         let may_have_signal = std::mem::take(&mut self.threads[wait.call.thread].may_have_signal);
         let is_interrupted = may_have_signal && self.is_interrupted(&wait.call);
-        let is_ready = wait.has_ready_file();
+        let is_ready = if may_have_signal {
+            wait.has_ready_file()
+        } else {
+            self.threads[wait.call.thread].has_ready_file
+        };
         let Wait { call, event, deadline } = wait;
         let has_expired = deadline <= self.clock.now();
         let action = match event {

@@ -9,8 +9,8 @@ use std::mem::offset_of;
 use syscalls::Sysno;
 
 use super::descriptors::{POLLFD_SIZE, read_pollfds};
-use crate::supervisor::Supervisor;
 use crate::supervisor::thread::Call;
+use crate::supervisor::{Supervisor, filter};
 
 const EPOLL_EVENT_SIZE: usize = size_of::<libc::epoll_event>();
 
@@ -20,6 +20,27 @@ fn list_missing_events(wanted: i16) -> i16 {
 }
 
 impl Supervisor {
+    /// Makes a process stop even at an `epoll_pwait` that does not wait, so that it can be corrected.
+    ///
+    /// The thread installs a further filter in place of its own call, which the caller must then finish.
+    pub(super) fn trap_all_polls(&mut self, call: &Call) -> io::Result<()> {
+        let process = self.threads[call.thread].process;
+        if !self.rules.saves_stops || std::mem::replace(&mut self.threads[process].traps_all_polls, true) {
+            return Ok(());
+        }
+        let (header, program) = (call.scratch_address(), filter::encode_trap(Sysno::epoll_pwait));
+        let place = header + size_of::<libc::sock_fprog>() as u64;
+        call.thread.write_words(header, &[program.len() as i64, place as i64]);
+        call.thread.write_words(place, &program);
+        let mut install = call.with_number(Sysno::seccomp);
+        install.arguments =
+            [libc::SECCOMP_SET_MODE_FILTER.into(), libc::SECCOMP_FILTER_FLAG_TSYNC, header, 0, 0, 0];
+        if self.execute(&install)? != 0 {
+            self.caveats.denials.insert("EPOLLERR for a refused connection within a node".to_owned());
+        }
+        Ok(())
+    }
+
     /// Executes a `poll` or an `epoll_wait` that does not block, or one of their variants.
     pub(super) fn execute_poll(&mut self, call: &Call) -> io::Result<()> {
         let refused = self.get_network().sockets.list_refused();

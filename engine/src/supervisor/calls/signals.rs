@@ -49,6 +49,7 @@ impl Supervisor {
                 self.caveats.denials.insert("stopping a process with SIGSTOP".to_owned());
             }
             libc::SIGSTOP => _ = self.allow_unsimulated("kill with SIGSTOP"),
+            _ if call.number == Sysno::kill => self.expect_signal_in_process(Tracee(first as i32)),
             _ => self.expect_signal(target),
         }
         Ok(Action::Done)
@@ -60,6 +61,14 @@ impl Supervisor {
             root.signal_process(signal);
         }
         self.expect_signal(None);
+    }
+
+    /// Notes a signal for the process of the thread `id`. Any other id, as of a group, may mean all threads.
+    fn expect_signal_in_process(&mut self, id: Tracee) {
+        let process = self.threads.get(id).filter(|_| self.rules.saves_stops).map(|thread| thread.process);
+        for thread in self.threads.iter_mut().filter(|thread| process.is_none_or(|id| id == thread.process)) {
+            (thread.may_have_signal, thread.may_have_unread_signal) = (true, true);
+        }
     }
 
     /// Notes that a signal may be pending for one thread, or for any.

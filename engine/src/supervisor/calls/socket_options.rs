@@ -54,7 +54,7 @@ impl Supervisor {
             }
             _ => {}
         }
-        internet::set_option(&socket.create_probe()?, setting.level, setting.option, &setting.value)?;
+        self.get_network().sockets.check_setting(&socket, &setting)?;
         share_option(file, &setting);
         socket.store(setting);
         if socket.read_option(SOL_SOCKET, libc::SO_RCVLOWAT) > Some(1) {

@@ -194,6 +194,9 @@ impl Supervisor {
             return Ok(Action::Return(-i64::from(errno)));
         }
         sockets.set_connect_result(file, errno);
+        if errno != 0 {
+            self.trap_all_polls(call)?;
+        }
         // An edge-triggered `epoll` needs a new event. Setting the size of the send buffer causes one.
         let size = names::read_option(file, libc::SO_SNDBUF) / 2; // the kernel doubles it
         internet::set_option(file, libc::SOL_SOCKET, libc::SO_SNDBUF, &size.to_ne_bytes())?;

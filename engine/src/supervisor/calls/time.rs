@@ -22,10 +22,21 @@ pub const TIMEVAL: Time = MICROSECOND;
 const TIMER_SLACK: Time = 50 * MICROSECOND;
 /// The most that `draw_oversleep` adds to the slack.
 const MAX_OVERSLEEP: Time = 8 * MILLISECOND;
+/// In a server, only a monitor's sleeps are stretched, up to this length. Any other thread may have to reach a
+/// safepoint, for which the rest would poll meanwhile.
+const MAX_MONITOR_SLEEP: Time = 10 * MILLISECOND;
+const MAX_MONITOR_OVERSLEEP: Time = 50 * MILLISECOND;
 
 /// Reads a `timespec` or a `timeval`. A null pointer means no time limit.
 pub fn read_time(thread: Tracee, address: u64, unit: Time) -> Time {
-    let Some([seconds, fraction]) = thread.read_words(address) else { return NEVER };
+    thread.read_words(address).map_or(NEVER, |fields| join_time(fields, unit))
+}
+
+fn is_invalid_time([seconds, fraction]: [i64; 2], unit: Time) -> bool {
+    seconds < 0 || !(0..SECOND / unit).contains(&fraction)
+}
+
+fn join_time([seconds, fraction]: [i64; 2], unit: Time) -> Time {
     seconds.saturating_mul(SECOND).saturating_add(fraction.saturating_mul(unit))
 }
 
@@ -34,30 +45,25 @@ pub fn split_time(time: Time, unit: Time) -> [i64; 2] {
     [time / SECOND, time % SECOND / unit]
 }
 
-/// Returns whether a call has a time or the id of a clock that the kernel would reject.
+/// Returns whether a call has a time or the id of a clock that the kernel would reject. Sleeps and futexes
+/// are frequent, so they read their time only once, by `read_valid_time`.
 pub(super) fn has_invalid_time(call: &Call) -> bool {
     use Sysno::*;
     let [first, second, third, fourth, fifth, _] = call.arguments;
     let is_invalid = |address, unit: Time| {
         let fields = call.thread.read_words(address);
-        fields.is_some_and(|[seconds, fraction]| seconds < 0 || !(0..SECOND / unit).contains(&fraction))
+        fields.is_some_and(|fields| is_invalid_time(fields, unit))
     };
     let has_invalid_setting =
         |address, unit| address != 0 && (is_invalid(address, unit) || is_invalid(address + 16, unit));
     // A negative id is the CPU clock of a process or thread.
     let is_unknown_clock = first as i32 > libc::CLOCK_TAI;
     match call.number {
-        clock_gettime => is_unknown_clock,
-        clock_nanosleep => is_unknown_clock || is_invalid(third, TIMESPEC),
-        nanosleep => is_invalid(first, TIMESPEC),
+        clock_gettime | clock_nanosleep => is_unknown_clock,
         ppoll | rt_sigtimedwait => is_invalid(third, TIMESPEC),
         epoll_pwait2 => is_invalid(fourth, TIMESPEC),
         pselect6 => is_invalid(fifth, TIMESPEC),
         select => read_time(call.thread, fifth, TIMEVAL) < 0,
-        futex => {
-            matches!(second as i32 & libc::FUTEX_CMD_MASK, libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET)
-                && is_invalid(fourth, TIMESPEC)
-        }
         setitimer => has_invalid_setting(second, TIMEVAL),
         timer_settime | timerfd_settime => has_invalid_setting(third, TIMESPEC),
         _ => false,
@@ -65,6 +71,14 @@ pub(super) fn has_invalid_time(call: &Call) -> bool {
 }
 
 impl Supervisor {
+    /// Reads a `timespec` like `read_time`, but returns `None` if the kernel would reject it.
+    pub(super) fn read_valid_time(&self, call: &Call, address: u64) -> Option<Time> {
+        match call.thread.read_words(address) {
+            Some(fields) if self.rules.has_linux_calls && is_invalid_time(fields, TIMESPEC) => None,
+            fields => Some(fields.map_or(NEVER, |fields| join_time(fields, TIMESPEC))),
+        }
+    }
+
     /// Advances the clock while no thread runs. If all of them wait, that takes no CPU time.
     pub(in crate::supervisor) fn pass_time(&mut self, until: Time) {
         let is_idle = self.threads.iter().all(|thread| !matches!(thread.state, State::Ready | State::AtCall));
@@ -144,14 +158,24 @@ impl Supervisor {
     /// `TIMER_ABSTIME`, the request is a reading of that clock, and no duration.
     pub(super) fn sleep(&mut self, call: &Call) -> Action {
         let [first, flags, request, ..] = call.arguments;
-        let read = |address| read_time(call.thread, address, TIMESPEC);
+        let address = if call.number == Sysno::nanosleep { first } else { request };
+        let Some(time) = self.read_valid_time(call, address) else { return Action::Fail(libc::EINVAL) };
         let deadline = match call.number {
-            Sysno::nanosleep => self.clock.after(read(first)),
-            _ if flags as i32 & libc::TIMER_ABSTIME == 0 => self.clock.after(read(request)),
-            _ => self.clock.time_of(first as i32, read(request)),
+            Sysno::nanosleep => self.clock.after(time),
+            _ if flags as i32 & libc::TIMER_ABSTIME == 0 => self.clock.after(time),
+            _ => self.clock.time_of(first as i32, time),
         };
         let is_back_off = deadline < self.clock.after(TIMER_SLACK);
-        let slack = if is_back_off { self.draw_oversleep() } else { TIMER_SLACK };
+        let thread = &mut self.threads[call.thread];
+        thread.back_off_count += i64::from(is_back_off && self.rules.saves_stops);
+        let is_monitor = thread.is_monitor() && deadline <= self.clock.after(MAX_MONITOR_SLEEP);
+        let slack = if is_monitor {
+            self.draw_oversleep(MAX_MONITOR_OVERSLEEP)
+        } else if is_back_off && !self.rules.saves_stops {
+            self.draw_oversleep(MAX_OVERSLEEP)
+        } else {
+            TIMER_SLACK
+        };
         Action::Wait(Event::Nothing, deadline.saturating_add(slack))
     }
 
@@ -160,8 +184,8 @@ impl Supervisor {
     /// No program can keep time with such sleeps, so they are a way of polling: Go's runtime makes 50 of them
     /// after each wake-up. Stretching them leaves fewer to simulate. They stay short while the program has
     /// unread input, so as not to delay that.
-    fn draw_oversleep(&mut self) -> Time {
-        let limit = if self.streams.has_unread_input() { TIMER_SLACK } else { MAX_OVERSLEEP };
+    fn draw_oversleep(&mut self, limit: Time) -> Time {
+        let limit = if self.streams.has_unread_input() { TIMER_SLACK } else { limit };
         TIMER_SLACK + self.schedule.draw_duration(limit)
     }
 

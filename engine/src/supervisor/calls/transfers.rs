@@ -33,9 +33,6 @@ const RETRY_INTERVAL: Time = 5 * MILLISECOND;
 
 impl Supervisor {
     pub(super) fn read_in_parts(&mut self, call: &Call, file: File) -> io::Result<Action> {
-        if let Some(action) = self.check_tcp_read(call, &file) {
-            return Ok(action);
-        }
         if !os::is_ready(&file, POLLIN) {
             if may_block(call, &file) && waits_for_input(call, &file) {
                 return Ok(self.wait_for_transfer(file, POLLIN, 0));

@@ -40,6 +40,7 @@ use std::fs::File;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
+use super::os;
 use connection::{Connection, Failure};
 use names::Name;
 pub use segments::kind;
@@ -49,6 +50,8 @@ pub struct Network {
     /// See `Rules`.
     pub has_tcp_states: bool,
     pub connections: BTreeMap<Name, Connection>,
+    /// An epoll instance that is readable if `collect_closes` may have work.
+    pub closes: File,
     /// The errors that the program has yet to get. A plain `ECONNRESET` needs no entry.
     pub failures: BTreeMap<Name, Failure>,
     /// The sockets from which the datagrams of other machines come.
@@ -59,22 +62,23 @@ pub struct Network {
 }
 
 impl Network {
-    pub fn new(address: Ipv4Addr, is_isolated: bool) -> Network {
+    pub fn new(address: Ipv4Addr, is_isolated: bool) -> io::Result<Network> {
         if is_isolated {
             // The default of 10 would drop bursts.
             _ = std::fs::write("/proc/sys/net/unix/max_dgram_qlen", "512");
         } else {
             names::make_unique();
         }
-        Network {
+        Ok(Network {
             address,
+            closes: os::create_epoll()?,
             has_tcp_states: false,
             connections: BTreeMap::new(),
             failures: BTreeMap::new(),
             datagram_sources: BTreeMap::new(),
             output: Vec::new(),
             sockets: Default::default(),
-        }
+        })
     }
 
     /// Ends the connections of a program that has been killed.
@@ -127,6 +131,7 @@ impl Network {
             self.collect_closes(); // the program has reused the port of a socket that it has just closed
         }
         let mut connection = Connection::new(names::connect_to_new(socket, peer)?, peer, true);
+        os::watch_for_close(&self.closes, &connection.socket)?;
         if !self.has_tcp_states {
             connection.add_filler(socket);
         }
@@ -200,7 +205,8 @@ impl Network {
         self.connections.remove(&peer);
         self.failures.remove(&peer);
         let socket = names::create(libc::SOCK_STREAM, peer).and_then(|socket| {
-            self.sockets.try_listener(peer, |name| names::connect(&socket, name)).map(|()| socket)
+            self.sockets.try_listener(peer, |name| names::connect(&socket, name))?;
+            os::watch_for_close(&self.closes, &socket).map(|()| socket)
         });
         let answer = match socket {
             Ok(socket) => {

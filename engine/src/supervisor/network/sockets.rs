@@ -3,7 +3,7 @@
 //! The supervisor does not see `close`, so entries stay until the program ends. A socket that was bound is
 //! still open if its `Name` is taken.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::fs::File;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -17,7 +17,7 @@ use super::names::{self, Name};
 pub const EPHEMERAL_PORTS: Range<u16> = 32768..61000;
 
 /// The arguments of a successful `setsockopt`.
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Setting {
     pub level: i32,
     pub option: i32,
@@ -133,6 +133,8 @@ pub struct Sockets {
     ports: BTreeMap<u16, Vec<(Name, u64)>>,
     /// The name and the inode of each socket that may still be open and refused.
     refused: Vec<(Name, u64)>,
+    /// The family, the earlier options and the new one, for each success of `check_setting`.
+    valid_settings: HashSet<(i32, Vec<Setting>, Setting)>,
     /// The number of names so far. It makes those of sockets with the same address differ.
     name_count: u16,
     /// The last ephemeral port. It survives a restart, so that a new connection is not taken for an old one.
@@ -156,11 +158,25 @@ impl Sockets {
     }
 
     pub fn get(&self, file: &File) -> Option<&Socket> {
-        self.entries.get(&identify(file))
+        self.get_by_inode(identify(file))
+    }
+
+    pub fn get_by_inode(&self, inode: u64) -> Option<&Socket> {
+        self.entries.get(&inode)
     }
 
     pub fn get_mut(&mut self, file: &File) -> Option<&mut Socket> {
         self.entries.get_mut(&identify(file))
+    }
+
+    /// Fails if the kernel rejects a further option of a socket. Most connections have the same options.
+    pub fn check_setting(&mut self, socket: &Socket, setting: &Setting) -> io::Result<()> {
+        let key = (socket.family, socket.settings.clone(), setting.clone());
+        if !self.valid_settings.contains(&key) {
+            internet::set_option(&socket.create_probe()?, setting.level, setting.option, &setting.value)?;
+            self.valid_settings.insert(key);
+        }
+        Ok(())
     }
 
     pub fn set_connect_result(&mut self, file: &File, errno: i32) {

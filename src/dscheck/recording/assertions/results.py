@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from dscheck.common.account import Exercise
-from dscheck.histories.history import ASSERTIONS, REACHED_ASSERTIONS
+from dscheck.histories.assertion_names import ASSERTIONS, REACHED_ASSERTIONS
 from dscheck.recording.systems.findings import FindingError
 
 

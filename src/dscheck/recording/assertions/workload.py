@@ -24,7 +24,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.option_names import format_option
 from dscheck.common.user_frames import is_user_code, nested_codes
-from dscheck.histories.history import ASSERTIONS
+from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.recording.assertions.results import AssertionCounts, FailedAssertionError
 from dscheck.recording.assertions.statements import Statement, get_evaluation, instrument, on_reached
 from dscheck.recording.runtime import monotonic, sleep

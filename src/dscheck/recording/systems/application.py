@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import pwd
 from collections.abc import Mapping, Sequence
-from contextlib import closing
+from contextlib import AbstractContextManager, closing, nullcontext
 from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
@@ -23,6 +23,12 @@ from dscheck.recording.systems.system import NoEffect, System
 from dscheck.recording.systems.urls import parse_url
 
 _RESTART_LOOP: Final = ("sh", "-c", 'while :; do "$@"; echo "exited with status $?"; sleep 1; done', "sh")
+
+
+class _ApplicationSession(LibrarySession):
+    def transaction(self) -> AbstractContextManager[None]:  # type: ignore[override]
+        """It has no job to acknowledge. In a simulation, any other context costs two more round trips."""
+        return nullcontext()
 
 
 class Application(LibrarySystem):
@@ -188,7 +194,7 @@ class Application(LibrarySystem):
         return self._open_session_at(called[client % len(called)])
 
     def _open_session_at(self, node: int) -> LibrarySession:
-        return LibrarySession(self, self._reached[node])
+        return _ApplicationSession(self, self._reached[node])
 
     def answers(self, node: int = 0) -> bool:
         role = self._node_roles[node]

@@ -13,32 +13,26 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from ctypes import Structure, c_int64, c_wchar, sizeof
 from dataclasses import dataclass, field
+from functools import cache
 from mmap import mmap
 from random import Random
-from typing import Any, ClassVar, Final, TypeVar, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Final, TypeVar, cast
 
 from dscheck._compat import aliases, overrides
 from dscheck.harness.revisions import find_rules
-from dscheck.histories.capture.recorder import Call, Recorder, Transaction
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.runtime import monotonic_ns
 from dscheck.recording.systems.findings import FindingError
 from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.system import NoEffect, Session, System
-from dscheck.specifications.meanings import list_names
+
+if TYPE_CHECKING:
+    from dscheck.histories.capture.recorder import Call, Recorder, Transaction
 
 _FILL_BATCH_ROWS: Final = 4_000
 _MAX_ERROR_CHARS: Final = 500
-_READ_ONLY_FUNCTIONS: Final = list_names(
-    lambda function: function.may_find_nothing and not function.takes_element, synonyms=False
-)
-"""The functions, such as `read` and `get`, that `Client.call` runs in a read-only transaction.
-
-They return a value or nil, and remove nothing. A `poll` of a log is one of them: the client keeps its own
-position in the log, so a poll changes nothing on the server.
-"""
-_FINAL_FUNCTIONS: Final = (*_READ_ONLY_FUNCTIONS, "dequeue", "range")
-"""The functions that can be marked as final reads."""
+_OTHER_FINAL_FUNCTIONS: Final = ("dequeue", "range")
+"""These can be marked as final reads, like the functions that only read."""
 _ACCESS_NAMES: Final = {"r": "read", "w": "write"}
 """The words for a transaction's accesses, where the history abbreviates them."""
 _CType = TypeVar("_CType", bound=c_int64 | Structure)
@@ -151,11 +145,13 @@ class Client:
         Yields:
             The recorded call. Set its `result`.
         """
-        context = self.session.reading if function in _READ_ONLY_FUNCTIONS else self.session.transaction
+        context = self.session.reading if _only_reads(function) else self.session.transaction
         start = monotonic_ns()
         try:
             call = self.recorder.call(function, argument, key=key)
-            call.annotate("final", self.is_final and function in _FINAL_FUNCTIONS)
+            call.annotate(
+                "final", self.is_final and (_only_reads(function) or function in _OTHER_FINAL_FUNCTIONS)
+            )
             with call, context():
                 yield call
         except Exception as error:
@@ -203,6 +199,20 @@ class Client:
             self.progress.attempts.record_failure(kinds, "")
         if self._replies is not None and self._replies.is_recovering and kinds:
             self._replies.record_reply(kinds[-1], start, error)
+
+
+@cache
+def _only_reads(name: str) -> bool:
+    """Return whether `Client.call` runs a function, such as `read` or `get`, in a read-only transaction.
+
+    Those return a value or nil, and remove nothing. A `poll` of a log is one of them: the client keeps its
+    own position in the log, so a poll changes nothing on the server.
+    """
+    from dscheck.specifications.meanings import list_names  # the client program would import it in each run
+
+    return name in list_names(
+        lambda function: function.may_find_nothing and not function.takes_element, synonyms=False
+    )
 
 
 def _classify(transaction: Transaction, only_reads: bool) -> list[str]:

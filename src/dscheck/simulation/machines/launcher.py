@@ -10,9 +10,9 @@ also imports this file, for the definitions that both sides share.
 Its standard input is a Unix socket, over which it receives one connection per machine. On each connection:
 
     1. The first message is the machine's configuration.
-    2. Each further one names a method of the engine's `Supervisor`, `read_files` or `write_files`, with its
-       arguments. The reply is a pair: an error or None, and the result. An error is its message, the system
-       call that failed if that is known, and its errno.
+    2. Each further one names a method of the engine's `Supervisor` or of `WatchedFolder`, `read_files` or
+       `write_files`, with its arguments. The reply is a pair: an error or None, and the result. An error is
+       its message, the system call that failed if that is known, and its errno.
     3. Requests for turns are frequent, so the engine's `serve_turns` answers them itself, in its own format.
        It returns at the first message of another kind.
 
@@ -31,7 +31,7 @@ import socket
 import stat
 import sys
 from collections import deque
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from importlib.machinery import ExtensionFileLoader, ModuleSpec
 from itertools import islice
@@ -60,12 +60,18 @@ class Connection:
         self._stream, self.descriptor = stream, stream.fileno()
 
     def send(self, message: bytes) -> None:
+        if len(message) < _PACKET_BYTES:
+            self._stream.send(message, socket.MSG_NOSIGNAL)
+            return
         for start in range(0, len(message) + 1, _PACKET_BYTES):
             self._stream.send(message[start : start + _PACKET_BYTES], socket.MSG_NOSIGNAL)
 
     def receive(self) -> bytes:
         """Return the next message. It is empty or incomplete if the peer has closed the connection."""
-        packets = [self._stream.recv(_PACKET_BYTES)]
+        first = self._stream.recv(_PACKET_BYTES)
+        if len(first) < _PACKET_BYTES:
+            return first
+        packets = [first]
         while len(packets[-1]) == _PACKET_BYTES:
             packets.append(self._stream.recv(_PACKET_BYTES))
         return b"".join(packets)
@@ -82,6 +88,48 @@ class Connection:
             self._stream.shutdown(socket.SHUT_WR)
             while self.receive():
                 pass
+
+
+FolderChanges = tuple[dict[str, tuple[int, bytes, tuple[int, int]]], list[str]]
+"""The mode, the content and the owner of each changed entry, and the names of those that are gone."""
+
+
+class WatchedFolder:
+    """Finds what the client program has changed in the system's folder."""
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+        self._known: dict[str, tuple[int, ...]] = {}
+
+    def refresh(self) -> tuple[list[str], list[str]]:
+        """Return the entries that have changed since the last call, and those that are gone."""
+        old, self._known = self._known, dict(self._walk("."))
+        changed = [name for name, status in self._known.items() if old.get(name) != status]
+        return changed, [name for name in old if name not in self._known]
+
+    def take_changes(self) -> FolderChanges:
+        changed, removed = self.refresh()
+        return {name: self._read(name) for name in changed}, removed
+
+    def _read(self, name: str) -> tuple[int, bytes, tuple[int, int]]:
+        """Return the mode, the content and the owner of an entry."""
+        (mode, user, group, *_), path = self._known[name], f"{self.path}/{name}"
+        if stat.S_ISLNK(mode):
+            return mode, os.fsencode(os.readlink(path)), (user, group)
+        if not stat.S_ISREG(mode):
+            return mode, b"", (user, group)
+        with open(path, "rb") as file:
+            return mode, file.read(), (user, group)
+
+    def _walk(self, name: str) -> Iterator[tuple[str, tuple[int, ...]]]:
+        status = os.lstat(path := f"{self.path}/{name}")
+        head = status.st_mode, status.st_uid, status.st_gid
+        if stat.S_ISDIR(status.st_mode):
+            yield name, head
+            for child in sorted(os.listdir(path)):
+                yield from self._walk(f"{name}/{child}")
+        elif stat.S_ISREG(status.st_mode) or stat.S_ISLNK(status.st_mode):
+            yield name, (*head, status.st_size, status.st_mtime_ns, status.st_ino)
 
 
 class _ChownError(OSError):
@@ -143,12 +191,21 @@ def write_files(root: str, entries: Mapping[str, tuple[int, bytes]], owner: tupl
         if stat.S_ISDIR(mode):
             os.makedirs(path, exist_ok=True)
         else:
-            with open(path, "wb") as file:
-                file.write(content)
+            _write_file(path, content)
         os.chmod(path, stat.S_IMODE(mode))
         os.utime(path, (START_SECONDS, START_SECONDS))
         if owner:
             _change_owner(path, owner)
+
+
+def _write_file(path: str, content: bytes) -> None:
+    """`open` would make twice as many system calls, and a data folder may have thousands of files."""
+    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o666)
+    try:
+        while content:
+            content = content[os.write(descriptor, content) :]
+    finally:
+        os.close(descriptor)
 
 
 def _change_owner(path: str, owner: tuple[int, int]) -> None:
@@ -227,12 +284,15 @@ def _supervise(
         os.chdir(WORKING_FOLDER)
         supervisor = engine.Supervisor(folders, is_isolated)
         roots = {"data": os.getcwd(), "tmp": folders[0], **{path.lstrip("/"): path for path in folders[1:]}}
+        watched = WatchedFolder(os.getcwd())
         connection.reply(folders[0])
         try:
             while True:
                 method, arguments = marshal.loads(supervisor.serve_turns(connection.descriptor))
                 if method == "read_files":
                     connection.reply(read_files(roots, [*visible, *aliases.values()]))
+                elif method in ("take_changes", "refresh"):
+                    connection.reply(getattr(watched, method)())
                 elif method == "write_files":
                     entries, owner = arguments
                     write_files(".", entries, owner)

@@ -14,7 +14,7 @@ from collections.abc import Mapping
 from dataclasses import asdict
 from typing import NamedTuple
 
-from dscheck.simulation.machines.launcher import WORKING_FOLDER, Connection
+from dscheck.simulation.machines.launcher import WORKING_FOLDER, Connection, FolderChanges
 from dscheck.simulation.machines.machine import Turn
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedMachine
@@ -75,6 +75,14 @@ class ServerMachine(SupervisedMachine):
     def read_files(self) -> dict[str, bytes]:
         files = super().read_files()
         return {name: replace_path(data, self.own_folder, self.common_folder) for name, data in files.items()}
+
+    def take_changes(self) -> FolderChanges:
+        """Return the changes of the working directory since the last call, or since `forget_changes`."""
+        changes: FolderChanges = self._request("read a node's files", ("take_changes", ()))
+        return changes
+
+    def forget_changes(self) -> None:
+        self._request("read a node's files", ("refresh", ()))
 
     def sync_disk(self) -> None:
         """Make all its files durable, so that no power loss takes them."""

@@ -254,13 +254,13 @@ class SupervisedMachine(Machine):
         stops = stop_at_output, stop_at_file_change, self.stops_at_tearable_write
         head = _TURN_REQUEST.pack(*stops, *self.error_rates, now, until, self.clock_offset)
         reply = self._exchange(head + data)
-        if not reply.startswith(_TURN_TAG):
+        if reply[:1] != _TURN_TAG:
             self._decode("run a node", reply)  # it is an error
         time, wake_time, status, changed, renamed, at_risk, bits, error_size = _TURN_REPLY.unpack_from(reply)
         output: list[Chunk] = []
         log: list[Chunk] = []
         end = _TURN_REPLY.size + error_size
-        disk_error = reply[_TURN_REPLY.size : end].decode(errors="replace")
+        disk_error = reply[_TURN_REPLY.size : end].decode(errors="replace") if error_size else ""
         while end + _CHUNK_HEAD.size <= len(reply):
             is_log, chunk_time, size = _CHUNK_HEAD.unpack_from(reply, end)
             end += _CHUNK_HEAD.size + size

@@ -33,6 +33,8 @@ class SystemFolder:
     def __init__(self, real: Path, simulated: str, results: SetupResults) -> None:
         self._real, self._simulated, self._results = str(real), simulated, results
         self._setup_words: tuple[str, ...] = ()
+        self._written: dict[str, tuple[tuple[int, ...], bytes]] = {}
+        """The version and the content of each entry from `write`, which `read` need not read again."""
 
     def translate(self, text: str) -> str:
         return text.replace(self._real, self._simulated)
@@ -44,10 +46,13 @@ class SystemFolder:
     def write(self, entries: Entries, owner: User | None) -> None:
         """Write entries, as a machine has them, to the real folder."""
         self.remove(name for name, entry in entries.items() if not stat.S_ISDIR(entry.mode))
-        write_files(self._real, _replace_path(entries, self._simulated, self._real), owner)
+        entries = _replace_path(entries, self._simulated, self._real)
+        write_files(self._real, entries, owner)
+        for name, entry in entries.items():
+            self._written[name] = _identify(os.lstat(f"{self._real}/{name}")), entry.content
 
     def remove(self, names: Iterable[str]) -> None:
-        for path in (Path(self._real, name) for name in names):
+        for path in map(Path, filter(os.path.lexists, (f"{self._real}/{name}" for name in names))):
             if path.is_dir() and not path.is_symlink():
                 rmtree(path)
             else:
@@ -55,7 +60,22 @@ class SystemFolder:
 
     def read(self, skipped: Container[str] = ()) -> Entries:
         """Return the folder itself and all entries but the `skipped` ones, as a machine gets them."""
-        return _replace_path(dict(_walk(self._real, ".", skipped)), self._real, self._simulated)
+        return _replace_path(dict(self._walk(".", skipped)), self._real, self._simulated)
+
+    def _walk(self, name: str, skipped: Container[str]) -> Iterator[tuple[str, Entry]]:
+        if name in skipped:
+            return
+        status = os.lstat(path := f"{self._real}/{name}")
+        mode = status.st_mode
+        if stat.S_ISDIR(mode):
+            yield name, Entry(mode, b"")
+            for child in sorted(os.listdir(path)):
+                yield from self._walk(f"{name}/{child}", skipped)
+        elif stat.S_ISLNK(mode):
+            yield name, Entry(mode, os.fsencode(os.readlink(path)))
+        elif stat.S_ISREG(mode):
+            version, content = self._written.get(name, ((), b""))
+            yield name, Entry(mode, content if version == _identify(status) else Path(path).read_bytes())
 
     def run_once(self, command: Sequence[str], run: Callable[[], int | None]) -> int | None:
         """Carry out a setup command, and return its exit status.
@@ -72,7 +92,7 @@ class SystemFolder:
             after = self.read()
             # The cache cannot express a deletion, so a command that deletes something is run every time.
             if before.keys() <= after.keys():
-                self._results[self._setup_words] = list_changes(before, after)
+                self._results[self._setup_words] = _share_contents(list_changes(before, after))
         return status
 
 
@@ -80,19 +100,17 @@ def list_changes(before: Entries, after: Entries) -> Entries:
     return {name: entry for name, entry in after.items() if before.get(name) != entry}
 
 
-def _walk(root: str, name: str, skipped: Container[str]) -> Iterator[tuple[str, Entry]]:
-    if name in skipped:
-        return
-    path = f"{root}/{name}"
-    mode = os.lstat(path).st_mode
-    if stat.S_ISDIR(mode):
-        yield name, Entry(mode, b"")
-        for child in sorted(os.listdir(path)):
-            yield from _walk(root, f"{name}/{child}", skipped)
-    elif stat.S_ISLNK(mode):
-        yield name, Entry(mode, os.fsencode(os.readlink(path)))
-    elif stat.S_ISREG(mode):
-        yield name, Entry(mode, Path(path).read_bytes())
+def _identify(status: os.stat_result) -> tuple[int, ...]:
+    """`write_files` sets a fixed time, so even a change within the same tick of the clock shows here."""
+    return status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+
+
+def _share_contents(entries: Entries) -> Entries:
+    """Make equal contents one object, which a message to a supervisor then has only once."""
+    shared: dict[bytes, bytes] = {}
+    return {
+        name: Entry(mode, shared.setdefault(content, content)) for name, (mode, content) in entries.items()
+    }
 
 
 def _replace_path(entries: Entries, old: str, new: str) -> Entries:

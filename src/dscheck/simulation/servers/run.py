@@ -17,7 +17,7 @@ from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import MILLISECOND, SECOND, Plan, get_fault_kind, to_nanoseconds
 from dscheck.harness.recovery import RecoveryRules
-from dscheck.histories.history import ASSERTIONS
+from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.recording.assertions.results import AssertionCounts
 from dscheck.recording.processes import limit_starts
 from dscheck.recording.run import advise_on_settling, build_header

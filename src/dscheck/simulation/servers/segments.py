@@ -11,10 +11,10 @@ True
 
 from __future__ import annotations
 
-import json
-import re
 from collections.abc import Iterator
 from enum import IntEnum
+from functools import cache, lru_cache
+from json.encoder import encode_basestring_ascii
 from struct import Struct
 from typing import Any, Final, NamedTuple
 
@@ -30,7 +30,10 @@ _SUBNET: Final = bytes([127, 77, 0])
 _HEADER: Final = Struct(">BH3sBH3sBI")
 """The kind; the port, subnet and host of the source, and of the destination; the size of the data."""
 _SHOWN_BYTES: Final = 64
-_UNPRINTABLE: Final = re.compile(rb"[^!-~]+")
+_UNPRINTABLE: Final = bytes(
+    byte if byte in range(ord("!"), ord("~") + 1) else ord(" ") for byte in range(256)
+)
+"""A table that translates such bytes to spaces."""
 
 
 class Kind(IntEnum):
@@ -104,18 +107,23 @@ class Segment(NamedTuple):
         An injected fault may apply only to the segments with one label. In most protocols, the size
         distinguishes a write from a heartbeat.
         """
-        name = self.kind.name.lower()
-        if self.kind is Kind.DATA:
-            name = "reply" if self.is_reply else "send"
-        return f"{name} <{1 << len(self.data).bit_length()}" if self.data else name
+        return _format_label(self.kind, self.is_reply, len(self.data).bit_length())
 
     def format_fields(self) -> str:
         """Return members of a JSON object: the listening port, and the size and the start of the data."""
         port = f'"port":{(self.source if self.is_reply else self.destination).port}'
         if not self.data:
             return port
-        text = _UNPRINTABLE.sub(b" ", self.data[:_SHOWN_BYTES]).strip().decode()
-        return f'{port},"bytes":{len(self.data)},"text":{json.dumps(text)}'
+        text = b" ".join(self.data[:_SHOWN_BYTES].translate(_UNPRINTABLE).split()).decode()
+        return f'{port},"bytes":{len(self.data)},"text":{encode_basestring_ascii(text)}'
+
+
+@cache
+def _format_label(kind: Kind, is_reply: bool, size_bits: int) -> str:
+    name = kind.name.lower()
+    if kind is Kind.DATA:
+        name = "reply" if is_reply else "send"
+    return f"{name} <{1 << size_bits}" if size_bits else name
 
 
 def build_envelope(
@@ -137,7 +145,7 @@ def build_envelope(
         fields += f',"in_reply_to":{received - 1}'
     line = f'{{"src":"{sender}","dest":"{receiver}","body":{{{fields}}}}}'.encode()
     body = {"type": label, "segment": segment, "number": number, **further}
-    return Envelope(sender, receiver, body, line, segment.data)
+    return Envelope(sender, receiver, body, line, segment.data, label)
 
 
 def get_segment(packet: Packet) -> Segment:
@@ -148,8 +156,13 @@ def get_segment(packet: Packet) -> Segment:
 def decode_segments(data: bytes) -> Iterator[Segment]:
     end = 0
     while end < len(data):
-        kind, source_port, _, source, port, _, destination, size = _HEADER.unpack_from(data, end)
-        end += _HEADER.size + size
-        yield Segment(
-            Kind(kind), Address(source, source_port), Address(destination, port), data[end - size : end]
-        )
+        start = end + _HEADER.size
+        kind, source, destination, size = _decode_header(data[end:start])
+        end = start + size
+        yield Segment(kind, source, destination, data[start:end])
+
+
+@lru_cache(maxsize=1024)
+def _decode_header(header: bytes) -> tuple[Kind, Address, Address, int]:
+    kind, source_port, _, source, port, _, destination, size = _HEADER.unpack(header)
+    return Kind(kind), Address(source, source_port), Address(destination, port), size

@@ -37,6 +37,8 @@ class Tasks:
     def __init__(self, events: EventQueue, runtime: Runtime, refusals: Refusals) -> None:
         self._events, self._runtime, self.refusals = events, runtime, refusals
         self._unfinished: list[Task] = []
+        self._idle: list[Coroutine] = []
+        """Those of ended tasks, for reuse, since a new thread is expensive."""
         self._current: Task | None = None
 
     @property
@@ -59,7 +61,7 @@ class Tasks:
             with use_runtime(self._runtime), use_formatter(formatter):
                 function()
 
-        task = Task(client, Coroutine(), on_resume)
+        task = Task(client, self._idle.pop() if self._idle else Coroutine(), on_resume)
         self._unfinished.append(task)
         self._events.schedule(self._events.now, self._switch, task, run)
         return task
@@ -78,6 +80,8 @@ class Tasks:
 
     def close(self) -> None:
         """End the unfinished tasks, the newest first. Each unwinds its stack, so its clean-up code runs."""
+        while self._idle:
+            self._idle.pop().close()
         while self._unfinished:
             task = self._current = self._unfinished.pop()
             if task.on_resume:
@@ -98,6 +102,6 @@ class Tasks:
         if not is_waiting:
             task.is_done = True
             self._unfinished.remove(task)
-            task.coroutine.close()
+            self._idle.append(task.coroutine)
         if self.refusals.has_bypass:  # the task may have caught the error, and try again for a long time
             self.refusals.raise_first()

@@ -160,7 +160,9 @@ class Transport:
         """Take a segment or a notice from a node or a client."""
         kind, addresses = segment.kind, (segment.source, segment.destination)
         end = self._ends.get(addresses)
-        if kind is Kind.DATAGRAM:
+        if end and kind is Kind.DATA:
+            self._enqueue(end, segment)
+        elif kind is Kind.DATAGRAM:
             self._network.send(sender, build_envelope(sender, receiver, segment, 0, 0))
         elif kind is Kind.CONNECT:
             if end:
@@ -174,7 +176,7 @@ class Transport:
         elif kind is Kind.RESET:
             self._remove(end)
             self._send_reset(end)
-        elif kind in (Kind.ACCEPT, Kind.DATA, Kind.CLOSE):
+        elif kind in (Kind.ACCEPT, Kind.CLOSE):
             end.has_sent_close |= kind is Kind.CLOSE
             self._enqueue(end, segment)
         else:
@@ -293,11 +295,12 @@ class Transport:
         """Whether no acknowledgement or probe gets through."""
         if is_client(sender) or is_client(receiver):
             return False
-        return any(
+        faults = self._network.get_link(sender, receiver).faults
+        return bool(faults) and any(
             fault.probability == 1
             and not fault.only
             and (fault.held is not None or fault.fault.kind in _LOSSES)
-            for fault in self._network.get_link(sender, receiver).faults
+            for fault in faults
         )
 
     def _acknowledge(self, end: _End) -> None:
@@ -433,5 +436,8 @@ class Transport:
         return sum(not end.is_passive or end.sent > 1 for end in ends) >= self._most_open[route]
 
     def _list_open_ends(self, route: Route) -> list[_End]:
-        ends = (end for end in self._ends.values() if end.route == route and end.live_peer)
+        between = [
+            end for end in self._ends.values() if end.name == route.node and end.peer_name == route.peer
+        ]
+        ends = (end for end in between if end.route == route and end.live_peer)
         return [end for end in ends if not (end.is_connecting or end.is_orphan or end.has_received_close)]

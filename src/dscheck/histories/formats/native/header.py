@@ -28,18 +28,13 @@ from typing import Any, Final
 
 from dscheck.common.account import Account
 from dscheck.common.stored import HISTORY
+from dscheck.histories.assertion_names import ASSERTIONS, REACHED_ASSERTIONS
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.formats.json_names import scan_fields
 from dscheck.histories.formats.native.settling import SETTLING_HINT
 from dscheck.histories.formats.native.writing import ALTERNATIVES_HINT, DOUBTS_HINT, VERSION
-from dscheck.histories.history import (
-    ASSERTIONS,
-    FINDINGS,
-    NODE_FAILURES,
-    REACHED_ASSERTIONS,
-    WHOLE_FINAL_READS,
-)
+from dscheck.histories.history import FINDINGS, NODE_FAILURES, WHOLE_FINAL_READS
 from dscheck.histories.sources.files import read_chunks
 from dscheck.histories.stored_readings import VALUE_FIELDS, Change, StoredAlternative, StoredDoubts
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import os
 import socket
-import stat
 import subprocess
 import sys
 import threading
@@ -26,6 +25,7 @@ from dscheck.recording.network.hosts import Host, Network
 from dscheck.recording.processes import Server, build_user_options, limit_starts
 from dscheck.recording.runtime import Runtime, set_default_runtime
 from dscheck.recording.systems.system import System
+from dscheck.simulation.machines.launcher import WatchedFolder
 from dscheck.simulation.servers.client_program.proxies import Channel, Peer, encode_frame, take_frames
 from dscheck.simulation.servers.refusals import watch_deletions
 
@@ -100,37 +100,6 @@ class _NodeHost(Host):
         self.number, self.address = number, address
 
 
-class _Folder:
-    """The system's folder, which has the same path here as on each node."""
-
-    def __init__(self, path: Path) -> None:
-        self.path = path
-        self._known: dict[str, tuple[int, ...]] = {}
-
-    def refresh(self) -> tuple[list[str], list[str]]:
-        """Return the entries that have changed since the last call, and those that are gone."""
-        old, self._known = self._known, dict(self._walk("."))
-        changed = [name for name, status in self._known.items() if old.get(name) != status]
-        return changed, [name for name in old if name not in self._known]
-
-    def read(self, name: str) -> tuple[int, bytes, tuple[int, int]]:
-        """Return the mode, the content and the owner of an entry."""
-        (mode, user, group, *_), path = self._known[name], self.path / name
-        if stat.S_ISLNK(mode):
-            return mode, os.fsencode(os.readlink(path)), (user, group)
-        return mode, path.read_bytes() if stat.S_ISREG(mode) else b"", (user, group)
-
-    def _walk(self, name: str) -> Iterator[tuple[str, tuple[int, ...]]]:
-        status = os.lstat(path := f"{self.path}/{name}")
-        head = status.st_mode, status.st_uid, status.st_gid
-        if stat.S_ISDIR(status.st_mode):
-            yield name, head
-            for child in sorted(os.listdir(path)):
-                yield from self._walk(f"{name}/{child}")
-        elif stat.S_ISREG(status.st_mode) or stat.S_ISLNK(status.st_mode):
-            yield name, (*head, status.st_size, status.st_mtime_ns, status.st_ino)
-
-
 class _Command(NamedTuple):
     words: list[str]
     user: str | None
@@ -143,8 +112,9 @@ class _Program(Runtime):
     is_simulated = True
 
     def __init__(self, address: str) -> None:
-        self.dscheck, self._folder = _Dscheck(self, address), _Folder(Path.cwd())
+        self.dscheck, self._folder = _Dscheck(self, address), WatchedFolder(os.getcwd())
         self._contexts, self._has_servers = ExitStack(), False
+        self._watches_folder = True
 
     def load(self, module: str, name: str, variables: Mapping[str, str]) -> None:
         """Import the system's class, in the user's current folder and with the user's environment."""
@@ -159,6 +129,15 @@ class _Program(Runtime):
     def set_attributes(self, attributes: Mapping[str, Any]) -> None:
         for name, value in attributes.items():
             setattr(self._class, name, value)
+
+    def import_former_modules(self) -> None:
+        """Import what came with the class in earlier releases. A later import would shift their plans."""
+        if {"dscheck.harness.environment", "dscheck.recording.workloads.workload"} & sys.modules.keys():
+            import_module("dscheck.histories.capture.recorder")
+
+    def stop_watching_folder(self) -> None:
+        """Leave it to the supervisor to find the folder's changes. Here, each file costs two stops."""
+        self._watches_folder = False
 
     def check_deletion(self, path: Path) -> None:
         if self._has_servers and path.is_relative_to(self._folder.path):
@@ -186,7 +165,7 @@ class _Program(Runtime):
 
     @contextmanager
     def create_folder(self) -> Iterator[Path]:
-        yield self._folder.path
+        yield Path(self._folder.path)
 
     def choose_server_class(self, requested: type) -> type:
         if requested is not Server:
@@ -213,15 +192,15 @@ class _Program(Runtime):
             self._send_folder()
             status, error_output = self.dscheck.call_root("run_setup_command", *command, seconds)
             output.write(error_output)
-        self._folder.refresh()  # dscheck has copied the command's results into it
+        if self._watches_folder:
+            self._folder.refresh()  # dscheck has copied the command's results into it
         return cast("int | None", status)
 
     def _send_folder(self) -> None:
-        changed, removed = self._folder.refresh()
-        if changed or removed:
-            self.dscheck.call_root(
-                "update_folder", {name: self._folder.read(name) for name in changed}, removed
-            )
+        if not self._watches_folder:
+            self.dscheck.call_root("fetch_folder")
+        elif any(changes := self._folder.take_changes()):
+            self.dscheck.call_root("update_folder", *changes)
 
 
 class _ForwardingServer(Server):

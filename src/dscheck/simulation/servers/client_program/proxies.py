@@ -29,6 +29,7 @@ _FRAME: Final = Struct("<qI")
 """The channel and the size of a message. An empty message announces that its thread opens a connection."""
 _DATA: Final = (type(None), int, float, complex, str, bytes, bytearray, range, slice, PurePath, Enum)
 _CONTAINERS: Final = (tuple, list, dict, set, frozenset, nullcontext)
+_COMMON_TYPES: Final = frozenset({str, int, tuple, list, dict})
 _DATA_MODULES: Final = ("datetime", "decimal", "fractions", "uuid", "collections")
 _SPECIAL_NAMES: Final = "enter exit call iter next len bool contains getitem setitem delitem int float index"
 _SPECIAL_METHODS: Final = tuple(f"__{name}__" for name in _SPECIAL_NAMES.split())
@@ -254,7 +255,7 @@ class _Pickler(pickle.Pickler):
         self._describe = describe
 
     def persistent_id(self, value: Any) -> Any:
-        return self._describe(value)
+        return None if type(value) in _COMMON_TYPES else self._describe(value)
 
 
 class _Unpickler(pickle.Unpickler):

@@ -45,6 +45,10 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
         node.peer.call_root("load", place.module, place.name, variables)
         if not isinstance(target.origin, str):
             node.peer.call_root("set_attributes", _list_attributes(target.system_class))
+        if world.settings.rules.saves_stops:
+            node.peer.call_root("stop_watching_folder")
+        else:
+            node.peer.call_root("import_former_modules")
         # The time that imports take depends on caches of bytecode, and must not shift the run.
         world.tasks.wait(SECOND - world.events.now % SECOND)
         addresses = [host.address for host in runtime.network.hosts]
@@ -117,7 +121,11 @@ class _Services:
             node.machine.write_files(
                 list_changes(before, folder.read()), owner and (owner.pw_uid, owner.pw_gid)
             )
+            node.machine.forget_changes()
             return status, b"" if status == 0 else log.read()
+
+    def fetch_folder(self) -> None:
+        self.update_folder(*self._node.machine.take_changes())
 
     def update_folder(self, changed: Mapping[str, tuple[int, bytes, User]], removed: Sequence[str]) -> None:
         folder, machine = self._runtime.folder, self._node.machine
