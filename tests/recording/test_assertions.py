@@ -196,6 +196,26 @@ def test_real_run_and_its_saved_history_have_one_verdict(tmp_path, body, members
         assert (result.exit_code, text in result.output) == (code, True), result.output
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("members", "code", "text"),
+    [
+        ("async def finish(self, client): assert not client", 4, "without `async`"),
+        ("def finish(self, client): return False", 3, "`finish` returned False"),
+        ("def finish(self, client): int('x')", 4, "own.py, line 25: ValueError"),
+        ("def forgotten(self, client): assert not client", 0, "never reached: `assert not client`"),
+        ("Service.check = eventually(lambda self, client: None)", 4, "move it to the workload"),
+        ("def prepare(self, _): pass\ndef finish(self, client): self.key(client, 1)", 4, "super().prepare"),
+    ],
+)
+def test_check_that_cannot_work_is_reported(tmp_path, members, code, text):
+    file = write(tmp_path, "assert client.run('add', 1)", members)
+    result = dscheck(
+        "record", file, "--for", "0.01s", "--rate", "500", "--verify", "--into", str(tmp_path / "run")
+    )
+    assert (result.exit_code, text in result.output) == (code, True), result.output
+
+
 @pytest.mark.parametrize(
     ("header", "function", "verdict"),
     [

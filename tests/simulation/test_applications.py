@@ -201,7 +201,7 @@ def test_unknown_field_is_explained(record):
 @pytest.mark.exhaustive
 @supervised
 @pytest.mark.parametrize(
-    ("restarts", "code", "text"), [(False, 1, "extra exited"), (True, 0, "no violation")]
+    ("restarts", "code", "text"), [(False, 1, "extra exited"), (True, 0, "tolerated exit")]
 )
 def test_exit_is_a_violation_unless_the_role_restarts(record, restarts, code, text):
     role = add_role(f"Role('sleep 0.5', restarts={restarts})")

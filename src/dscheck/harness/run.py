@@ -92,7 +92,8 @@ class Harness:
 
     def build_partial_account(self) -> Account:
         """Return the account of a run that a finding has ended. A time limit may have decided that."""
-        doubt = Doubt("a finding ended the run before its final reads")
+        when = "before its final reads" if self.recovery_time is None else "in its recovery phase"
+        doubt = Doubt(f"a finding ended the run {when}")
         return Account(assumptions=self._recovery.build_account().assumptions, untested=(doubt,))
 
     def build_account(self) -> Account:

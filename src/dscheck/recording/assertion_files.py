@@ -15,6 +15,8 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 OUTPUT_VARIABLE: Final = "ANTITHESIS_SDK_LOCAL_OUTPUT"
+EXIT_EVENT: Final = "dscheck_exit"
+"""The event by which the loop around a role with `restarts` reports an exit, in the same file."""
 
 
 @dataclass

@@ -129,8 +129,8 @@ _PACKET_FAULTS: Final[Mapping[str, Mapping[str, Any]]] = {
 They apply between all nodes or, in a system of one node, between that node and its clients.
 """
 
-_MULTI_NODE_FAULTS: Final = (*PARTITIONS, "duplicate", FAILOVER)
-"""Faults that are meaningless, or reveal nothing, between a single node and its clients."""
+_MULTI_NODE_FAULTS: Final = ("partition", "duplicate", FAILOVER)
+"""The kinds of fault that are meaningless, or reveal nothing, between a single node and its clients."""
 
 _NETWORK_FAULTS: Final = (*PARTITIONS, *_PACKET_FAULTS, FAILOVER)
 """The faults that need `Network.shape`. A failover needs it to isolate the leader."""
@@ -189,7 +189,8 @@ def _choose_network(faults: Sequence[str], system_type: type[System], size: int)
     if not network_faults and (system_type.shares_address or size == 1):
         return Network(size)
     min_nodes = 3 if "partition:ring" in faults else 2
-    if size < min_nodes and (impossible := [fault for fault in faults if fault in _MULTI_NODE_FAULTS]):
+    impossible = [fault for fault in faults if get_fault_kind(fault) in _MULTI_NODE_FAULTS]
+    if size < min_nodes and impossible:
         advice = "add `--nodes 3`" if 3 in system_type.sizes else f"{system_type.name} has only one"
         raise DscheckError(f"{impossible[0]} needs several nodes: {advice}")
     if size == 1:

@@ -26,6 +26,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.harness.environment import Clock, FinalReads, Load, Unanswered
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, to_nanoseconds
 from dscheck.histories.capture.recorder import Recorder
+from dscheck.recording.assertions.results import FailedAssertionError
 from dscheck.recording.assertions.workload import WorkloadAssertions
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.clients import ClientProcesses, ClientThreads
@@ -39,6 +40,7 @@ from dscheck.recording.workloads.workload import (
     Workload,
     allocate_shared,
     has_final_read,
+    has_own_operations,
     is_built_in,
     summarize_error,
 )
@@ -67,7 +69,8 @@ class SessionLoad(Load):
         """For each node, which of its own clients' calls have timed out in the recovery phase."""
         self._marks_final_reads = False
         """Whether the reads of `finish` are marked as final, so that a write which they miss is lost."""
-        self.assertions = WorkloadAssertions(workload, timeout)
+        is_own = has_own_operations(workload, system.__class__)
+        self.assertions = WorkloadAssertions(workload, timeout, has_own_operations=is_own)
         self.has_final_phase = has_final_read(workload) or bool(self.assertions.longest_wait)
         """Whether the workload reads or checks anything at the end."""
         self._final_start: float | None = None
@@ -112,6 +115,12 @@ class SessionLoad(Load):
             self.assertions.await_all(replace(client, is_final=False), self._final_start)
             if has_final_read(self._workload):
                 self.assertions.run("finish", client)
+        except FailedAssertionError as error:
+            if earlier := self.final_reads.errors.get(node):
+                error.args += (
+                    f"this was a further attempt, so it must be safe to repeat; the last had {earlier}",
+                )
+            raise
         except expected_errors as error:
             client.handle_error(error)
             if isinstance(error, NotLeader):

@@ -451,6 +451,8 @@ class Run:
 
 
 def require_offered(system: type[System], workload: Workload) -> None:
+    if misplaced := list_eventual_checks(system):
+        raise DscheckError(f"`{min(misplaced)}` of {system.name} has @eventually: move it to the workload")
     if (needs := workload.needs) not in system.offers and not has_own_operations(workload, system):
         advice = f"use `--workload {system.default_workload}`"
         if not system.offers:

@@ -23,7 +23,7 @@ from typing import Any, Final
 from dscheck.common.account import Account, Doubt
 from dscheck.common.formatting import shorten
 from dscheck.common.stored import find_mismatch
-from dscheck.recording.assertion_files import OUTPUT_VARIABLE
+from dscheck.recording.assertion_files import EXIT_EVENT, OUTPUT_VARIABLE
 from dscheck.recording.assertions.results import AssertionCounts, FailedAssertionError
 
 _SHAPE: Final = {
@@ -55,6 +55,8 @@ class ProgramAssertions:
         self._unfinished[node, writer] = rest
         for line in filter(bytes.strip, lines):
             event = _parse(line)
+            if event is not None and EXIT_EVENT in event:
+                self.counts.exits[node] = self.counts.exits.get(node, 0) + 1
             if event is not None and "antithesis_assert" not in event:
                 continue  # the SDK's version, guidance, or an event of the user's
             if event is None or find_mismatch(event["antithesis_assert"], _SHAPE, "assertion"):

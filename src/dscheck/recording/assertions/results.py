@@ -28,15 +28,19 @@ class FailedAssertionError(FindingError):
 
 @dataclass
 class AssertionCounts:
-    """Both fields are by label."""
-
     invariants: dict[str, int] = field(default_factory=dict)
-    """How often each assertion that can fail was reached."""
+    """How often each assertion that can fail was reached, by label."""
     goals: dict[str, int] = field(default_factory=dict)
     """How often each `sometimes` or `reachable` of a program was reported as true."""
+    exits: dict[str, int] = field(default_factory=dict)
+    """How often each node of a role with `restarts` has exited by itself."""
 
     def __add__(self, other: AssertionCounts) -> AssertionCounts:
-        return AssertionCounts(_add(self.invariants, other.invariants), _add(self.goals, other.goals))
+        return AssertionCounts(
+            _add(self.invariants, other.invariants),
+            _add(self.goals, other.goals),
+            _add(self.exits, other.exits),
+        )
 
     def to_hints(self) -> dict[str, int]:
         """Return the hints for the history's header."""
@@ -47,6 +51,9 @@ class AssertionCounts:
         for unit, counts in (("assertion", self.invariants), ("`sometimes` condition", self.goals)):
             if counts:
                 yield Exercise(unit, len(counts), {"reached": sum(count > 0 for count in counts.values())})
+        if self.exits:
+            parts = {f"of {node}": count for node, count in self.exits.items()}
+            yield Exercise("tolerated exit", sum(parts.values()), parts)
 
     def list_warnings(self) -> Iterator[str]:
         for title, counts in (("never reached", self.invariants), ("never true", self.goals)):

@@ -27,9 +27,10 @@ from dscheck.common.user_frames import is_user_code, nested_codes
 from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.recording.assertions.results import AssertionCounts, FailedAssertionError
 from dscheck.recording.assertions.statements import Statement, get_evaluation, instrument, on_reached
+from dscheck.recording.clients import format_error
 from dscheck.recording.runtime import monotonic, sleep
 from dscheck.recording.systems.system import NoEffect, NotLeader, Session, System
-from dscheck.recording.workloads.workload import Client, Workload, allocate_shared
+from dscheck.recording.workloads.workload import Client, Workload, WorkloadError, allocate_shared
 
 _MARK: Final = "dscheck_within"
 _FIRST_PAUSE_SECONDS: Final = 0.1
@@ -57,18 +58,18 @@ def eventually(method: Any = None, /, *, within: float | None = None) -> Any:
         DscheckError: If the limit is not a positive number.
     """
     if within is not None and not (isinstance(within, int | float) and 0 < within < inf):
-        raise DscheckError(f"@eventually(within={within!r:.80}): write a number of seconds above 0")
+        raise WorkloadError(f"@eventually(within={within!r:.80}): write a number of seconds above 0")
 
     def mark(function: Any) -> Any:
         if not inspect.isfunction(function):
-            raise DscheckError("write `@eventually` or `@eventually(within=SECONDS)` above a method")
+            raise WorkloadError("write `@eventually` or `@eventually(within=SECONDS)` above a method")
         setattr(function, _MARK, within)
         return function
 
     return mark if method is None else mark(method)
 
 
-def list_eventual_checks(workload: type[Workload]) -> dict[str, float | None]:
+def list_eventual_checks(workload: type) -> dict[str, float | None]:
     """Return the names of the methods with `@eventually`, and their limits. An override keeps the mark."""
     members = (member for base in reversed(workload.__mro__) for member in vars(base).items())
     marked = ((name, value) for name, value in members if inspect.isfunction(value) and hasattr(value, _MARK))
@@ -76,22 +77,25 @@ def list_eventual_checks(workload: type[Workload]) -> dict[str, float | None]:
 
 
 class WorkloadAssertions:
-    """Those of one run. `timeout` is the default time limit of `@eventually`, in seconds."""
+    """Those of one run. `timeout` is the default time limit of `@eventually`, in seconds.
 
-    def __init__(self, workload: Workload, timeout: float) -> None:
+    A workload that `has_own_operations` makes no request itself, so none of its own errors is that of a call.
+    """
+
+    def __init__(self, workload: Workload, timeout: float, *, has_own_operations: bool = False) -> None:
         cls = type(workload)
         self._workload, self._timeout, self._limits = workload, timeout, list_eventual_checks(cls)
         self._modules = {base.__module__ for base in list_own_bases(cls)}
         if wrong := self._limits.keys() & dir(Workload):
-            raise DscheckError(f"`{min(wrong)}` cannot have @eventually: give that check a name of its own")
+            raise WorkloadError(f"`{min(wrong)}` cannot have @eventually: give that check a name of its own")
         members = [value for base in list_own_bases(cls) for value in vars(base).values()]
         self._counts = {statement: allocate_shared(c_int64) for statement in self._instrument(members)}
         """Forked clients share these, without a lock."""
-        self._caught: dict[Statement, None] = {}
-        """Those that failed without ending their method, and did not pass later in the same call."""
-        self._expected = set(
-            self._instrument(getattr(cls, name) for name in ("act", "finish", *self._limits))
-        )
+        # A method that nothing calls may lack its `@eventually`, so its assertions are expected too.
+        others = self._list_reachable(dir(cls)) - self._list_reachable(["__init__", "prepare", "fill"])
+        self._expected = others | self._list_reachable(["act", "finish", *self._limits])
+        self._has_own_operations = has_own_operations
+        self._doubts: dict[Doubt, None] = {}
         self.is_closed = False
         """Set it to end the attempts that are in progress."""
 
@@ -105,33 +109,44 @@ class WorkloadAssertions:
         return AssertionCounts({statement.label: self._counts[statement].value for statement in listed})
 
     def build_account(self, header: Mapping[str, Any]) -> Account:
-        """Report the failures that were caught. They are doubts unless the history has a data type."""
-        texts = tuple(
-            f"{statement.label} failed, but its error was caught" for statement in list(self._caught)
-        )
-        if header.get("datatype") not in (None, ASSERTIONS):
-            return Account(warnings=texts)
-        return Account(
-            untested=tuple(Doubt(text, "let the workload pass on an AssertionError") for text in texts)
-        )
+        """Report checks that failed without effect. They are doubts unless the history has a data type."""
+        doubts = tuple(self._doubts)
+        is_typed = header.get("datatype") not in (None, ASSERTIONS)
+        return Account(warnings=tuple(map(str, doubts))) if is_typed else Account(untested=doubts)
 
     def run(self, name: str, client: Client) -> object:
         """Call a method of the workload. Raises FailedAssertionError."""
         latest: dict[Statement, bool] = {}
         token = on_reached.set(partial(self._note_reached, latest))
         try:
-            return getattr(self._workload, name)(client)
+            result = getattr(self._workload, name)(client)
         except AssertionError as error:
-            frames = list(walk_tb(error.__traceback__))
-            frame, line = frames[-1]
+            *_, (frame, line) = walk_tb(error.__traceback__)
             is_own = self._is_own(frame.f_globals.get("__name__"), frame.f_code.co_filename)
-            if not is_own or any(_is_of_system(outer) for outer, _ in frames):
+            if not is_own or _comes_from_system(error):
                 raise
             latest.clear()
             raise FailedAssertionError(*_describe_failure(error, frame, line)) from error
+        except (NoEffect, DscheckError):
+            raise
+        except Exception as error:
+            if self._has_own_operations and not _comes_from_system(error):
+                raise WorkloadError(f"the workload failed: {format_error(error)}") from error
+            raise
         finally:
             on_reached.reset(token)
-            self._caught.update((statement, None) for statement, holds in latest.items() if not holds)
+            for statement in (statement for statement, holds in latest.items() if not holds):
+                self._doubts[Doubt(f"{statement.label} failed, but its error was caught", "pass it on")] = (
+                    None
+                )
+        if inspect.iscoroutine(result) or inspect.isgenerator(result):
+            result.close()
+            raise WorkloadError(
+                f"`{name}` of the workload must be a plain method, without `async` or `yield`"
+            )
+        if result is False and name == "finish":
+            self._doubts[Doubt("`finish` returned False, which is not checked", "use `assert`")] = None
+        return result
 
     def await_all(self, client: Client, start: float) -> None:
         """Repeat each method with `@eventually` until it returns. Their time limits count from `start`."""
@@ -159,7 +174,7 @@ class WorkloadAssertions:
                 client.handle_error(error)
             else:
                 if result is not None:
-                    raise DscheckError(
+                    raise WorkloadError(
                         f"`{name}` returned {type(result).__name__}, which is not checked: write a plain "
                         "method that states its condition with `assert`"
                     )
@@ -178,6 +193,11 @@ class WorkloadAssertions:
 
     def _is_own(self, module: str | None, file: str) -> bool:
         return module in self._modules or is_user_code(file)
+
+    def _list_reachable(self, names: Iterable[str]) -> set[Statement]:
+        return set(
+            self._instrument(inspect.getattr_static(type(self._workload), name, None) for name in names)
+        )
 
     def _instrument(self, roots: Iterable[object]) -> Iterator[Statement]:
         """Yield the assertions of these functions, and of the user's functions that they name."""
@@ -216,6 +236,10 @@ def list_own_bases(cls: type) -> list[type]:
 
 def _is_of_system(frame: FrameType) -> bool:
     return isinstance(frame.f_locals.get("self"), Session | System)
+
+
+def _comes_from_system(error: Exception) -> bool:
+    return any(_is_of_system(frame) for frame, _ in walk_tb(error.__traceback__))
 
 
 def _describe_failure(error: AssertionError, frame: FrameType, line: int) -> Iterator[str]:

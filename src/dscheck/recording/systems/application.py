@@ -11,6 +11,7 @@ from typing import Any, ClassVar, Final
 from dscheck.common.errors import DscheckError
 from dscheck.common.spelling import suggest
 from dscheck.harness.roles import require_role_name
+from dscheck.recording.assertion_files import EXIT_EVENT, OUTPUT_VARIABLE
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.processes import Server, split_command
 from dscheck.recording.systems import load_system_class
@@ -22,7 +23,12 @@ from dscheck.recording.systems.server_settings import ServerSettings
 from dscheck.recording.systems.system import NoEffect, System
 from dscheck.recording.systems.urls import parse_url
 
-_RESTART_LOOP: Final = ("sh", "-c", 'while :; do "$@"; echo "exited with status $?"; sleep 1; done', "sh")
+_RESTART_LOOP: Final = f"""while :; do
+    "$@"
+    echo "exited with status $?"
+    echo '{{"{EXIT_EVENT}": true}}' >> "${{{OUTPUT_VARIABLE}:-/dev/null}}"
+    sleep 1
+done"""
 
 
 class _ApplicationSession(LibrarySession):
@@ -177,7 +183,9 @@ class Application(LibrarySystem):
             except KeyError:
                 raise DscheckError(f"the user {role.user} of the role {node.role} does not exist") from None
             os.chown(node.folder, user.pw_uid, user.pw_gid)
-        command = [*(_RESTART_LOOP if role.restarts else ()), *split_command(self.command(node))]
+        command = split_command(self.command(node))
+        if role.restarts:
+            command = ["sh", "-c", _RESTART_LOOP, "sh", *command]
         variables = {name: self._fill_in(value, node) for name, value in role.environment.items()}
         log, host = self.folder / f"{node.name}.log", self.network.hosts[node]
         return Server(command, log, role.user, host, {**variables, **self.environment(node)})

@@ -19,6 +19,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any, ClassVar, Final, TypeVar, cast
 
 from dscheck._compat import aliases, overrides
+from dscheck.common.errors import DscheckError
 from dscheck.harness.revisions import find_rules
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.runtime import monotonic_ns
@@ -36,6 +37,10 @@ _OTHER_FINAL_FUNCTIONS: Final = ("dequeue", "range")
 _ACCESS_NAMES: Final = {"r": "read", "w": "write"}
 """The words for a transaction's accesses, where the history abbreviates them."""
 _CType = TypeVar("_CType", bound=c_int64 | Structure)
+
+
+class WorkloadError(DscheckError):
+    """A mistake in a user's workload, which ends the run."""
 
 
 def allocate_shared(ctype: type[_CType]) -> _CType:
@@ -175,7 +180,7 @@ class Client:
 
     def handle_error(self, error: BaseException) -> None:
         """Prepare for the next call after an error. Raises DscheckError if no retry can succeed."""
-        if isinstance(error, FindingError):  # the session's `errors` may include every exception
+        if isinstance(error, FindingError | WorkloadError):  # the session's `errors` may include these
             raise error
         raise_if_invalid(error)
         self.progress.last_error = summarize_error(error)
@@ -351,6 +356,10 @@ class Workload(ABC, metaclass=aliases.Overridable):
 
         Whenever all clients together have completed `uses` more steps, a new key replaces the oldest.
         """
+        if not hasattr(self, "_key_limit"):
+            raise WorkloadError(
+                "`key` needs the base class's `prepare`: call `super().prepare(session)` in yours"
+            )
         # the window of active keys must not move past the rows that exist
         oldest = min(client.progress.done // uses, self.__row_count.value - self.keys)
         self._key_limit.value = max(self._key_limit.value, oldest + self.keys)
