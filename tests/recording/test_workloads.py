@@ -15,6 +15,7 @@ import pytest
 from dscheck import Verdict, read, verify
 from dscheck.harness.account import count_outcomes
 from dscheck.histories.capture import recorder as capture
+from dscheck.recording import Workload
 from dscheck.recording.load import RealLoad
 from dscheck.recording.run import Run
 from dscheck.recording.systems import load_system_class
@@ -120,9 +121,9 @@ def test_clients_keep_to_the_rate() -> None:
         pauses.append(pause)
         return len(pauses) > 1000
 
-    idle = SimpleNamespace(act=lambda _: None)
+    idle = type("Idle", (Workload,), {"needs": "set", "act": lambda *_: None})(2)
     session = SimpleNamespace(errors=(), close=lambda: None)
-    system = SimpleNamespace(schema_name="", network=SimpleNamespace(hosts=[0]), session=lambda _: session)
+    system = SimpleNamespace(_node_roles=["api"], _called_roles=["api"], session=lambda _: session)
     load = RealLoad(system, idle, None, None, clients=8, processes=1, rate=50, seed=3, timeout=30)
     load._run_client(1, SimpleNamespace(wait=wait))
     assert 45 < 8 * load.progress.done / sum(pauses) < 55

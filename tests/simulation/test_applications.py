@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import sys
+from contextlib import closing
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -74,6 +75,25 @@ def test_plans_call_only_the_roles_that_serve_clients():
     settings = Settings(roles=("db", "api", "api"), called_roles=("api",), faults=("kill:db",))
     assert Settings.from_json(settings.to_json()) == settings
     assert {call.node for call in draw_plan(settings, 1).steps} == {"api-1", "api-2"}
+
+
+def test_application_with_a_queue_acknowledges_its_jobs(tmp_path):
+    acknowledged = []
+
+    class Jobs(Application):
+        offers, roles = ("queue",), dict.fromkeys(["api"], Role("x", serves_clients=True))
+
+        def receive(self, node):
+            return 7, "receipt"
+
+        def acknowledge(self, node, delivery):
+            acknowledged.append(delivery)
+
+    system = Jobs(tmp_path)
+    system._reached, system._consumers = system._create_nodes(is_reached=True), {}
+    with closing(system.session()) as session, session.transaction():
+        assert session.dequeue() == 7
+    assert acknowledged == ["receipt"]
 
 
 def test_verdict_on_a_queue_names_the_limit_on_redelivery():

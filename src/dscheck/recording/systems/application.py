@@ -202,7 +202,8 @@ class Application(LibrarySystem):
         return self._open_session_at(called[client % len(called)])
 
     def _open_session_at(self, node: int) -> LibrarySession:
-        return _ApplicationSession(self, self._reached[node])
+        session_class = LibrarySession if hasattr(self, "acknowledge") else _ApplicationSession
+        return session_class(self, self._reached[node])
 
     def answers(self, node: int = 0) -> bool:
         role = self._node_roles[node]
