@@ -11,6 +11,8 @@ class RabbitMQ(LibrarySystem):
     def environment(self, node):
         conf = f"listeners.tcp.1 = {node.address}\nloopback_users = none\nlog.console = true\n"
         return {
+            # Debian's script in /usr/sbin changes the user. Erlang's schedule depends on the PATH.
+            "PATH": "/usr/lib/rabbitmq/bin:/usr/bin:/bin",
             "HOME": str(node.folder),
             "RABBITMQ_NODENAME": "rabbit@localhost",
             "RABBITMQ_CONFIG_FILE": str(node.write_file("rabbitmq.conf", conf)),
