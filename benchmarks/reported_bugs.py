@@ -1,4 +1,4 @@
-"""`record --simulate` on six publicly reported bugs, which were chosen before any was searched for.
+"""`record --simulate` on six publicly reported bugs of released servers.
 
     python -m benchmarks.reported_bugs etcd-13766 --program ./etcd-3.5.2 --into runs
 
