@@ -93,8 +93,9 @@ class HostFiles:
                 first, *others = map(escape_unprintable, paths)
                 rest = f"; likewise {join_first(others, 2)}" if others else ""
                 yield Fact("host file", f"{first} {phrase}{rest}", "warning")
-                return
-        yield Fact("host files", "both runs read the same; another PATH, kernel or CPU can matter", "note")
+                break
+        if not (likely or missing):
+            yield Fact("host", "its PATH, mounts, kernel and CPU were not compared, and can matter", "note")
 
     def _list_lacking_in(self, other: HostFiles) -> list[str]:
         """Return the files that the other run has with another content, or not even in another folder."""
