@@ -74,7 +74,15 @@ class _Clients(RealLoad):
     def __init__(self, time: _Time, system: FakeSystem, workload, header, seed: int) -> None:
         recorder = SimulatedRecorder(header, time.monotonic_ns)
         super().__init__(
-            system, workload, recorder, time.events, clients=CLIENTS, processes=1, rate=None, seed=seed
+            system,
+            workload,
+            recorder,
+            time.events,
+            clients=CLIENTS,
+            processes=1,
+            rate=None,
+            seed=seed,
+            timeout=100,
         )
         self._tasks, self._running, self._is_stopping = time.tasks, 0, False
         self._final_clients = {}
