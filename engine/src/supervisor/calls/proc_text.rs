@@ -23,6 +23,31 @@ const RESIDENT_KIB: i64 = 64 << 10;
 const PAGE_KIB: i64 = 4;
 /// The folders in which mounts come and go.
 const TRANSIENT_MOUNTS: [&str; 4] = ["/run", "/var/lib/containers", "/var/lib/docker", "/var/lib/kubelet"];
+/// The mounts that every isolated machine has: the folder, the type and the mode.
+const FIXED_MOUNTS: [(&str, &str, &str); 5] = [
+    ("/", "rootfs", "ro"),
+    ("/proc", "proc", "rw"),
+    ("/tmp", "tmpfs", "rw"),
+    ("/var/tmp", "tmpfs", "rw"),
+    ("/dev/shm", "tmpfs", "rw"),
+];
+
+/// Returns a `mountinfo` of the `FIXED_MOUNTS`, which takes only their devices from the real one.
+fn select_fixed_mounts(real: &str) -> String {
+    let describe = |(id, (folder, kind, mode))| {
+        let line = real.lines().rfind(|line| line.split(' ').nth(4) == Some(folder))?;
+        Some(format!("{id} 1 {} / {folder} {mode} - {kind} none {mode}\n", line.split(' ').nth(2)?))
+    };
+    (1..).zip(FIXED_MOUNTS).filter_map(describe).collect()
+}
+
+/// Converts the result of `select_fixed_mounts` to the format of /proc/mounts.
+fn abridge_mounts(mounts: &str) -> String {
+    map_lines(mounts, |line| {
+        let fields: Vec<&str> = line.split(' ').collect();
+        format!("none {} {} {} 0 0", fields[4], fields[7], fields[5])
+    })
+}
 
 impl Supervisor {
     /// Returns what the thread `reader` finds in a file; `None` if that is the kernel's own text.
@@ -40,6 +65,11 @@ impl Supervisor {
                     "status" => rewrite_status(&read()?, state),
                     "maps" | "smaps" | "smaps_rollup" => {
                         map_lines(&read()?, |line| self.rewrite_mapping(line))
+                    }
+                    "mountinfo" | "mounts" if self.is_isolated && self.rules.fixes_host_files => {
+                        let real = fs::read(path.with_file_name("mountinfo")).ok()?;
+                        let own = select_fixed_mounts(&String::from_utf8_lossy(&real));
+                        if name == "mounts" { abridge_mounts(&own) } else { self.rewrite_mounts(&own) }
                     }
                     "mountinfo" if self.is_isolated => {
                         self.rewrite_mounts(&omit_transient_mounts(&read()?, 4))

@@ -18,6 +18,8 @@ HOST_NAME: Final = "dscheck"
 """The name of each isolated machine. The others have that of the host."""
 TABLES: Final = ("/etc/passwd", "/etc/group", "/etc/hosts")
 
+_NSSWITCH: Final = "/etc/nsswitch.conf"
+_LOCAL_SERVICES: Final = (b"files", b"compat", b"systemd")
 _UTC_BLOCK: Final = struct.pack(">5s15x6I6x4s", b"TZif2", 0, 0, 0, 0, 1, 4, b"UTC")
 """A header and the data of a time zone without transitions. A file has it for times of 32 and of 64 bits."""
 CONSTANT_FILES: Final = {
@@ -26,7 +28,7 @@ CONSTANT_FILES: Final = {
     "/etc/hostname": f"{HOST_NAME}\n".encode(),
     "/etc/localtime": _UTC_BLOCK + _UTC_BLOCK + b"\nUTC0\n",
     "/etc/machine-id": b"0123456789ab4def8123456789abcdef\n",
-    "/etc/nsswitch.conf": b"passwd: files\ngroup: files\nshadow: files\nhosts: files dns\n",
+    _NSSWITCH: b"passwd: files\ngroup: files\nshadow: files\nhosts: files dns\n",
     "/etc/resolv.conf": b"nameserver 127.0.0.1\n",
     "/etc/timezone": b"Etc/UTC\n",
 }
@@ -34,9 +36,26 @@ CONSTANT_FILES: Final = {
 
 def list_fixed_files(tables: Mapping[str, str], *, is_isolated: bool) -> list[tuple[str, bytes]]:
     files = CONSTANT_FILES | {path: os.fsencode(tables[path]) for path in TABLES}
+    with suppress(OSError):
+        files[_NSSWITCH] = keep_directory_services(Path(_NSSWITCH).read_bytes())
     if not is_isolated:
         del files["/etc/hostname"]
     return list(files.items())
+
+
+def keep_directory_services(real: bytes) -> bytes:
+    """Return the fixed nsswitch.conf, with the host's services that may not list all their users.
+
+    >>> keep_directory_services(b"passwd: sss files systemd # nis").splitlines()[:2]
+    [b'passwd: files sss', b'group: files']
+    """
+    fixed = CONSTANT_FILES[_NSSWITCH]
+    for line in real.splitlines():
+        table, _, services = line.partition(b"#")[0].strip().partition(b":")
+        if table in (b"passwd", b"group"):
+            others = [name for name in services.split() if name.isalnum() and name not in _LOCAL_SERVICES]
+            fixed = fixed.replace(table + b": files", b" ".join([table + b": files", *others]))
+    return fixed
 
 
 def read_tables() -> dict[str, str]:
