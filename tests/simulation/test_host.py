@@ -201,14 +201,14 @@ def test_proc_has_the_format_of_linux_and_repeats(tmp_path):
 
 @pytest.mark.exhaustive
 def test_the_mounts_of_other_programs_do_not_show():
-    if subprocess.run(["unshare", "-m", "test", "-d", "/run/lock"], check=False).returncode:
-        pytest.skip("it needs root, and the folder /run/lock")
+    if subprocess.run(["unshare", "-m", "test", "-d", "/mnt"], check=False).returncode:
+        pytest.skip("it needs root, and the folder /mnt")
     code = """
 import subprocess
 from simulation.test_host import supervise
 command = ["cat", "/proc/mounts", "/proc/self/mountinfo"]
 before = supervise(command, 1)
-subprocess.run(["mount", "-t", "tmpfs", "none", "/run/lock"], check=True)
+subprocess.run(["mount", "-t", "tmpfs", "none", "/mnt"], check=True)
 assert " /tmp " in before[0] and supervise(command, 1) == before
 """
     subprocess.run(["unshare", "-m", sys.executable, "-c", code], cwd=Path(__file__).parents[1], check=True)
