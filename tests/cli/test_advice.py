@@ -49,4 +49,4 @@ def test_record_names_verify_for_the_options_of_its_check(tmp_path: Path) -> Non
     output = dscheck(
         "record", "sqlite", "--for", "0.1s", "--into", tmp_path / "run", "--verify", "--verbose"
     ).output
-    assert "jsonl; list-append (override with dscheck verify --format, dscheck verify --model)" in output
+    assert "jsonl; list-append (override with dscheck verify --format, --model)" in output

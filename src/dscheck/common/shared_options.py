@@ -31,6 +31,9 @@ CONSISTENCY: Final = Option(
     metavar="LEVEL",
     is_repeatable=True,
 )
+DATA_TYPE: Final = Option(
+    "Checks", "text", "Data type, such as cas-register, queue or ./mine.py:Spec.", flags=("--model",)
+)
 PROPERTIES: Final = Option(
     "Checks", "text", "Check only this property; repeatable.", flags=("--property",), is_repeatable=True
 )

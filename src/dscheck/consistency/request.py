@@ -11,7 +11,16 @@ from dscheck.common.cluster import Cluster
 from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.options import Option
 from dscheck.common.packages import expand_dotted_name
-from dscheck.common.shared_options import ALLOW_VACUOUS, CLUSTER, CONSISTENCY, DISK, MEMORY, STRICT, TIME
+from dscheck.common.shared_options import (
+    ALLOW_VACUOUS,
+    CLUSTER,
+    CONSISTENCY,
+    DATA_TYPE,
+    DISK,
+    MEMORY,
+    STRICT,
+    TIME,
+)
 from dscheck.histories.reading import Source
 from dscheck.specifications.specification import Specification
 
@@ -20,15 +29,7 @@ from dscheck.specifications.specification import Specification
 class Request:
     """What to check, and within which limits. The fields are the arguments of `verify`."""
 
-    model: Annotated[
-        str | Specification | None,
-        Option(
-            "Checks",
-            "text",
-            "Data type, such as cas-register, queue or ./mine.py:Spec.",
-            default_text="detected",
-        ),
-    ] = None
+    model: Annotated[str | Specification | None, DATA_TYPE.adapt(default_text="detected")] = None
     consistency: Annotated[
         Sequence[str],
         CONSISTENCY.adapt(default_text="the usual levels of the data type"),

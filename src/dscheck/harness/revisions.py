@@ -73,7 +73,7 @@ class Rules:
     """A server runs with fewer stops and turns; see "Cost" in docs/design/supervisor.md."""
 
     fixes_host_files: bool = _since(5)
-    """The host's name, mounts and some files of /etc are fixed; consecutive calls on its files count as one."""
+    """The host's name, mounts and parts of /etc are fixed; consecutive calls on its files count as one."""
 
 
 @cache

@@ -35,6 +35,7 @@ from dscheck.common.option_names import format_flag, use_formatter
 from dscheck.common.options import OptionError, from_arguments
 from dscheck.common.shared_options import (
     CONSISTENCY,
+    DATA_TYPE,
     DURATION,
     FAULT,
     INTO,
@@ -260,13 +261,7 @@ _OPTIONS: Final = (
     derive_option(
         "consistency", CONSISTENCY.adapt("Implies --verify.", default_text="the one that the system promises")
     ),
-    option(
-        "Checks",
-        "--model",
-        metavar="TYPE",
-        help="Check the calls against this data type, such as ./mine.py:Spec. Implies --verify.  "
-        "[default: the workload's]",
-    ),
+    derive_option("model", DATA_TYPE.adapt("Implies --verify.", default_text="the workload's")),
     derive_option(
         "check_seconds",
         TIME.adapt(

@@ -136,9 +136,8 @@ class WorkloadAssertions:
         finally:
             on_reached.reset(token)
             for statement in (statement for statement, holds in latest.items() if not holds):
-                self._doubts[Doubt(f"{statement.label} failed, but its error was caught", "pass it on")] = (
-                    None
-                )
+                reason = f"{statement.label} failed, but its error was caught"
+                self._doubts[Doubt(reason, "let the AssertionError propagate")] = None
         if inspect.iscoroutine(result) or inspect.isgenerator(result):
             result.close()
             raise WorkloadError(
