@@ -139,6 +139,7 @@ METADATA_FEATURES = {
 }
 OTHER_HINTS = {
     **dict.fromkeys(("capacity", "rate", "permits", "tolerance", "late", "missing"), 2),
+    "reached_assertions": 2,
     "versions": "consecutive",
     "values_as_arguments": ("take",),
     "container": "sequence",

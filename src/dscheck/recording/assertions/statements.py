@@ -18,6 +18,7 @@ import linecache
 import reprlib
 import warnings
 from collections.abc import Callable, Iterator, Set
+from contextlib import suppress
 from contextvars import ContextVar
 from functools import lru_cache
 from itertools import permutations
@@ -71,7 +72,8 @@ class Evaluation:
         return holds
 
     def fail(self, *message: object) -> AssertionError:
-        self.lines = list(self._describe_values())
+        with suppress(LookupError, RuntimeError):  # another client may be changing an operand
+            self.lines.extend(self._describe_values())
         error = AssertionError(*message)
         setattr(error, _VARIABLE, self)
         return error
