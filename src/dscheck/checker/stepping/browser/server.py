@@ -21,7 +21,7 @@ from contextlib import suppress
 from hashlib import sha256
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
-from queue import SimpleQueue
+from queue import Empty, SimpleQueue
 from secrets import compare_digest, token_urlsafe
 from socketserver import ThreadingTCPServer
 from threading import Thread
@@ -68,7 +68,7 @@ class Server(ThreadingTCPServer):
         """Carry out commands until `stop` or Ctrl-C, and then close the socket."""
         Thread(target=self.serve_forever, args=(_SHUTDOWN_POLL_SECONDS,), daemon=True).start()
         try:
-            while (command := self._commands.get()) is not None:
+            while (command := self._take_command()) is not None:
                 request, reply = command
                 try:
                     reply.set_result(self.session.answer(request))
@@ -77,6 +77,12 @@ class Server(ThreadingTCPServer):
         finally:
             self.shutdown()
             self.server_close()
+
+    def _take_command(self) -> tuple[Any, Future[Any]] | None:
+        """A signal that arrives just before a wait does not end it, so each wait is short."""
+        while True:
+            with suppress(Empty):
+                return self._commands.get(timeout=_SHUTDOWN_POLL_SECONDS)
 
     def stop(self) -> None:
         self._commands.put(None)
