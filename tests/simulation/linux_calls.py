@@ -125,6 +125,26 @@ def see_large_allocations():
     return os.fstat(file).st_size, os.pread(file, 3, 0), os.pread(file, 3, size), errors
 
 
+def see_reuse_of_descriptors():
+    """The supervisor must neither keep a closed file open, nor take it for the next one with its number."""
+    seen = []
+    for number in (40, 127, 128):
+        for close in (
+            os.close,
+            lambda number: os.closerange(number - 1, number + 2),
+            lambda number: os.dup2(0, number),
+            lambda number: os.dup2(0, number, inheritable=False),
+        ):
+            reader, writer = os.pipe2(os.O_NONBLOCK)
+            os.dup2(writer, number)
+            os.close(writer)
+            os.write(number, b"a")
+            close(number)
+            seen.append((os.read(reader, 9), attempt(os.read, reader, 9)))
+            os.close(reader)
+    return seen
+
+
 def see_ends_of_connections():
     fresh = socket.socket()
     seen = [attempt(fresh.recv, 1), attempt(fresh.shutdown, socket.SHUT_WR), attempt(fresh.getpeername)]

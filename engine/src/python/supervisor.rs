@@ -166,9 +166,11 @@ fn mount_aliases(aliases: Vec<(PathBuf, PathBuf)>) -> PyResult<()> {
     isolation::mount_aliases(aliases).map_err(to_error)
 }
 
-/// Lets the supervisors that are forked from this process search each program for `rdrand` only once.
+/// Lets the supervisors that are forked from this process search each program for `rdrand` and for busy
+/// loops only once.
 #[pyfunction]
 fn share_code_searches() -> PyResult<()> {
+    supervisor::share_loops()?;
     Ok(supervisor::rdrand::share_code_searches()?)
 }
 

@@ -11,27 +11,71 @@
 //!
 //! That takes six stops, but no virtual time, and the program keeps no further descriptor. So a run is the
 //! same either way.
+//!
+//! Under `saves_stops`, the calls that close a descriptor are trapped. A duplicate is then kept until that
+//! call, which saves three system calls at most stops.
 
-use std::cell::Cell;
-use std::fs::File;
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::BTreeMap;
+use std::fs::{File, Metadata};
 use std::io;
 use std::mem::{offset_of, zeroed};
+use std::ops::{Deref, RangeInclusive};
 use std::os::fd::{AsRawFd, FromRawFd};
 use std::rc::Rc;
 
 use libc::user_regs_struct as Registers;
 use syscalls::Sysno;
 
+use super::network::names::{self, Name};
 use super::os::{self, FailedCall, check};
 use super::thread::{NO_CALL, SYSCALL_INSTRUCTION};
 use super::tracee::{Stop, Tracee};
 
 const PAGE_SIZE: u64 = 4096;
+/// Only the duplicates of lower descriptors are kept. Some programs close thousands in a loop, just in case.
+pub const KEPT_DESCRIPTORS: u32 = 128;
+/// A supervisor with so many open files keeps no more, since its limit may be as low as 1,024.
+const MAX_OWN_DESCRIPTORS: i32 = 400;
+
+/// The supervisor's descriptor for a file of the program. It is closed with its last clone.
+#[derive(Clone)]
+pub struct Duplicate(Rc<OpenFile>);
+
+struct OpenFile {
+    file: File,
+    first_metadata: Metadata,
+    peer: OnceCell<Name>,
+}
+
+impl Duplicate {
+    /// Returns the metadata from the time of its creation, of which the type and the numbers stay true.
+    pub fn first_metadata(&self) -> &Metadata {
+        &self.0.first_metadata
+    }
+
+    /// Like `names::read_peer`, for a stream socket. That connects only once.
+    pub fn read_peer(&self) -> Option<Name> {
+        let peer = self.0.peer.get().copied().or_else(|| names::read_peer(self))?;
+        Some(*self.0.peer.get_or_init(|| peer))
+    }
+}
+
+impl Deref for Duplicate {
+    type Target = File;
+
+    fn deref(&self) -> &File {
+        &self.0.file
+    }
+}
 
 /// The way to the descriptors of one process.
 pub struct Duplicator {
     process: Tracee,
     way: Way,
+    sees_closes: bool,
+    /// By the program's descriptor.
+    kept: RefCell<BTreeMap<u32, Duplicate>>,
     /// Why a duplicate of a valid descriptor could not be made. The supervisor takes it, for the report.
     pub failure: Cell<Option<FailedCall>>,
 }
@@ -43,16 +87,34 @@ enum Way {
 
 impl Duplicator {
     /// Without a receiver, it uses `pidfd_getfd`.
-    pub fn new(process: Tracee, receiver: Option<Rc<Receiver>>) -> io::Result<Duplicator> {
+    pub fn new(process: Tracee, receiver: Option<Rc<Receiver>>, sees_closes: bool) -> io::Result<Duplicator> {
         let way = match receiver {
             Some(receiver) => Way::Socket(receiver),
             None => Way::Pidfd(process.open_pidfd()?),
         };
-        Ok(Duplicator { process, way, failure: Cell::new(None) })
+        Ok(Duplicator { process, way, sees_closes, kept: RefCell::default(), failure: Cell::new(None) })
     }
 
     /// `thread` belongs to the process, and is stopped at the entry or the exit of a system call.
-    pub fn duplicate(&self, thread: Tracee, descriptor: i32) -> io::Result<File> {
+    pub fn duplicate(&self, thread: Tracee, descriptor: u32) -> io::Result<Duplicate> {
+        if let Some(file) = self.kept.borrow().get(&descriptor) {
+            return Ok(file.clone());
+        }
+        let file = self.fetch(thread, descriptor as i32)?;
+        let file =
+            Duplicate(Rc::new(OpenFile { first_metadata: file.metadata()?, file, peer: OnceCell::new() }));
+        if self.sees_closes && descriptor < KEPT_DESCRIPTORS && file.as_raw_fd() < MAX_OWN_DESCRIPTORS {
+            self.kept.borrow_mut().insert(descriptor, file.clone());
+        }
+        Ok(file)
+    }
+
+    /// Call this before the program closes or replaces these descriptors.
+    pub fn forget(&self, descriptors: RangeInclusive<u32>) {
+        self.kept.borrow_mut().retain(|descriptor, _| !descriptors.contains(descriptor));
+    }
+
+    fn fetch(&self, thread: Tracee, descriptor: i32) -> io::Result<File> {
         let result = match &self.way {
             // SAFETY: the call takes no pointer, and returns a new descriptor.
             Way::Pidfd(pidfd) => unsafe {

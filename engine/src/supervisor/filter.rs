@@ -14,6 +14,7 @@ use libc::{BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_LD, BPF_RET, BPF_W, 
 use syscalls::Sysno::{self, *};
 
 use super::Rules;
+use super::duplicates::KEPT_DESCRIPTORS;
 
 const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
 
@@ -49,6 +50,9 @@ const SOCKET_QUERIES: &[Sysno] = &[getsockname, getpeername, getsockopt, setsock
 const STATUS_CALLS: &[Sysno] = &[
     stat, fstat, lstat, newfstatat, statx, statfs, fstatfs, chmod, fchmod, fchmodat, chown, fchown, fchownat,
 ];
+
+/// These stop under `saves_stops`, so that the supervisor can keep its duplicates until then.
+const CLOSING_CALLS: &[Sysno] = &[close, close_range, dup2, dup3];
 
 /// The calls that `saves_stops` allows if the argument with this index has one of these values.
 const HARMLESS_USES: &[(Sysno, usize, &[i32])] = &[
@@ -95,6 +99,7 @@ pub fn build(has_network: bool, rules: Rules) -> Vec<sock_filter> {
         allowed.retain(|call| ![listen, shutdown].contains(call));
     }
     allowed.retain(|call| !(rules.hides_host && STATUS_CALLS.contains(call)));
+    allowed.retain(|call| !(rules.saves_stops && CLOSING_CALLS.contains(call)));
     let mut program = vec![
         load(std::mem::offset_of!(libc::seccomp_data, arch)),
         skip_if_equal(AUDIT_ARCH_X86_64, 1),
@@ -128,6 +133,15 @@ pub fn build(has_network: bool, rules: Rules) -> Vec<sock_filter> {
             skip_if_equal(libc::MAP_SHARED as u32, 1),
             statement(BPF_RET, libc::SECCOMP_RET_ALLOW),
             statement(BPF_RET, libc::SECCOMP_RET_TRACE),
+        ]);
+    }
+    if rules.saves_stops {
+        program.extend([
+            sock_filter { jf: 4, ..skip_if_equal(close.id() as u32, 0) },
+            argument(0),
+            sock_filter { jt: 1, ..statement(BPF_JMP | libc::BPF_JGE, KEPT_DESCRIPTORS) },
+            statement(BPF_RET, libc::SECCOMP_RET_TRACE),
+            statement(BPF_RET, libc::SECCOMP_RET_ALLOW),
         ]);
     }
     for &(call, index, values) in if rules.saves_stops { HARMLESS_USES } else { &[] } {

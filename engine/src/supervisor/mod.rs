@@ -74,9 +74,10 @@ use network::Network;
 pub use os::FailedCall;
 pub use rules::Rules;
 use scheduler::Schedule;
+pub use spinning::share_loops;
 pub use stalls::{Stall, StallPoint};
 use streams::Streams;
-use thread::{Thread, Threads};
+use thread::Threads;
 use tracee::Tracee;
 use watchdog::Watchdog;
 
@@ -242,11 +243,11 @@ impl Supervisor {
         let root = self.spawn(command, environment)?;
         self.watchdog.reset();
         self.roots.push(root);
-        let try_pidfd = || Duplicator::new(root, None)?.duplicate(root, 0);
+        let try_pidfd = || Duplicator::new(root, None, false)?.duplicate(root, 0);
         if self.receiver.is_none() && try_pidfd().is_err() {
             self.receiver = Some(Rc::new(Receiver::new()?));
         }
-        self.threads.push(Thread::first_of_process(root, self.receiver.clone())?);
+        self.threads.push(self.create_first_thread(root)?);
         self.prepare_new_image(root)
     }
 

@@ -6,6 +6,8 @@
 use std::io;
 
 use super::Supervisor;
+use super::duplicates::Duplicator;
+use super::spinning::has_familiar_loop;
 use super::thread::{Event, State, Thread};
 use super::tracee::{self, Stop, Tracee};
 
@@ -21,7 +23,8 @@ impl Supervisor {
                 Some((thread, _)) => self.early_threads.push(thread), // new, and not registered yet
                 None => {
                     // The watchdog's alarm has interrupted the wait.
-                    if let Some(used) = self.watchdog.check(&mut self.threads[id]) {
+                    let searches_early = self.rules.saves_stops && has_familiar_loop();
+                    if let Some(used) = self.watchdog.check(&mut self.threads[id], searches_early) {
                         self.threads[id].stalled_until = self.clock.after(used);
                         self.caveats.was_preempted = true;
                     }
@@ -57,15 +60,16 @@ impl Supervisor {
         processes.into_iter().try_for_each(|process| self.wait_for_end(process))
     }
 
+    pub(super) fn create_first_thread(&self, process: Tracee) -> io::Result<Thread> {
+        let duplicator = Duplicator::new(process, self.receiver.clone(), self.rules.saves_stops)?;
+        Ok(Thread::first_of_process(process, duplicator))
+    }
+
     pub(super) fn add_child(&mut self, parent: Tracee) -> io::Result<Tracee> {
         let child = parent.new_child();
         let parent = &self.threads[parent];
         let is_thread = child.belongs_to(parent.process);
-        let mut thread = if is_thread {
-            parent.sibling(child)
-        } else {
-            Thread::first_of_process(child, self.receiver.clone())?
-        };
+        let mut thread = if is_thread { parent.sibling(child) } else { self.create_first_thread(child)? };
         if self.rules.has_linux_calls {
             thread.signalfd_mask = parent.signalfd_mask;
         }
@@ -80,7 +84,7 @@ impl Supervisor {
     /// Replaces all threads of a process by the single one that `exec` leaves, and sets up the new program.
     pub(super) fn handle_exec(&mut self, process: Tracee) -> io::Result<()> {
         self.threads.remove_if(|thread| thread.process == process);
-        self.threads.push(Thread::first_of_process(process, self.receiver.clone())?);
+        self.threads.push(self.create_first_thread(process)?);
         self.release_vfork_parent(process);
         self.prepare_new_image(process)
     }

@@ -14,14 +14,19 @@
 //!
 //! Single steps are slow, and a server tends to spin in the same loop again. So its first stalls are at one
 //! instruction of the loop, the *anchor*, where a breakpoint can later recognise the cycle in two stops.
+//!
+//! Other nodes and runs have that loop too. So the supervisors share the instructions of confirmed cycles, and
+//! a cycle of only such *familiar* instructions needs neither the wait for a search, nor a second search.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
 use std::io;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use super::Supervisor;
 use super::clock::{MICROSECOND, MILLISECOND, TICK, Time};
 use super::tracee::{Stop, Tracee};
+use super::{Supervisor, os};
 
 const MAX_CYCLE_INSTRUCTIONS: usize = 3000;
 /// A thread is stalled for this much longer each time that it is still found spinning.
@@ -33,6 +38,34 @@ const COMPARED_STACK_BYTES: usize = 1024;
 /// A thread that goes on spinning after so many stalls may hold a lock at the anchor.
 const STALLS_AT_ANCHOR: i64 = 3;
 const MAX_BREAKPOINT_HITS: usize = 4;
+const FAMILIAR_SLOTS: usize = 1 << 20;
+
+/// Whether an instruction is familiar, by the low bits of its address. The address 0 is familiar if any is.
+static FAMILIAR: OnceLock<&[AtomicBool; FAMILIAR_SLOTS]> = OnceLock::new();
+
+/// Makes the supervisors that are forked from this process share the familiar instructions.
+pub fn share_loops() -> io::Result<()> {
+    let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_ANONYMOUS);
+    // SAFETY: the mapping is new and never removed, and its zeros are valid values.
+    unsafe {
+        let slots = libc::mmap(std::ptr::null_mut(), FAMILIAR_SLOTS, access, flags, -1, 0);
+        os::check("mmap", slots as i64)?;
+        _ = FAMILIAR.set(&*slots.cast());
+    }
+    Ok(())
+}
+
+fn find_slot(address: u64) -> Option<&'static AtomicBool> {
+    FAMILIAR.get().map(|slots| &slots[address as usize % FAMILIAR_SLOTS])
+}
+
+fn is_familiar(address: u64) -> bool {
+    find_slot(address).is_some_and(|slot| slot.load(Relaxed))
+}
+
+pub fn has_familiar_loop() -> bool {
+    is_familiar(0)
+}
 
 /// The loop in which a thread of this machine has last spun.
 #[derive(Default)]
@@ -53,6 +86,9 @@ impl KnownLoop {
             .filter(|&(_, &[rip, ..])| is_unique(rip))
             .min_by_key(|&(_, &[rip, rsp, ..])| (rip != self.anchor, Reverse(rsp), rip))?;
         *self = KnownLoop { anchor, addresses: cycle.iter().map(|&[rip, ..]| rip).collect() };
+        for slot in self.addresses.iter().copied().chain([0]).filter_map(find_slot) {
+            slot.store(true, Relaxed);
+        }
         Some(position)
     }
 }
@@ -64,6 +100,10 @@ impl Supervisor {
     /// no state recurs, it returns `None`. `is_timed` says whether the watchdog has started the search.
     pub(super) fn stall_if_spinning(&mut self, id: Tracee, is_timed: bool) -> io::Result<Option<Stop>> {
         let uses_anchor = self.rules.saves_stops && self.threads[id].spin_count < STALLS_AT_ANCHOR;
+        let is_early = is_timed && self.watchdog.is_early;
+        if is_early && !is_familiar(id.registers().rip) {
+            return Ok(None);
+        }
         let known = &self.known_loop;
         if uses_anchor
             && known.addresses.contains(&id.registers().rip)
@@ -89,7 +129,7 @@ impl Supervisor {
             if registers == cycle[0] && read_other_state(id) == other_state {
                 break;
             }
-            if cycle.len() == MAX_CYCLE_INSTRUCTIONS {
+            if cycle.len() == MAX_CYCLE_INSTRUCTIONS || (is_early && !is_familiar(registers[0])) {
                 return Ok(None);
             }
             cycle.push(registers);
@@ -99,7 +139,7 @@ impl Supervisor {
         // A, because at a fixed offset it might always hold a lock that another thread needs.
         let rotation = |start: usize| cycle[start..].iter().chain(&cycle[..start]);
         let least = (0..cycle.len()).min_by(|&one, &other| rotation(one).cmp(rotation(other))).unwrap_or(0);
-        if is_timed && self.rules.hides_host && !self.watchdog.confirm_cycle(cycle[least]) {
+        if is_timed && !is_early && self.rules.hides_host && !self.watchdog.confirm_cycle(cycle[least]) {
             return Ok(None);
         }
         let anchor = if uses_anchor { self.known_loop.learn(&cycle) } else { None };

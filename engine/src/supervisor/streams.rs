@@ -13,11 +13,13 @@ use std::mem::take;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
 
-use super::clock::Time;
-use super::os;
+use super::clock::{MICROSECOND, Time};
+use super::{network, os};
 
 /// A turn ends after this many bytes of output, so that the caller can enforce its own limits.
 const MAX_TURN_BYTES: usize = 1 << 20;
+/// The most time between two writes that are joined.
+const MAX_WRITE_GAP: Time = 5 * MICROSECOND;
 
 /// The name of the file of assertions, and the prefix of the chunks of the log that were written to it. Both
 /// are also in `dscheck/simulation/servers/assertions.py`.
@@ -145,6 +147,16 @@ impl Streams {
         self.must_end_turn |= self.stop_at_output || self.turn_bytes > MAX_TURN_BYTES;
         self.has_output = true;
         self.output.push((time, segments));
+    }
+
+    /// Joins the last two segments, if they are small writes to one connection in quick succession.
+    pub fn join_last_writes(&mut self) {
+        let [.., earlier, (time, later)] = &mut self.output[..] else { return };
+        if let Some(joined) = network::join(&earlier.1, later).filter(|_| *time - earlier.0 <= MAX_WRITE_GAP)
+        {
+            *earlier = (*time, joined);
+            self.output.pop();
+        }
     }
 
     /// Returns the writes to standard output and to standard error since the last call.

@@ -20,7 +20,7 @@ use syscalls::Sysno;
 
 use super::clock::{MILLISECOND, NEVER, Time};
 use super::disk::PendingSync;
-use super::duplicates::{Duplicator, Receiver};
+use super::duplicates::{Duplicate, Duplicator};
 use super::os;
 use super::tracee::Tracee;
 
@@ -89,10 +89,10 @@ pub enum Event {
         since: Time,
     },
     /// Any of these files has one of its events for `poll`. They are the supervisor's duplicates.
-    Descriptors(Vec<(File, i16)>),
+    Descriptors(Vec<(Duplicate, i16)>),
     /// A pipe or socket has one of these events, for a call that has transferred `done` bytes so far.
     Transfer {
-        file: File,
+        file: Duplicate,
         events: i16,
         done: usize,
     },
@@ -103,7 +103,7 @@ pub enum Event {
     },
     /// A pipe has space for more of a write that is too large to be atomic.
     Space {
-        file: File,
+        file: Duplicate,
         data: Vec<u8>,
         written: usize,
     },
@@ -190,8 +190,8 @@ pub struct Thread {
 }
 
 impl Thread {
-    pub fn first_of_process(id: Tracee, receiver: Option<Rc<Receiver>>) -> io::Result<Thread> {
-        Ok(Thread::new(id, id, Rc::new(Duplicator::new(id, receiver)?)))
+    pub fn first_of_process(id: Tracee, duplicator: Duplicator) -> Thread {
+        Thread::new(id, id, Rc::new(duplicator))
     }
 
     pub fn sibling(&self, id: Tracee) -> Thread {
@@ -223,8 +223,8 @@ impl Thread {
 
     /// Returns the supervisor's own descriptor for one of the thread's open files. The thread must be
     /// stopped at a system call, which may have been executed.
-    pub fn duplicate(&self, descriptor: u64) -> io::Result<File> {
-        self.duplicator.duplicate(self.id, descriptor as i32)
+    pub fn duplicate(&self, descriptor: u64) -> io::Result<Duplicate> {
+        self.duplicator.duplicate(self.id, descriptor as u32)
     }
 
     pub fn wait(&self) -> Option<&Wait> {

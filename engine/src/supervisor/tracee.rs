@@ -101,6 +101,7 @@ impl Tracee {
 
     /// Sets or clears a hardware breakpoint, which raises `SIGTRAP`. Returns whether the kernel allowed that.
     pub fn set_breakpoint(self, address: Option<u64>) -> bool {
+        // SAFETY: the request takes an offset and a value, and no pointer into this process.
         let set_debug_register = |index: usize, value: u64| unsafe {
             let offset = std::mem::offset_of!(libc::user, u_debugreg) + index * size_of::<u64>();
             libc::ptrace(libc::PTRACE_POKEUSER, self.0, offset, value) == 0

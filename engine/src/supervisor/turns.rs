@@ -22,7 +22,7 @@
 //! `simulation/machines/supervised.py` is the other side. A message is sent in packets, and ends with the
 //! first one that is not full. So a message that fills its last packet is followed by an empty packet.
 
-use std::io::{self, ErrorKind};
+use std::io;
 use std::os::unix::net::UnixDatagram;
 
 use super::clock::{NEVER, Time};
@@ -78,7 +78,7 @@ impl Supervisor {
             message.clear();
             let mut size = PACKET_BYTES;
             while size == PACKET_BYTES {
-                size = retry(|| socket.recv(&mut packet))?;
+                size = self.watchdog.wait_in(|| socket.recv(&mut packet))?;
                 message.extend_from_slice(&packet[..size]);
             }
             let Some(request) = Request::parse(&message) else { return Ok(message) };
@@ -86,7 +86,8 @@ impl Supervisor {
             reply.clear();
             self.report_turn(wake_time, &mut reply);
             for start in (0..=reply.len()).step_by(PACKET_BYTES) {
-                retry(|| socket.send(&reply[start..reply.len().min(start + PACKET_BYTES)]))?;
+                self.watchdog
+                    .wait_in(|| socket.send(&reply[start..reply.len().min(start + PACKET_BYTES)]))?;
             }
         }
     }
@@ -135,16 +136,6 @@ impl Supervisor {
                 reply.extend((data.len() as u64).to_le_bytes());
                 reply.extend(data);
             }
-        }
-    }
-}
-
-/// Repeats a call that a signal has interrupted, such as the watchdog's alarm.
-fn retry(mut call: impl FnMut() -> io::Result<usize>) -> io::Result<usize> {
-    loop {
-        match call() {
-            Err(error) if error.kind() == ErrorKind::Interrupted => {}
-            result => return result,
         }
     }
 }

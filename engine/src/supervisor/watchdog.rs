@@ -4,6 +4,7 @@
 //! supervisor look at the CPU time that the thread has used since its last stop:
 //!
 //! ```text
+//! 2 ms, once a server has spun              interrupt it, so that `spinning` can look for a familiar cycle
 //! 15 ms, and then after ever longer times   interrupt it, so that `spinning` can look for a cycle
 //! 1 s, or it is asleep at 4 alarms          preempt it, and from then on any thread after 5 ms
 //! 3 s in the same loop                      let virtual time pass 50 times as fast as CPU time
@@ -12,6 +13,7 @@
 //! The search for a cycle keeps the run repeatable. A preemption does not, since its point depends on real
 //! time. The speed-up lets a loop that waits for a distant timer end in little real time.
 
+use std::io;
 use std::ptr::null_mut;
 
 use super::clock::{MICROSECOND, MILLISECOND, SECOND, Time};
@@ -20,6 +22,8 @@ use super::thread::Thread;
 /// The CPU time without a stop after which the first search for a cycle begins.
 const FIRST_SEARCH: i64 = 15 * MILLISECOND;
 const ALARM_INTERVAL: i64 = 20 * MILLISECOND;
+/// The time from a thread's first alarm to the search for a familiar cycle.
+const EARLY_SEARCH: i64 = 2 * MILLISECOND;
 /// The CPU time for which a thread must stay in a cycle that a search has found.
 const CONFIRMATION: i64 = 30 * MILLISECOND;
 /// The CPU time without a stop after which the first preemption comes. Compilers and start-up need less.
@@ -49,6 +53,9 @@ pub struct Watchdog {
     sleep_count: u32,
     /// Whether the last interrupt was a preemption, and not for a search.
     pub has_preempted: bool,
+    /// Whether it was for the early search.
+    pub is_early: bool,
+    awaits_early_alarm: bool,
 }
 
 impl Watchdog {
@@ -62,7 +69,7 @@ impl Watchdog {
             libc::sigaction(libc::SIGALRM, &action, null_mut());
             libc::sigprocmask(libc::SIG_SETMASK, &std::mem::zeroed(), null_mut());
         }
-        set_alarm_interval(ALARM_INTERVAL);
+        set_alarm(ALARM_INTERVAL, ALARM_INTERVAL);
         Watchdog {
             slice: FIRST_SLICE,
             first_sample: None,
@@ -72,7 +79,26 @@ impl Watchdog {
             last_search: 0,
             sleep_count: 0,
             has_preempted: false,
+            is_early: false,
+            awaits_early_alarm: false,
         }
+    }
+
+    fn interval(&self) -> i64 {
+        ALARM_INTERVAL.min(self.slice / 2)
+    }
+
+    /// Repeats a blocking call that the alarm has interrupted, without further alarms. Those would wake each
+    /// idle supervisor, on the core that the run needs.
+    pub fn wait_in(&self, mut call: impl FnMut() -> io::Result<usize>) -> io::Result<usize> {
+        let is_interrupted = |error: &io::Error| error.kind() == io::ErrorKind::Interrupted;
+        let mut result = call();
+        while result.as_ref().is_err_and(is_interrupted) {
+            set_alarm(0, 0);
+            result = call();
+            set_alarm(self.interval(), self.interval());
+        }
+        result
     }
 
     /// Notes that a thread has stopped by itself, so that the measurement starts again.
@@ -93,15 +119,26 @@ impl Watchdog {
     }
 
     /// Handles an alarm. If it preempts the thread, it returns the virtual time that the thread has used.
-    pub fn check(&mut self, thread: &mut Thread) -> Option<Time> {
+    pub fn check(&mut self, thread: &mut Thread, searches_early: bool) -> Option<Time> {
         let sample = thread.process.cpu_time();
         let Some(first_sample) = self.first_sample else {
             // The CPU time is read only at alarms, so the first one starts the measurement.
             self.first_sample = Some(sample);
             self.page_faults = thread.id.count_page_faults();
+            self.awaits_early_alarm = searches_early;
+            if searches_early {
+                set_alarm(EARLY_SEARCH, self.interval());
+            }
             return None;
         };
         let used = sample - first_sample;
+        self.is_early = std::mem::take(&mut self.awaits_early_alarm);
+        if self.is_early {
+            if used >= EARLY_SEARCH / 2 && self.page_faults == thread.id.count_page_faults() {
+                thread.id.interrupt();
+            }
+            return None;
+        }
         let is_asleep = thread.id.read_proc("status").contains("State:\tS");
         self.sleep_count = if is_asleep { self.sleep_count + 1 } else { 0 };
         if used < self.slice && self.sleep_count < MAX_SLEEP_COUNT {
@@ -120,14 +157,15 @@ impl Watchdog {
         self.reset();
         self.has_preempted = true;
         thread.spin_count = 0;
-        set_alarm_interval(SLICE / 2);
+        set_alarm(self.interval(), self.interval());
         Some(if thread.spin_time > ENDLESS_LOOP { SPEED_UP * SLICE } else { SLICE })
     }
 }
 
-fn set_alarm_interval(nanoseconds: i64) {
-    let interval = libc::timeval { tv_sec: 0, tv_usec: nanoseconds / MICROSECOND };
-    let timer = libc::itimerval { it_interval: interval, it_value: interval };
+fn set_alarm(first: i64, interval: i64) {
+    let [it_value, it_interval] =
+        [first, interval].map(|time| libc::timeval { tv_sec: 0, tv_usec: time / MICROSECOND });
+    let timer = libc::itimerval { it_interval, it_value };
     // SAFETY: the pointer is to a local value.
     unsafe { libc::syscall(libc::SYS_setitimer, libc::ITIMER_REAL, &raw const timer, 0u64) };
 }

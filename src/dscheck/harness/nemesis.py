@@ -95,11 +95,10 @@ class Nemesis:
                 stack.callback(injection.effects.__exit__, error_type, error, traceback)
             self._active.clear()
 
-    @property
-    def can_continue(self) -> bool:
+    def must_stop(self) -> bool:
         if self._nodes.interruption or self._nodes.list_failed():
-            return False
-        return not (self.injections and self.injections[-1].is_unrecovered)
+            return True
+        return self.injections[-1].is_unrecovered if self.injections else False
 
     def schedule(self, time: int, step: FaultStep) -> Injection:
         injection = Injection(step, time, is_skipped=not self._nodes.accept(step, time))

@@ -76,8 +76,7 @@ class Harness:
 
     def _wait_until(self, time: int) -> bool:
         """Wait for a time of the plan. Return False as soon as no further fault may be injected."""
-        must_stop = self._clock.advance(max(0, time - self.elapsed), lambda: not self.nemesis.can_continue)
-        return not must_stop
+        return not self._clock.advance(max(0, time - self.elapsed), self.nemesis.must_stop)
 
     def list_fault_steps(self) -> list[FaultStep]:
         """Return the faults so far, drawn ones too, as the steps of a plan that runs them again."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 import secrets
 import socket
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from pathlib import Path
@@ -19,6 +19,8 @@ from typing import Final
 
 class Runtime:
     is_simulated = False
+    saves_stops = False
+    """Whether this is a simulation's client program, under that rule of `harness/revisions.py`."""
 
     def monotonic_ns(self) -> int:
         return time.monotonic_ns()
@@ -39,6 +41,10 @@ class Runtime:
     def create_folder(self) -> Iterator[Path]:
         with TemporaryDirectory(prefix="dscheck-") as folder:
             yield Path(folder)
+
+    def read_version(self, program: Path, read: Callable[[Path], str]) -> str:
+        """Return `read(program)`. That starts the program, so a simulation does it once for all its runs."""
+        return read(program)
 
     def choose_server_class(self, requested: type) -> type:
         """Return the class that `processes.Server` instantiates for `requested`, so that a simulation can

@@ -12,6 +12,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Container
+from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 SETUP_CLIENT: Final = "c0"
@@ -34,6 +35,7 @@ class Envelope(NamedTuple):
     """The result of `classify_message`, if the sender knows it."""
 
 
+@lru_cache(maxsize=1024)
 def is_client(name: str) -> bool:
     return name[0] == "c" and name[1:2].isdigit()
 

@@ -79,6 +79,8 @@ class Process:
     """Its output since the last line break."""
     next_turn: int | None = None
     """The time of its next turn. A turn that was scheduled for another time is obsolete."""
+    time: int = 0
+    """The time of its machine after its last turn."""
     lookahead: int = MIN_LOOKAHEAD
     """How far its last turn was allowed to run ahead."""
     has_exited: bool = False
@@ -276,6 +278,7 @@ class Node:
         turn = self.machine.run(
             now, until, data, stop_at_output=bool(self.watches), stop_at_file_change=watches_files
         )
+        process.time = turn.time
         # A fault that is drawn later must not fall within this turn. A replay would know that fault in
         # advance, and would end the turn earlier. A turn of the minimum length is the same either way.
         if until > now + MIN_LOOKAHEAD and turn.time > self.horizon:

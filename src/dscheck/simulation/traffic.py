@@ -40,6 +40,9 @@ class Novelty(NamedTuple):
     """If it is an onset, the number of onsets of its kind at all nodes, including itself. Otherwise 0."""
 
 
+_ROUTINE: Final = Novelty(is_new_broadcast=False, onsets=0)
+
+
 class Traffic:
     """The messages that nodes have sent to each other, and to services such as a simulated store."""
 
@@ -48,24 +51,28 @@ class Traffic:
         """For each kind, the number of messages from a node to a node."""
         self._onsets = Counter[str]()
         self._recent = {node: deque[Message](maxlen=_RECENT_MESSAGES) for node in nodes}
+        """The last messages of each node, the newest first."""
+        self._recent_kinds = {node: deque[str](maxlen=_RECENT_MESSAGES) for node in nodes}
         self._broadcasts = Counter[str]()
         """For each type, the number of broadcasts."""
         self._last_broadcasts: dict[str, Message] = {}
         """A message of each node's last broadcast."""
 
     def add(self, message: Message) -> Novelty:
-        recent, is_onset, is_broadcast = self._recent[message.sender], True, False
-        window_start = message.sent - _BROADCAST_WINDOW
+        recent, kinds = self._recent[message.sender], self._recent_kinds[message.sender]
+        is_onset, is_broadcast = message.kind not in kinds, False
         for earlier in recent:
-            if earlier.kind == message.kind:
-                is_onset = False
-            if not is_broadcast and earlier.sent >= window_start and earlier.receiver != message.receiver:
-                is_broadcast = get_type(earlier) == get_type(message)
-        recent.append(message)
-        self._onsets[message.kind] += is_onset
+            if is_broadcast or message.sent - earlier.sent > _BROADCAST_WINDOW:
+                break
+            is_broadcast = earlier.receiver != message.receiver and get_type(earlier) == get_type(message)
+        recent.appendleft(message)
+        kinds.appendleft(message.kind)
         is_new_broadcast = is_broadcast and self._add_broadcast(message)
         if message.receiver in self._recent:  # the receiver is a node
             self.between_nodes[message.kind] += 1
+        if not (is_onset or is_new_broadcast):
+            return _ROUTINE
+        self._onsets[message.kind] += is_onset
         return Novelty(is_new_broadcast, self._onsets[message.kind] if is_onset else 0)
 
     def _add_broadcast(self, message: Message) -> bool:

@@ -1,6 +1,5 @@
 //! `sendmmsg` and `recvmmsg`, which transfer several messages in one call.
 
-use std::fs::File;
 use std::io;
 
 use libc::{POLLIN, POLLOUT};
@@ -10,6 +9,7 @@ use super::Action;
 use super::descriptors::read_buffers;
 use super::transfers::{count_bytes, may_block, waits_for_input};
 use super::udp::{find_destination, is_internet_socket, read_destination};
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::network::internet;
 use crate::supervisor::thread::Call;
 use crate::supervisor::{Supervisor, os};
@@ -69,7 +69,7 @@ impl Supervisor {
     }
 
     /// Returns the number of messages of which something was sent.
-    fn send_on_stream(&mut self, file: &File, messages: &[Call]) -> io::Result<usize> {
+    fn send_on_stream(&mut self, file: &Duplicate, messages: &[Call]) -> io::Result<usize> {
         for (index, message) in messages.iter().enumerate() {
             let data = read_buffers(message);
             match self.write_bytes(file, &data) {
@@ -87,7 +87,7 @@ impl Supervisor {
     }
 
     /// If no datagram is for another machine, the kernel sends them. Otherwise the supervisor sends all.
-    fn send_datagrams(&mut self, file: &File, messages: &[Call]) -> Action {
+    fn send_datagrams(&mut self, file: &Duplicate, messages: &[Call]) -> Action {
         let is_remote = |message| {
             find_destination(message, file).is_some_and(|address| self.find_remote(address).is_some())
         };

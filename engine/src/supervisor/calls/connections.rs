@@ -3,7 +3,6 @@
 //! A write takes the bytes from the thread's memory, as far as the send buffer has space. Reads and `poll`
 //! are left to the program's Unix socket, whose only error is `ECONNRESET`. So other errors are translated.
 
-use std::fs::File;
 use std::io;
 
 use libc::POLLOUT;
@@ -13,18 +12,28 @@ use super::Action;
 use super::descriptors::{read_buffers, read_flags};
 use super::sockets::fail;
 use super::transfers::{count_queued, may_block};
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::network::names::{self, Name};
 use crate::supervisor::network::sockets::Socket;
 use crate::supervisor::thread::Call;
 use crate::supervisor::{Supervisor, os};
 
-fn read_remote_peer(socket: &File) -> Option<Name> {
-    names::read_peer(socket).filter(|peer| peer.is_remote())
+/// Linux often sends consecutive writes in one packet. Some stay separate here, so that a peer still gets
+/// parts of requests.
+const SEPARATE_ONE_IN: usize = 16;
+
+fn read_remote_peer(socket: &Duplicate) -> Option<Name> {
+    socket.read_peer().filter(|peer| peer.is_remote())
 }
 
 impl Supervisor {
     /// Begins to connect a socket to the machine for which `peer` stands.
-    pub(super) fn connect_to_peer(&mut self, call: &Call, socket: File, peer: Name) -> io::Result<Action> {
+    pub(super) fn connect_to_peer(
+        &mut self,
+        call: &Call,
+        socket: Duplicate,
+        peer: Name,
+    ) -> io::Result<Action> {
         self.get_network().connect(&socket, peer)?;
         self.configure_connection(&socket);
         Ok(self.wait_for_answer(call, socket, libc::EINPROGRESS))
@@ -34,7 +43,7 @@ impl Supervisor {
     pub(super) fn repeat_connect(
         &mut self,
         call: &Call,
-        socket: File,
+        socket: Duplicate,
         entry: Socket,
         peer: Name,
     ) -> io::Result<Action> {
@@ -56,7 +65,7 @@ impl Supervisor {
         })
     }
 
-    fn wait_for_answer(&self, call: &Call, socket: File, errno: i32) -> Action {
+    fn wait_for_answer(&self, call: &Call, socket: Duplicate, errno: i32) -> Action {
         if may_block(call, &socket) {
             self.wait_for_transfer(socket, POLLOUT, 0)
         } else {
@@ -65,7 +74,7 @@ impl Supervisor {
     }
 
     /// Applies a socket's options to its connection, if it has one with another machine.
-    pub(super) fn configure_connection(&mut self, socket: &File) {
+    pub(super) fn configure_connection(&mut self, socket: &Duplicate) {
         if let Some(peer) = read_remote_peer(socket) {
             self.get_network().configure(socket, peer);
             self.capture_segments();
@@ -73,7 +82,7 @@ impl Supervisor {
     }
 
     /// Handles a write to another machine. Returns None for any other write.
-    pub(super) fn send(&mut self, call: &Call, socket: &File) -> Option<Action> {
+    pub(super) fn send(&mut self, call: &Call, socket: &Duplicate) -> Option<Action> {
         if !self.rules.has_tcp_states {
             return self.send_without_buffer(call, socket);
         }
@@ -85,17 +94,15 @@ impl Supervisor {
         let data = read_buffers(call);
         Some(match self.send_bytes(socket, peer, &data) {
             Ok(count) if count < data.len() && may_block(call, socket) => {
-                self.wait_for_transfer(socket.try_clone().ok()?, POLLOUT, count)
+                self.wait_for_transfer(socket.clone(), POLLOUT, count)
             }
             Ok(count) => Action::Return(count as i64),
-            Err(error) => {
-                self.handle_copy_error(call, socket.try_clone().ok()?, may_block(call, socket), error)
-            }
+            Err(error) => self.handle_copy_error(call, socket.clone(), may_block(call, socket), error),
         })
     }
 
     /// Sends as much as fits to the machine for which `peer` stands, like a write that does not block.
-    pub(super) fn send_bytes(&mut self, socket: &File, peer: Name, data: &[u8]) -> io::Result<usize> {
+    pub(super) fn send_bytes(&mut self, socket: &Duplicate, peer: Name, data: &[u8]) -> io::Result<usize> {
         let network = self.get_network();
         // An empty write fails if the socket was shut down, or its connection is over.
         let connection =
@@ -106,6 +113,9 @@ impl Supervisor {
         };
         let count = connection.send(socket, data, &mut network.output);
         self.capture_segments();
+        if self.rules.saves_stops && count > 0 && !self.schedule.random.one_in(SEPARATE_ONE_IN) {
+            self.streams.join_last_writes();
+        }
         if count > 0 || data.is_empty() { Ok(count) } else { Err(io::ErrorKind::WouldBlock.into()) }
     }
 
@@ -123,13 +133,13 @@ impl Supervisor {
     }
 
     /// Returns the value of `SO_ERROR`, and clears it.
-    pub(super) fn take_error(&mut self, socket: &File) -> i32 {
+    pub(super) fn take_error(&mut self, socket: &Duplicate) -> i32 {
         match names::read_option(socket, libc::SO_ERROR) {
             0 => 0,
             _ if !self.rules.has_tcp_states => libc::ECONNREFUSED,
             errno => {
                 let network = self.get_network();
-                let failure = names::read_peer(socket).and_then(|peer| network.failures.remove(&peer));
+                let failure = socket.read_peer().and_then(|peer| network.failures.remove(&peer));
                 if let (Some(failure), Some(entry)) = (failure, network.sockets.get_mut(socket)) {
                     entry.may_reconnect = failure.ends_connect;
                 }

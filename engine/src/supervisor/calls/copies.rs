@@ -15,6 +15,7 @@ use super::Action;
 use super::sockets::fail;
 use super::transfers::{PART_SIZE, has_access_mode, is_remote, write_without_blocking};
 use super::udp::is_internet_socket;
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::network::names;
 use crate::supervisor::thread::Call;
 use crate::supervisor::{Supervisor, os};
@@ -85,7 +86,12 @@ impl Supervisor {
     }
 
     /// Begins or continues a `sendfile` from a regular file, of which `done` bytes have been sent.
-    pub(super) fn send_file(&mut self, call: &Call, output: File, mut done: usize) -> io::Result<Action> {
+    pub(super) fn send_file(
+        &mut self,
+        call: &Call,
+        output: Duplicate,
+        mut done: usize,
+    ) -> io::Result<Action> {
         let [_, source, place, size, ..] = call.arguments;
         let Ok(input) = self.threads[call.thread].duplicate(source) else {
             return Ok(Action::Return(done as i64));
@@ -116,7 +122,7 @@ impl Supervisor {
     pub(super) fn handle_copy_error(
         &mut self,
         call: &Call,
-        output: File,
+        output: Duplicate,
         may_block: bool,
         error: io::Error,
     ) -> Action {
@@ -127,7 +133,7 @@ impl Supervisor {
         }
     }
 
-    fn wait_or_fail(&mut self, call: &Call, file: File, events: i16, may_block: bool) -> Action {
+    fn wait_or_fail(&mut self, call: &Call, file: Duplicate, events: i16, may_block: bool) -> Action {
         if may_block {
             return self.wait_for_transfer(file, events, 0);
         }
@@ -136,7 +142,7 @@ impl Supervisor {
     }
 
     /// Writes as much as fits to a standard stream, a pipe or a stream socket, on behalf of the program.
-    pub(super) fn write_bytes(&mut self, output: &File, data: &[u8]) -> io::Result<usize> {
+    pub(super) fn write_bytes(&mut self, output: &Duplicate, data: &[u8]) -> io::Result<usize> {
         let metadata = output.metadata()?;
         if data.is_empty() {
             return Ok(0);
@@ -145,7 +151,7 @@ impl Supervisor {
             self.capture(&metadata, data.to_vec());
             return Ok(data.len());
         }
-        if let Some(peer) = names::read_peer(output).filter(|peer| peer.is_remote()) {
+        if let Some(peer) = output.read_peer().filter(|peer| peer.is_remote()) {
             return self.send_bytes(output, peer, data);
         }
         match self.check_tcp_write(output, data.len()) {

@@ -4,7 +4,7 @@
 //! descriptor. Once that is readable, it lets the kernel execute the call. If a timeout expires first, in
 //! virtual time, `time_out` writes the result itself.
 
-use std::fs::{File, Metadata};
+use std::fs::Metadata;
 use std::io;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 
@@ -16,6 +16,7 @@ use super::transfers::may_block;
 use super::udp::is_internet_socket;
 use super::{Action, MAX_TRANSFER};
 use crate::supervisor::clock::{MILLISECOND, NEVER, Time};
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::streams::write_what_fits;
 use crate::supervisor::thread::{Call, Event};
 use crate::supervisor::{Supervisor, os};
@@ -26,7 +27,7 @@ const RANDOM_DEVICES: [u64; 2] = [libc::makedev(1, 8), libc::makedev(1, 9)];
 const GENERIC_IOCTL_GROUP: u8 = b'T';
 /// From this timeout on, a server's `epoll_pwait` ends a millisecond late. Go rounds its timeouts down
 /// to milliseconds, so it would otherwise wake early, and need a second round for each timer.
-const MIN_LATE_TIMEOUT: Time = 5 * MILLISECOND;
+const MIN_LATE_TIMEOUT: Time = 2 * MILLISECOND;
 pub(super) const POLLFD_SIZE: usize = size_of::<libc::pollfd>();
 
 impl Supervisor {
@@ -162,6 +163,19 @@ impl Supervisor {
         }
     }
 
+    /// Handles a call that closes descriptors. Another process may share them, after `CLONE_FILES`.
+    pub(super) fn close(&self, call: &Call) -> Action {
+        let [first, second, ..] = call.arguments.map(|argument| argument as u32);
+        for thread in self.threads.iter().filter(|thread| thread.id == thread.process) {
+            thread.duplicator.forget(match call.number {
+                Sysno::close => first..=first,
+                Sysno::close_range => first..=second,
+                _ => second..=second,
+            });
+        }
+        Action::Execute
+    }
+
     pub(super) fn ioctl(&mut self, call: &Call) -> Action {
         let request = call.arguments[1] as u32;
         if (request >> 8) as u8 == GENERIC_IOCTL_GROUP {
@@ -175,9 +189,9 @@ impl Supervisor {
     }
 
     /// Returns the file whose descriptor is the argument with this index.
-    fn inspect(&self, call: &Call, index: usize) -> Option<(File, Metadata)> {
+    fn inspect(&self, call: &Call, index: usize) -> Option<(Duplicate, Metadata)> {
         let file = self.threads[call.thread].duplicate(call.arguments[index]).ok()?;
-        let metadata = file.metadata().ok()?;
+        let metadata = file.first_metadata().clone();
         Some((file, metadata))
     }
 
@@ -191,7 +205,7 @@ impl Supervisor {
 
     /// Executes a call if the file is ready or the call does not block. Otherwise the thread waits. This is
     /// for the rules before `has_linux_calls`, like `continue_write`.
-    fn wait_until_ready(&mut self, call: &Call, file: File, events: i16) -> Action {
+    fn wait_until_ready(&mut self, call: &Call, file: Duplicate, events: i16) -> Action {
         if os::is_ready(&file, events) {
             Action::Execute
         } else if may_block(call, &file) {
@@ -207,7 +221,7 @@ impl Supervisor {
 
 /// Writes more of a large blocking write on behalf of the thread. The first `written` bytes of `data` are in
 /// the pipe already. If the rest does not fit, the thread waits for space, and this is called again.
-pub(super) fn continue_write(file: File, data: Vec<u8>, written: usize) -> Action {
+pub(super) fn continue_write(file: Duplicate, data: Vec<u8>, written: usize) -> Action {
     match write_what_fits(&file, &data[written..]) {
         Ok(count) if written + count == data.len() => Action::Return(data.len() as i64),
         Ok(count) => Action::Wait(Event::Space { file, data, written: written + count }, NEVER),

@@ -1,6 +1,5 @@
 //! The calls on a socket whose peer is another machine, under the rules before `has_tcp_states`.
 
-use std::fs::File;
 use std::io;
 
 use syscalls::Sysno;
@@ -9,13 +8,14 @@ use super::Action;
 use super::descriptors::read_buffers;
 use super::early_sockets::{is_datagram, read_address};
 use crate::supervisor::clock::NEVER;
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::network::names::{self, Name};
 use crate::supervisor::network::{kind, try_receivers};
 use crate::supervisor::thread::{Call, Event};
 use crate::supervisor::{Supervisor, os};
 
 impl Supervisor {
-    pub(super) fn connect_to_remote(&mut self, socket: File, peer: Name) -> io::Result<Action> {
+    pub(super) fn connect_to_remote(&mut self, socket: Duplicate, peer: Name) -> io::Result<Action> {
         self.get_network().connect(&socket, peer)?;
         self.capture_segments();
         if !os::is_blocking(&socket) {
@@ -47,7 +47,7 @@ impl Supervisor {
 
     /// Handles a write to another machine, or a datagram with a destination address, by taking the bytes from
     /// the thread's memory. Returns None for any other write, which is then handled as usual.
-    pub(super) fn send_without_buffer(&mut self, call: &Call, socket: &File) -> Option<Action> {
+    pub(super) fn send_without_buffer(&mut self, call: &Call, socket: &Duplicate) -> Option<Action> {
         let network = self.network.as_mut()?;
         let segment_kind = if is_datagram(socket) { kind::DATAGRAM } else { kind::DATA };
         let destination = match call.number {

@@ -3,7 +3,6 @@
 //! There is no IPv6, and options are ignored. Each TCP or UDP socket is a Unix socket, whose `Name` is its
 //! address.
 
-use std::fs::File;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -12,6 +11,7 @@ use syscalls::Sysno;
 use super::Action;
 use super::sockets::fail;
 use crate::supervisor::Supervisor;
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::network::names::{self, ADDRESS_SIZE, Name};
 use crate::supervisor::network::try_receivers;
 use crate::supervisor::thread::Call;
@@ -48,7 +48,7 @@ impl Supervisor {
         }))
     }
 
-    fn bind(&mut self, socket: &File, address: SocketAddrV4) -> io::Result<Action> {
+    fn bind(&mut self, socket: &Duplicate, address: SocketAddrV4) -> io::Result<Action> {
         let network = self.get_network();
         if !network.is_local(*address.ip()) {
             return Ok(Action::Fail(libc::EADDRNOTAVAIL));
@@ -56,7 +56,7 @@ impl Supervisor {
         network.bind(socket, address).map(|()| Action::Return(0))
     }
 
-    fn connect(&mut self, socket: File, address: SocketAddrV4) -> io::Result<Action> {
+    fn connect(&mut self, socket: Duplicate, address: SocketAddrV4) -> io::Result<Action> {
         let network = self.get_network();
         let is_remote = network.is_remote(*address.ip());
         if !is_remote && !network.is_local(*address.ip()) {
@@ -148,7 +148,7 @@ impl Supervisor {
     }
 }
 
-pub(super) fn is_datagram(socket: &File) -> bool {
+pub(super) fn is_datagram(socket: &Duplicate) -> bool {
     names::read_option(socket, libc::SO_TYPE) == libc::SOCK_DGRAM
 }
 

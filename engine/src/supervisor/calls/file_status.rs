@@ -132,13 +132,15 @@ impl Supervisor {
         };
         // `refresh` finds out by itself which of these the kernel has modified or created.
         let folders = entries.iter().filter_map(|path| os::open_handle(path.parent()?, true).ok());
-        let mut others: Vec<File> = entries.iter().flat_map(|path| os::open_handle(path, false)).collect();
+        let others: Vec<File> = entries.iter().flat_map(|path| os::open_handle(path, false)).collect();
         let is_open = matches!(call.number, Sysno::open | Sysno::openat | Sysno::creat);
-        if is_open && result >= 0 {
-            others.extend(self.threads[call.thread].duplicate(result as u64));
-        }
         for file in folders.chain(others) {
             self.inodes.refresh(&file, now);
+        }
+        if result >= 0 && is_open {
+            if let Ok(file) = self.threads[call.thread].duplicate(result as u64) {
+                self.inodes.refresh(&file, now);
+            }
         }
         if result >= 0 && !is_open {
             files.iter().for_each(|file| self.stamp_change(call, file, now));

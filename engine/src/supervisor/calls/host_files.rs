@@ -118,6 +118,7 @@ impl Supervisor {
             openat | newfstatat | statx => (first, second),
             read | fstat | fcntl | ioctl => (first, 0),
             mmap => (fifth, 0),
+            close => return Some(PathBuf::new()), // within a series, nearly always of the file just read
             _ => return None,
         };
         let mut path = if address == 0 { PathBuf::new() } else { call.thread.read_path(address) };

@@ -9,7 +9,6 @@
 //! writes 1 MB that is not read             blocks at 200 kB   works
 //! ```
 
-use std::fs::File;
 use std::io;
 
 use syscalls::Sysno;
@@ -17,6 +16,7 @@ use syscalls::Sysno;
 use super::Action;
 use super::descriptors::read_flags;
 use super::transfers::{count_queued, is_remote};
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::network::connection::{MAX_SEND_BUFFER, RECEIVE_WINDOW};
 use crate::supervisor::network::sockets::Socket;
 use crate::supervisor::network::{internet, names};
@@ -25,7 +25,7 @@ use crate::supervisor::{Supervisor, os};
 
 impl Supervisor {
     /// Returns the result of a read, if it is not that of the Unix socket.
-    pub(super) fn check_tcp_read(&mut self, call: &Call, file: &File, inode: u64) -> Option<Action> {
+    pub(super) fn check_tcp_read(&mut self, call: &Call, file: &Duplicate, inode: u64) -> Option<Action> {
         let socket = self.network.as_ref()?.sockets.get_by_inode(inode)?;
         if matches!(call.number, Sysno::accept | Sysno::accept4) {
             None
@@ -43,7 +43,7 @@ impl Supervisor {
     }
 
     /// Returns the result of a write of `size` bytes, if it is not that of the Unix socket.
-    pub(super) fn check_tcp_write(&mut self, file: &File, size: usize) -> Option<Action> {
+    pub(super) fn check_tcp_write(&mut self, file: &Duplicate, size: usize) -> Option<Action> {
         let socket = self.network.as_ref()?.sockets.get(file)?;
         if socket.peer.is_none() {
             return Some(Action::Fail(self.take_refusal(file).unwrap_or(libc::EPIPE)));
@@ -68,7 +68,7 @@ impl Supervisor {
     }
 
     /// Gives the Unix socket the space of both buffers of TCP, if a write of `size` bytes needs that.
-    fn grow_buffer(&mut self, file: &File, size: usize) {
+    fn grow_buffer(&mut self, file: &Duplicate, size: usize) {
         let read_capacity = || names::read_option(file, libc::SO_SNDBUF) as usize;
         let needed = count_queued(file, libc::TIOCOUTQ).saturating_add(size);
         // A Unix socket stops being writable when it is a quarter full.
@@ -92,7 +92,7 @@ impl Supervisor {
     }
 
     /// Fails one call if the peer has closed its socket with data unread, or with a linger time of 0.
-    fn report_reset(&mut self, file: &File) -> Option<Action> {
+    fn report_reset(&mut self, file: &Duplicate) -> Option<Action> {
         let sockets = &mut self.get_network().sockets;
         let socket = sockets.get(file).filter(|_| has_hung_up(file))?;
         let has_aborted = sockets.find_partner(socket).is_some_and(|partner| {
@@ -106,7 +106,7 @@ impl Supervisor {
         Some(Action::Fail(libc::ECONNRESET))
     }
 
-    pub(super) fn shut_down(&mut self, call: &Call, file: &File, mut socket: Socket) -> Action {
+    pub(super) fn shut_down(&mut self, call: &Call, file: &Duplicate, mut socket: Socket) -> Action {
         if socket.peer.is_none() && !socket.is_listening {
             return Action::Fail(libc::ENOTCONN);
         }
@@ -117,6 +117,6 @@ impl Supervisor {
 }
 
 /// Returns whether both directions of a connection have ended.
-fn has_hung_up(file: &File) -> bool {
+fn has_hung_up(file: &Duplicate) -> bool {
     os::is_ready(file, 0)
 }

@@ -152,6 +152,7 @@ impl Supervisor {
             epoll_wait | epoll_pwait | epoll_pwait2 | poll | ppoll | select | pselect6 => self.poll(call),
             socket | bind | connect => self.use_socket(call),
             ioctl => self.ioctl(call),
+            close | close_range | dup2 | dup3 => self.close(call),
 
             open | openat | creat => self.open(call)?,
             mmap => self.map_file(call)?,

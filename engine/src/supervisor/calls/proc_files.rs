@@ -12,6 +12,7 @@ use syscalls::Sysno;
 
 use super::Action;
 use crate::supervisor::disk::identify;
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::thread::Call;
 use crate::supervisor::tracee::Tracee;
 use crate::supervisor::{Supervisor, os};
@@ -33,7 +34,10 @@ impl Supervisor {
             return Ok(None);
         };
         // `epoll_ctl` rejects a file in memory. It is not trapped, so the attempt itself cannot be noted.
-        self.caveats.withheld.insert("epoll on /proc".to_owned());
+        // Once is enough, since each report of a caveat costs a round trip.
+        if self.host.replaced_files.is_empty() {
+            self.caveats.withheld.insert("epoll on /proc".to_owned());
+        }
         let (descriptor, file) = self.open_in_memory(call, "proc", flags, text.as_bytes())?;
         if let Some(file) = file {
             self.host.replaced_files.insert(identify(&file.metadata()?), path);
@@ -48,7 +52,7 @@ impl Supervisor {
         name: &str,
         flags: i32,
         content: &[u8],
-    ) -> io::Result<(i64, Option<File>)> {
+    ) -> io::Result<(i64, Option<Duplicate>)> {
         // The thread creates the file itself, so that it gets the descriptor that `open` would have returned.
         call.thread.write(call.scratch_address(), format!("{name:.100}\0").as_bytes());
         let closes = if flags & libc::O_CLOEXEC == 0 { 0 } else { libc::MFD_CLOEXEC };

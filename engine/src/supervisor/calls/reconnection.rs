@@ -2,13 +2,13 @@
 //!
 //! A Unix socket connects only once. So the thread is made to replace it, and then repeats its call.
 
-use std::fs::File;
 use std::io;
 
 use syscalls::Sysno;
 
 use super::Action;
 use super::socket_options::inherit_options;
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::network::sockets::{EPHEMERAL_PORTS, Socket};
 use crate::supervisor::thread::Call;
 use crate::supervisor::tracee::Stop;
@@ -17,7 +17,7 @@ use crate::supervisor::{Supervisor, os};
 const REFUSAL: &str = "connecting a socket again after a failure, if it is non-blocking or has duplicates";
 
 impl Supervisor {
-    pub(super) fn reconnect(&mut self, call: &Call, old: File, mut entry: Socket) -> io::Result<Action> {
+    pub(super) fn reconnect(&mut self, call: &Call, old: Duplicate, mut entry: Socket) -> io::Result<Action> {
         // A non-blocking socket may be in an epoll set, which would lose it.
         if !os::is_blocking(&old) {
             return Ok(self.deny(REFUSAL, libc::ECONNABORTED));
@@ -40,13 +40,14 @@ impl Supervisor {
     }
 
     /// Puts a new Unix socket at the call's descriptor, and returns a duplicate of it.
-    fn replace_socket(&mut self, call: &Call) -> io::Result<File> {
+    fn replace_socket(&mut self, call: &Call) -> io::Result<Duplicate> {
         let descriptor = call.arguments[0];
         let closes_at_exec =
             self.insert_call(call, Sysno::fcntl, [descriptor, libc::F_GETFD as u64, 0])? != 0;
         let new =
             self.insert_call(call, Sysno::socket, [libc::AF_UNIX as u64, libc::SOCK_STREAM as u64, 0])?;
         let flags = if closes_at_exec { libc::O_CLOEXEC as u64 } else { 0 };
+        self.close(&call.with_number(Sysno::close));
         self.insert_call(call, Sysno::dup3, [new, descriptor, flags])?;
         self.insert_call(call, Sysno::close, [new, 0, 0])?;
         self.threads[call.thread].duplicate(descriptor)

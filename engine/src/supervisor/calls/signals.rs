@@ -8,9 +8,10 @@
 //! 3. If one of them would end a real wait, B's call returns EINTR, and the kernel runs its handler.
 //!    Otherwise B goes on waiting.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::os::fd::AsRawFd;
+use std::os::unix::fs::FileTypeExt;
 
 use syscalls::Sysno;
 
@@ -18,6 +19,7 @@ use super::Action;
 use super::descriptors::list_polled;
 use super::time::{TIMESPEC, read_time};
 use crate::supervisor::clock::NEVER;
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::thread::{Call, Event, Thread};
 use crate::supervisor::tracee::Tracee;
 use crate::supervisor::{Supervisor, os};
@@ -120,8 +122,9 @@ impl Supervisor {
     }
 
     /// Returns whether a file is a `signalfd` from which the calling thread can read a signal.
-    pub(super) fn has_signal_to_read(&self, call: &Call, file: &File) -> bool {
-        if self.threads[call.thread].signalfd_mask == 0 || os::is_ready(file, libc::POLLIN) {
+    pub(super) fn has_signal_to_read(&self, call: &Call, file: &Duplicate) -> bool {
+        let is_socket = file.first_metadata().file_type().is_socket();
+        if self.threads[call.thread].signalfd_mask == 0 || is_socket || os::is_ready(file, libc::POLLIN) {
             return false;
         }
         let details =

@@ -4,15 +4,15 @@
 //! and a real TCP socket, its *probe*, checks the values and reads them back. Options that only tune the
 //! speed, such as `TCP_NODELAY`, have no further effect.
 
-use std::fs::File;
 use std::io;
 
 use libc::{IPPROTO_TCP, SOL_SOCKET};
 
 use super::Action;
 use crate::supervisor::Supervisor;
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::network::internet;
-use crate::supervisor::network::names::{self, Name};
+use crate::supervisor::network::names::Name;
 use crate::supervisor::network::sockets::{Setting, Socket};
 use crate::supervisor::thread::Call;
 
@@ -31,7 +31,7 @@ impl Supervisor {
     pub(super) fn set_tcp_option(
         &mut self,
         call: &Call,
-        file: &File,
+        file: &Duplicate,
         mut socket: Socket,
     ) -> io::Result<Action> {
         let [_, level, option, place, size, _] = call.arguments;
@@ -65,13 +65,18 @@ impl Supervisor {
         Ok(Action::Return(0))
     }
 
-    pub(super) fn get_tcp_option(&mut self, call: &Call, file: &File, socket: &Socket) -> io::Result<Action> {
+    pub(super) fn get_tcp_option(
+        &mut self,
+        call: &Call,
+        file: &Duplicate,
+        socket: &Socket,
+    ) -> io::Result<Action> {
         let [_, level, option, place, size_place, _] = call.arguments;
         let (level, option) = (level as i32, option as i32);
         let Some(size) = call.thread.read_u32(size_place) else { return Ok(Action::Fail(libc::EFAULT)) };
         let Ok(size) = usize::try_from(size as i32) else { return Ok(Action::Fail(libc::EINVAL)) };
         let mut value = match (level, option) {
-            (SOL_SOCKET, libc::SO_ERROR) if names::read_peer(file).is_some_and(Name::is_remote) => {
+            (SOL_SOCKET, libc::SO_ERROR) if file.read_peer().is_some_and(Name::is_remote) => {
                 self.take_error(file).to_ne_bytes().to_vec()
             }
             (SOL_SOCKET, libc::SO_ERROR) if socket.peer.is_none() => {
@@ -96,11 +101,11 @@ impl Supervisor {
 }
 
 /// Gives an accepted socket the options of its listener, which a Unix socket does not inherit.
-pub(super) fn inherit_options(file: &File, socket: &Socket) {
+pub(super) fn inherit_options(file: &Duplicate, socket: &Socket) {
     socket.settings.iter().for_each(|setting| share_option(file, setting));
 }
 
-fn share_option(file: &File, setting: &Setting) {
+fn share_option(file: &Duplicate, setting: &Setting) {
     if setting.level == SOL_SOCKET && SHARED_OPTIONS.contains(&setting.option) {
         _ = internet::set_option(file, setting.level, setting.option, &setting.value);
     }

@@ -14,7 +14,6 @@
 //!
 //! Machines have only IPv4 addresses for each other, which a dual-stack socket sees as `::ffff:127.77.0.2`.
 
-use std::fs::File;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
@@ -23,6 +22,7 @@ use syscalls::Sysno;
 use super::Action;
 use super::socket_options::inherit_options;
 use super::sockets::{fail, read_encoded_address};
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::network::sockets::Socket;
 use crate::supervisor::network::{internet, names};
 use crate::supervisor::thread::Call;
@@ -55,13 +55,13 @@ impl Supervisor {
     }
 
     /// Returns the TCP socket whose descriptor is the first argument, with a copy of its entry.
-    pub(super) fn find_tcp_socket(&self, call: &Call) -> Option<(File, Socket)> {
+    pub(super) fn find_tcp_socket(&self, call: &Call) -> Option<(Duplicate, Socket)> {
         let file = self.threads[call.thread].duplicate(call.arguments[0]).ok()?;
         let socket = self.network.as_ref()?.sockets.get(&file)?.clone();
         Some((file, socket))
     }
 
-    pub(super) fn use_tcp_socket(&mut self, call: &Call, file: File, socket: Socket) -> Action {
+    pub(super) fn use_tcp_socket(&mut self, call: &Call, file: Duplicate, socket: Socket) -> Action {
         match call.number {
             Sysno::bind => self.bind_tcp(call, &file, socket),
             Sysno::listen => self.listen(&file, socket),
@@ -79,12 +79,12 @@ impl Supervisor {
     }
 
     /// Returns whether a connection has been accepted, and is not over.
-    pub(super) fn is_connected(&mut self, file: &File) -> bool {
-        names::read_peer(file)
+    pub(super) fn is_connected(&mut self, file: &Duplicate) -> bool {
+        file.read_peer()
             .is_some_and(|peer| !peer.is_remote() || self.get_network().is_established(peer) == Some(true))
     }
 
-    fn bind_tcp(&mut self, call: &Call, file: &File, socket: Socket) -> io::Result<Action> {
+    fn bind_tcp(&mut self, call: &Call, file: &Duplicate, socket: Socket) -> io::Result<Action> {
         let encoded = read_encoded_address(call, call.arguments[1], call.arguments[2])?;
         internet::bind(&socket.create_probe()?, &encoded, 0)?;
         let Some(own) = internet::decode(&encoded) else { return Ok(Action::Fail(libc::EAFNOSUPPORT)) };
@@ -99,11 +99,11 @@ impl Supervisor {
     }
 
     /// Binds a socket to a free port, unless it has one.
-    fn ensure_bound(&mut self, file: &File, socket: Socket) -> io::Result<Socket> {
+    fn ensure_bound(&mut self, file: &Duplicate, socket: Socket) -> io::Result<Socket> {
         if socket.own.port() == 0 { self.get_network().sockets.bind(file, socket) } else { Ok(socket) }
     }
 
-    fn listen(&mut self, file: &File, socket: Socket) -> io::Result<Action> {
+    fn listen(&mut self, file: &Duplicate, socket: Socket) -> io::Result<Action> {
         if socket.peer.is_some() {
             return Ok(Action::Fail(libc::EINVAL));
         }
@@ -114,7 +114,7 @@ impl Supervisor {
         Ok(Action::Execute)
     }
 
-    fn connect_tcp(&mut self, call: &Call, file: File, socket: Socket) -> io::Result<Action> {
+    fn connect_tcp(&mut self, call: &Call, file: Duplicate, socket: Socket) -> io::Result<Action> {
         let encoded = read_encoded_address(call, call.arguments[1], call.arguments[2])?;
         if encoded.len() >= 2 && internet::read_family(&encoded) == libc::AF_UNSPEC {
             return Ok(self.deny("disconnecting a TCP socket with AF_UNSPEC", libc::EINVAL));
@@ -124,7 +124,7 @@ impl Supervisor {
         {
             return Ok(Action::Return(-i64::from(errno)));
         }
-        match names::read_peer(&file) {
+        match file.read_peer() {
             Some(peer) if peer.is_remote() => return self.repeat_connect(call, file, socket, peer),
             None if !socket.is_listening => {}
             _ => return Ok(Action::Fail(libc::EISCONN)),
@@ -169,7 +169,7 @@ impl Supervisor {
     fn connect_locally(
         &mut self,
         call: &Call,
-        file: &File,
+        file: &Duplicate,
         socket: Socket,
         destination: SocketAddr,
     ) -> io::Result<Action> {
@@ -204,7 +204,7 @@ impl Supervisor {
     }
 
     /// Returns the error of a refused `connect` within the machine, if no call has reported it yet.
-    pub(super) fn take_refusal(&mut self, file: &File) -> Option<i32> {
+    pub(super) fn take_refusal(&mut self, file: &Duplicate) -> Option<i32> {
         let result = &mut self.get_network().sockets.get_mut(file)?.connect_result;
         if *result == Some(libc::ECONNREFUSED) { result.replace(libc::ECONNABORTED) } else { None }
     }
@@ -219,7 +219,7 @@ impl Supervisor {
         let file = self.threads[call.thread].duplicate(result as u64)?;
         let sockets = &mut self.get_network().sockets;
         let mut socket = Socket { settings: listener.settings, ..Socket::new(listener.family) };
-        match names::read_peer(&file) {
+        match file.read_peer() {
             Some(name) if name.is_remote() => {
                 (socket.own, socket.peer) = (name.peer.into(), Some(name.own.into()));
             }

@@ -4,7 +4,6 @@
 //! the scheduler calls `fire_timers`. After `alarm(2)`, for example, the supervisor itself sends SIGALRM when
 //! the virtual clock has advanced by 2 s.
 
-use std::fs::File;
 use std::io::{self, Read, Write};
 
 use syscalls::Sysno;
@@ -13,6 +12,7 @@ use super::Action;
 use super::time::{TIMESPEC, TIMEVAL, read_time, split_time};
 use super::wall_clock::{is_wall_clock, move_deadline};
 use crate::supervisor::clock::{NEVER, SECOND, Time};
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::thread::Call;
 use crate::supervisor::tracee::Tracee;
 use crate::supervisor::{Supervisor, os};
@@ -40,7 +40,7 @@ enum Notification {
         value: i64,
     },
     /// An `eventfd` replaces a `timerfd`: a read of either returns a count and resets it.
-    Counter(File),
+    Counter(Duplicate),
 }
 
 pub struct Timer {
@@ -81,7 +81,7 @@ impl Timer {
             Notification::Signal { thread, signal, timer, value } => {
                 self.process.signal_timer(*thread, *signal, *timer, *value)
             }
-            Notification::Counter(file) => _ = file.write_all(&(missed + 1).to_ne_bytes()),
+            Notification::Counter(file) => _ = (&**file).write_all(&(missed + 1).to_ne_bytes()),
         }
     }
 }
@@ -204,7 +204,7 @@ impl Supervisor {
             // Setting a `timerfd` discards the expiries that have not been read.
             match &mut timer.notification {
                 Notification::Counter(file) if os::is_ready(file, libc::POLLIN) => {
-                    _ = file.read_exact(&mut [0; 8])
+                    _ = (&**file).read_exact(&mut [0; 8])
                 }
                 _ => {}
             }

@@ -20,6 +20,7 @@ use super::Action;
 use super::descriptors::{list_buffers, read_flags};
 use super::udp::read_destination;
 use crate::supervisor::clock::{MILLISECOND, NEVER, Time};
+use crate::supervisor::duplicates::Duplicate;
 use crate::supervisor::network::names::{self, Name};
 use crate::supervisor::thread::{Call, Event};
 use crate::supervisor::{Supervisor, os};
@@ -32,7 +33,7 @@ pub(super) const PART_SIZE: usize = 1 << 18;
 const RETRY_INTERVAL: Time = 5 * MILLISECOND;
 
 impl Supervisor {
-    pub(super) fn read_in_parts(&mut self, call: &Call, file: File) -> io::Result<Action> {
+    pub(super) fn read_in_parts(&mut self, call: &Call, file: Duplicate) -> io::Result<Action> {
         if !os::is_ready(&file, POLLIN) {
             if may_block(call, &file) && waits_for_input(call, &file) {
                 return Ok(self.wait_for_transfer(file, POLLIN, 0));
@@ -59,7 +60,7 @@ impl Supervisor {
     }
 
     /// Handles `write` and the like, for a file that is not regular and stays within the machine.
-    pub(super) fn write_in_parts(&mut self, call: &Call, file: File) -> io::Result<Action> {
+    pub(super) fn write_in_parts(&mut self, call: &Call, file: Duplicate) -> io::Result<Action> {
         if read_flags(call) & libc::MSG_FASTOPEN != 0 && self.find_tcp_socket(call).is_some() {
             return Ok(self.withhold("TCP Fast Open", libc::EOPNOTSUPP));
         }
@@ -106,7 +107,7 @@ impl Supervisor {
     }
 
     /// TCP ignores the address in a call that sends, whereas a Unix socket rejects it.
-    fn execute_without_destination(&mut self, call: &Call, file: &File) -> io::Result<i64> {
+    fn execute_without_destination(&mut self, call: &Call, file: &Duplicate) -> io::Result<i64> {
         if call.number == Sysno::sendto {
             return self.execute_without_blocking(&call.with_argument(4, 0).with_argument(5, 0), file);
         }
@@ -122,7 +123,7 @@ impl Supervisor {
     pub(super) fn continue_transfer(
         &mut self,
         call: &Call,
-        file: File,
+        file: Duplicate,
         mut done: usize,
     ) -> io::Result<Action> {
         if done == 0 {
@@ -158,7 +159,7 @@ impl Supervisor {
     pub(super) fn interrupt_transfer(
         &mut self,
         call: &Call,
-        file: File,
+        file: Duplicate,
         events: i16,
         deadline: Time,
     ) -> io::Result<Action> {
@@ -169,7 +170,7 @@ impl Supervisor {
     }
 
     /// Waits until the file is ready, at most for the timeout of a socket.
-    pub(super) fn wait_for_transfer(&self, file: File, events: i16, done: usize) -> Action {
+    pub(super) fn wait_for_transfer(&self, file: Duplicate, events: i16, done: usize) -> Action {
         let option = if events == POLLIN { libc::SO_RCVTIMEO } else { libc::SO_SNDTIMEO };
         let timeout = os::read_socket_timeout(&file, option).unwrap_or(NEVER);
         Action::Wait(Event::Transfer { file, events, done }, self.clock.after(timeout))
@@ -180,7 +181,7 @@ impl Supervisor {
         Action::Wait(Event::Retry, self.clock.after(RETRY_INTERVAL))
     }
 
-    pub(super) fn execute_without_blocking(&mut self, call: &Call, file: &File) -> io::Result<i64> {
+    pub(super) fn execute_without_blocking(&mut self, call: &Call, file: &Duplicate) -> io::Result<i64> {
         os::without_blocking(file, || self.execute(call))
     }
 }
@@ -216,13 +217,13 @@ pub(super) fn count_bytes(call: &Call) -> usize {
     list_buffers(call).iter().fold(0, |sum, (_, size)| sum.saturating_add(*size as usize))
 }
 
-pub(super) fn may_block(call: &Call, file: &File) -> bool {
+pub(super) fn may_block(call: &Call, file: &Duplicate) -> bool {
     os::is_blocking(file) && read_flags(call) & libc::MSG_DONTWAIT == 0
 }
 
 /// Returns whether a blocking call waits if the file has no input. Otherwise it fails, or needs none.
-pub(super) fn waits_for_input(call: &Call, file: &File) -> bool {
-    let is_socket = file.metadata().is_ok_and(|metadata| metadata.file_type().is_socket());
+pub(super) fn waits_for_input(call: &Call, file: &Duplicate) -> bool {
+    let is_socket = file.first_metadata().file_type().is_socket();
     let is_listening = names::read_option(file, libc::SO_ACCEPTCONN) != 0;
     match call.number {
         Sysno::accept | Sysno::accept4 => is_listening,
@@ -235,20 +236,20 @@ pub(super) fn waits_for_input(call: &Call, file: &File) -> bool {
 
 /// Returns whether a Unix socket of this machine takes more. It stops being writable when it is a quarter
 /// full.
-fn has_room(file: &File) -> bool {
+fn has_room(file: &Duplicate) -> bool {
     let capacity = names::read_option(file, libc::SO_SNDBUF) as usize;
     count_queued(file, libc::TIOCOUTQ) < capacity && !is_remote(file)
 }
 
-pub(super) fn is_remote(file: &File) -> bool {
-    names::read_peer(file).is_some_and(Name::is_remote)
+pub(super) fn is_remote(file: &Duplicate) -> bool {
+    file.read_peer().is_some_and(Name::is_remote)
 }
 
-fn is_stream(file: &File) -> bool {
+fn is_stream(file: &Duplicate) -> bool {
     names::read_option(file, libc::SO_TYPE) == libc::SOCK_STREAM
 }
 
-pub(super) fn has_access_mode(file: &File, mode: i32) -> bool {
+pub(super) fn has_access_mode(file: &Duplicate, mode: i32) -> bool {
     os::read_status_flags(file) & libc::O_ACCMODE == mode
 }
 

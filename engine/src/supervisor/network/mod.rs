@@ -40,10 +40,11 @@ use std::fs::File;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
+use super::duplicates::Duplicate;
 use super::os;
 use connection::{Connection, Failure};
 use names::Name;
-pub use segments::kind;
+pub use segments::{join, kind};
 
 pub struct Network {
     pub address: Ipv4Addr,
@@ -142,7 +143,7 @@ impl Network {
     }
 
     /// Applies the options of the program's socket to its connection. A new socket needs this too.
-    pub fn configure(&mut self, socket: &File, peer: Name) {
+    pub fn configure(&mut self, socket: &Duplicate, peer: Name) {
         if let (Some(connection), Some(entry)) = (self.connections.get_mut(&peer), self.sockets.get(socket)) {
             connection.configure(socket, entry, &mut self.output);
             if connection.find_failure().is_some() {
@@ -250,7 +251,7 @@ impl Network {
 
     /// Sends CLOSE or RESET for each connection on which the program has stopped writing.
     ///
-    /// The supervisor does not intercept `close`, so it polls its own ends instead. Any event means that the
+    /// The supervisor cannot tell which `close` is the last, so it polls its ends. Any event means that the
     /// program writes no more. `POLLHUP` means that both directions have ended, so the connection is removed.
     pub fn collect_closes(&mut self) {
         let mut all_events =

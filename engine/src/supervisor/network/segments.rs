@@ -3,7 +3,10 @@
 use super::names::{self, Name};
 
 /// A segment has its kind, its source and destination, and the size of the data that follows.
-const HEADER_SIZE: usize = 1 + 6 + 6 + 4;
+const HEADER_SIZE: usize = SIZE_OFFSET + 4;
+const SIZE_OFFSET: usize = 1 + 6 + 6;
+/// The payload of one packet on Ethernet.
+const MAX_JOINED_BYTES: usize = 1448;
 
 pub mod kind {
     pub const CONNECT: u8 = 0;
@@ -28,6 +31,15 @@ pub fn append(output: &mut Vec<u8>, kind: u8, peer: Name, data: &[u8]) {
     output.extend([peer.peer, peer.own].map(names::encode_address).as_flattened());
     output.extend((data.len() as u32).to_be_bytes());
     output.extend(data);
+}
+
+/// Returns one `DATA` segment with the data of both, if each is a single such segment of the same connection.
+pub fn join(first: &[u8], second: &[u8]) -> Option<Vec<u8>> {
+    let (head, size) = (&first[..SIZE_OFFSET], first.len() + second.len() - 2 * HEADER_SIZE);
+    let is_pair =
+        head[0] == kind::DATA && second.starts_with(head) && decode(first).chain(decode(second)).count() == 2;
+    (is_pair && size <= MAX_JOINED_BYTES)
+        .then(|| [head, &(size as u32).to_be_bytes(), &first[HEADER_SIZE..], &second[HEADER_SIZE..]].concat())
 }
 
 /// Returns the kind, the name that stands for the sender, and the data of each segment.

@@ -1,6 +1,6 @@
 //! The table of the program's TCP sockets: the addresses and options that their Unix sockets cannot hold.
 //!
-//! The supervisor does not see `close`, so entries stay until the program ends. A socket that was bound is
+//! The supervisor does not see every `close`, so entries stay until the program ends. A socket that was bound is
 //! still open if its `Name` is taken.
 
 use std::collections::{BTreeMap, HashSet};
@@ -13,6 +13,7 @@ use std::os::unix::fs::MetadataExt;
 use super::connection::{MAX_SEND_BUFFER, MIN_SEND_BUFFER};
 use super::internet;
 use super::names::{self, Name};
+use crate::supervisor::duplicates::Duplicate;
 
 pub const EPHEMERAL_PORTS: Range<u16> = 32768..61000;
 
@@ -153,11 +154,11 @@ impl Sockets {
         *self = Sockets { last_port: self.last_port, has_real_udp: self.has_real_udp, ..Sockets::default() };
     }
 
-    pub fn insert(&mut self, file: &File, socket: Socket) {
+    pub fn insert(&mut self, file: &Duplicate, socket: Socket) {
         self.entries.insert(identify(file), socket);
     }
 
-    pub fn get(&self, file: &File) -> Option<&Socket> {
+    pub fn get(&self, file: &Duplicate) -> Option<&Socket> {
         self.get_by_inode(identify(file))
     }
 
@@ -165,7 +166,7 @@ impl Sockets {
         self.entries.get(&inode)
     }
 
-    pub fn get_mut(&mut self, file: &File) -> Option<&mut Socket> {
+    pub fn get_mut(&mut self, file: &Duplicate) -> Option<&mut Socket> {
         self.entries.get_mut(&identify(file))
     }
 
@@ -179,7 +180,7 @@ impl Sockets {
         Ok(())
     }
 
-    pub fn set_connect_result(&mut self, file: &File, errno: i32) {
+    pub fn set_connect_result(&mut self, file: &Duplicate, errno: i32) {
         let Some(socket) = self.get_mut(file) else { return };
         socket.connect_result = Some(errno);
         if socket.is_refused() {
@@ -198,7 +199,7 @@ impl Sockets {
     }
 
     /// Makes an accepted socket the other end of the one that was bound with this name, which may be closed.
-    pub fn pair_with_client(&mut self, file: &File, socket: &mut Socket, name: Name) {
+    pub fn pair_with_client(&mut self, file: &Duplicate, socket: &mut Socket, name: Name) {
         socket.partner =
             self.list_bound(name.own.port()).filter(|bound| bound.0 == name).last().map(|bound| bound.1);
         if let Some(client) = socket.partner.and_then(|inode| self.entries.get_mut(&inode)) {
@@ -222,7 +223,7 @@ impl Sockets {
     }
 
     /// Binds a socket to `socket.own`, and returns its new entry. The port 0 stands for any that is free.
-    pub fn bind(&mut self, file: &File, mut socket: Socket) -> io::Result<Socket> {
+    pub fn bind(&mut self, file: &Duplicate, mut socket: Socket) -> io::Result<Socket> {
         if socket.own.port() == 0 {
             return self.try_ports(|sockets, port| {
                 if sockets.list_bound(port).any(|(name, ..)| names::is_taken(name)) {
@@ -242,7 +243,7 @@ impl Sockets {
     }
 
     /// Fails if another open socket keeps this one from binding to its address, or from listening there.
-    pub fn check_port(&self, file: &File, socket: &Socket) -> io::Result<()> {
+    pub fn check_port(&self, file: &Duplicate, socket: &Socket) -> io::Result<()> {
         let own_inode = identify(file);
         let mut others = self.list_bound(socket.own.port()).filter(|(_, inode, _)| *inode != own_inode);
         if others.any(|(name, _, other)| socket.conflicts_with(other) && names::is_taken(name)) {
@@ -281,6 +282,6 @@ impl Sockets {
     }
 }
 
-fn identify(file: &File) -> u64 {
-    file.metadata().map_or(0, |metadata| metadata.ino())
+fn identify(file: &Duplicate) -> u64 {
+    file.first_metadata().ino()
 }

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import pwd
 from collections.abc import Mapping, Sequence
-from contextlib import AbstractContextManager, closing, nullcontext
+from contextlib import closing
 from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
@@ -29,12 +29,6 @@ _RESTART_LOOP: Final = f"""while :; do
     echo '{{"{EXIT_EVENT}": true}}' >> "${{{OUTPUT_VARIABLE}:-/dev/null}}"
     sleep 1
 done"""
-
-
-class _ApplicationSession(LibrarySession):
-    def transaction(self) -> AbstractContextManager[None]:  # type: ignore[override]
-        """It has no job to acknowledge. In a simulation, any other context costs two more round trips."""
-        return nullcontext()
 
 
 class Application(LibrarySystem):
@@ -202,8 +196,7 @@ class Application(LibrarySystem):
         return self._open_session_at(called[client % len(called)])
 
     def _open_session_at(self, node: int) -> LibrarySession:
-        session_class = LibrarySession if hasattr(self, "acknowledge") else _ApplicationSession
-        return session_class(self, self._reached[node])
+        return LibrarySession(self, self._reached[node])
 
     def answers(self, node: int = 0) -> bool:
         role = self._node_roles[node]

@@ -10,7 +10,7 @@ raises or returns anything else                ends the run with an error, which
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
 from numbers import Number
 from typing import Any, ClassVar, Final, Protocol
@@ -18,6 +18,7 @@ from typing import Any, ClassVar, Final, Protocol
 from dscheck.common.errors import DscheckError
 from dscheck.recording.clients import format_error
 from dscheck.recording.processes import get_start_timeout, wait_until
+from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems.call_thread import CallThread
 from dscheck.recording.systems.consumer import Consumer
 from dscheck.recording.systems.interfaces import MissingMethodError, describe_workloads, find_interface
@@ -65,6 +66,11 @@ class LibrarySession(Consumer):
     @property
     def is_open(self) -> bool:
         return self._thread is not None
+
+    def transaction(self) -> AbstractContextManager[None]:  # type: ignore[override]
+        """Only a queue has a job to acknowledge. In a simulation, that context costs three round trips."""
+        is_needed = hasattr(self._system, "receive") or not get_runtime().saves_stops
+        return super().transaction() if is_needed else nullcontext()
 
     def run(self, statement: str, *values: Any) -> Any:
         return self._run_method(statement, values, self._system.timeout_seconds)

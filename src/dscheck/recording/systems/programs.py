@@ -22,6 +22,7 @@ from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording.processes import build_user_options, find_program, is_service_wrapper
+from dscheck.recording.runtime import get_runtime
 
 _VERSION_TIMEOUT_SECONDS: Final = 20.0
 _VERSION_PATTERNS: Final = {
@@ -53,7 +54,7 @@ class Program:
         Raises DscheckError if it is missing or too old. An old server may not even start with our options.
         """
         path = self._find_chosen(os.fspath(choice)) if choice else self._find_installed()
-        output = read_version(path).strip() if self.product else ""
+        output = get_runtime().read_version(path, read_version).strip() if self.product else ""
         if choice and output and not re.search(_VERSION_PATTERNS.get(self.product, ""), output):
             raise DscheckError(
                 f"{path} is not the server of {self.product}: its version is "

@@ -52,8 +52,9 @@ def find_features(run: Run) -> dict[Feature, Occurrence]:
             recent[node].clear()
         if event not in recent[node]:
             sequence = sequences[node] = (*sequences[node][-2:], event)
-            for length in (1, 2, 3):
-                features.setdefault(sequence[-length:], Occurrence(time - run.start_time, node))
+            if sequence not in features:  # otherwise its ends are known too
+                for length in (1, 2, 3):
+                    features.setdefault(sequence[-length:], Occurrence(time - run.start_time, node))
         recent[node].append(event)
     for node, files in run.files.items():
         patterns = Counter(_DIGITS.sub("0", name) for name in files)

@@ -20,6 +20,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, LimitReached
 from dscheck.common.option_names import format_option
 from dscheck.common.report.tree import Fact
+from dscheck.common.resources import collect_garbage_rarely
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.levels import DURABLE
 from dscheck.harness.plan import SECOND, Plan
@@ -74,7 +75,8 @@ class Runner:
         left, limit = budget.seconds_left, self.setup.run_seconds
         deadline = monotonic() + (limit if left is None else min(left, limit))
         carried = find_carried_data(self.setup.workload.workload_class)
-        run = self.setup.execute(self.host, plan, deadline)
+        with collect_garbage_rarely():
+            run = self.setup.execute(self.host, plan, deadline)
         if carried and run.has_failed_assertion:
             raise DscheckError(
                 f"an assertion failed, but `{carried}` still has data of an earlier run: create it in the "

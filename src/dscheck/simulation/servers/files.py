@@ -35,6 +35,10 @@ class SystemFolder:
         self._setup_words: tuple[str, ...] = ()
         self._written: dict[str, tuple[tuple[int, ...], bytes]] = {}
         """The version and the content of each entry from `write`, which `read` need not read again."""
+        self.defers_results = False
+        """Whether the system has its own copy of the folder, so that only a command needs the real files."""
+        self._deferred: dict[str, Entry] = {}
+        """The cached results that `read` includes, but that have not been written."""
 
     def translate(self, text: str) -> str:
         return text.replace(self._real, self._simulated)
@@ -52,7 +56,11 @@ class SystemFolder:
             self._written[name] = _identify(os.lstat(f"{self._real}/{name}")), entry.content
 
     def remove(self, names: Iterable[str]) -> None:
-        for path in map(Path, filter(os.path.lexists, (f"{self._real}/{name}" for name in names))):
+        for name in names:
+            self._deferred.pop(name, None)
+            if not os.path.lexists(f"{self._real}/{name}"):
+                continue
+            path = Path(self._real, name)
             if path.is_dir() and not path.is_symlink():
                 rmtree(path)
             else:
@@ -60,7 +68,9 @@ class SystemFolder:
 
     def read(self, skipped: Container[str] = ()) -> Entries:
         """Return the folder itself and all entries but the `skipped` ones, as a machine gets them."""
-        return _replace_path(dict(self._walk(".", skipped)), self._real, self._simulated)
+        real = _replace_path(dict(self._walk(".", skipped)), self._real, self._simulated)
+        deferred = {name: entry for name, entry in self._deferred.items() if name.rpartition("/")[0] in real}
+        return dict(sorted({**deferred, **real}.items(), key=lambda item: item[0].split("/")))
 
     def _walk(self, name: str, skipped: Container[str]) -> Iterator[tuple[str, Entry]]:
         if name in skipped:
@@ -69,7 +79,7 @@ class SystemFolder:
         mode = status.st_mode
         if stat.S_ISDIR(mode):
             yield name, Entry(mode, b"")
-            for child in sorted(os.listdir(path)):
+            for child in os.listdir(path):
                 yield from self._walk(f"{name}/{child}", skipped)
         elif stat.S_ISLNK(mode):
             yield name, Entry(mode, os.fsencode(os.readlink(path)))
@@ -85,8 +95,9 @@ class SystemFolder:
         """
         self._setup_words += tuple(map(self.translate, command))
         if (changes := self._results.get(self._setup_words)) is not None:
-            self.write(changes, None)
+            self._repeat(changes)
             return 0
+        self.write(dict(self._deferred), None)
         before = self.read()
         if (status := run()) == 0:
             after = self.read()
@@ -94,6 +105,13 @@ class SystemFolder:
             if before.keys() <= after.keys():
                 self._results[self._setup_words] = _share_contents(list_changes(before, after))
         return status
+
+    def _repeat(self, changes: Entries) -> None:
+        """Apply a command's cached changes. A server's command may need its folders, links and programs."""
+        data = {name: entry for name, entry in changes.items() if self.defers_results and _is_data(entry)}
+        self.write({name: entry for name, entry in changes.items() if name not in data}, None)
+        self.remove(data)
+        self._deferred |= data
 
 
 def list_changes(before: Entries, after: Entries) -> Entries:
@@ -103,6 +121,10 @@ def list_changes(before: Entries, after: Entries) -> Entries:
 def _identify(status: os.stat_result) -> tuple[int, ...]:
     """`write_files` sets a fixed time, so even a change within the same tick of the clock shows here."""
     return status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+
+
+def _is_data(entry: Entry) -> bool:
+    return stat.S_ISREG(entry.mode) and not entry.mode & stat.S_IXUSR
 
 
 def _share_contents(entries: Entries) -> Entries:

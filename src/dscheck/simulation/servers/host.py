@@ -34,6 +34,8 @@ class ServerHost(SupervisedHost):
             self.close()
             failure = self.isolation_failure
             raise UnsupportedError("its nodes need namespaces" + (f": {explain(failure)}" if failure else ""))
+        self.versions: dict[Path, str] = {}
+        """What each server has printed for `--version`."""
         self.folder = Path(mkdtemp(prefix="dscheck-"))
         self.folder.chmod(0o755)  # a setup command may run as another user
 

@@ -15,7 +15,7 @@ follows from a fault waits for the latest such time.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from typing import Any, Final
 
 from dscheck.simulation.envelopes import is_client
 from dscheck.simulation.machines.machine import Turn
@@ -25,6 +25,9 @@ from dscheck.simulation.nodes import Node, Process, Surroundings
 from dscheck.simulation.servers.assertions import ServerAssertions
 from dscheck.simulation.servers.segments import Address, Kind, Segment, decode_segments, get_segment
 from dscheck.simulation.servers.transport import Transport
+
+_MESSAGE_TRIGGERS: Final = frozenset({"reply", "message"})
+_KINDS_WITH_DATA: Final = (Kind.DATA, Kind.DATAGRAM)
 
 
 class ServerNode(Node):
@@ -109,7 +112,8 @@ class ServerNode(Node):
 
     def _emit(self, time: int, segment: Segment) -> None:
         self._events.schedule(time, self._send_segment, segment)
-        if segment.data and segment.kind in (Kind.DATA, Kind.DATAGRAM):
+        is_watched = self.watches or not self.seen_triggers.issuperset(_MESSAGE_TRIGGERS)
+        if is_watched and segment.data and segment.kind in _KINDS_WITH_DATA:
             # A fault of the plan may be waiting for this node's next reply to a client, or other message.
             is_reply = is_client(self._find_name(segment.destination))
             self._fire_watches(time, "reply" if is_reply else "message")
@@ -136,7 +140,9 @@ class TcpNode(ServerNode):
         if self._process:
             self._input += segment.encode()
             if is_urgent:
-                self.request_turn()
+                # A machine that has run ahead gets its input late anyway, so one turn can take all of it.
+                earliest = self._process.time if self.machine.rules.saves_stops else 0
+                self._request_turn(self._process, max(self._events.now, earliest))
 
     def kill(self, *, loses_power: bool) -> bool:
         process = self._process

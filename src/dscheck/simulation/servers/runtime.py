@@ -22,7 +22,7 @@ from __future__ import annotations
 
 import socket
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import cache
 from itertools import count
@@ -33,7 +33,7 @@ from typing import Any, Final, cast
 from dscheck.harness.plan import to_nanoseconds
 from dscheck.recording.network.hosts import Host, Network
 from dscheck.recording.processes import Server
-from dscheck.recording.runtime import Runtime, get_runtime
+from dscheck.recording.runtime import REAL, Runtime, get_runtime, use_runtime
 from dscheck.simulation.events import EventQueue
 from dscheck.simulation.servers.files import SystemFolder
 from dscheck.simulation.servers.host import ServerHost
@@ -98,6 +98,12 @@ class SimulatedRuntime(Runtime):
 
     def find_free_port(self) -> int:
         return next(self._ports)
+
+    def read_version(self, program: Path, read: Callable[[Path], str]) -> str:
+        if program not in self._host.versions:
+            with use_runtime(REAL):
+                self._host.versions[program] = read(program)
+        return self._host.versions[program]
 
     def choose_server_class(self, requested: type) -> type:
         if requested is not Server:

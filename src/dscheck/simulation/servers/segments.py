@@ -3,20 +3,19 @@
 A supervisor takes and returns them, and notices too, in the format of `Segment.encode`.
 
 >>> write = Segment(Kind.DATA, Address(host=254, port=32768), Address(host=1, port=6379), b"GET x")
->>> list(decode_segments(write.encode())) == [write]
+>>> decode_segments(write.encode()) == [write]
 True
->>> write.classify(), write.format_fields()
-('send <8', '"port":6379,"bytes":5,"text":"GET x"')
+>>> build_envelope("c1", "n0", write, number=1, received=1).line
+b'{"src":"c1","dest":"n0","body":{"type":"send <8","port":6379,"bytes":5,"text":"GET x","msg_id":1}}'
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from enum import IntEnum
-from functools import cache, lru_cache
+from functools import lru_cache
 from json.encoder import encode_basestring_ascii
 from struct import Struct
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from dscheck.simulation.envelopes import Envelope, is_client
 from dscheck.simulation.network import Packet
@@ -96,56 +95,47 @@ class Segment(NamedTuple):
         needs_reply = self.kind in (Kind.CONNECT, Kind.DATA)
         return Segment(Kind.RESET, self.destination, self.source) if needs_reply else None
 
-    @property
-    def is_reply(self) -> bool:
-        """Whether it comes from the side that listens."""
-        return self.destination.port in EPHEMERAL_PORTS
 
-    def classify(self) -> str:
-        """Return a label with the least power of two above the size of the data, such as `send <64`.
+@lru_cache(maxsize=1024)
+def _describe(
+    sender: str, receiver: str, kind: Kind, is_reply: bool, port: int, size: int, start: bytes
+) -> tuple[str, bytes]:
+    """Return a segment's label, and its JSON line without the closing braces. `port` is the listener's.
 
-        An injected fault may apply only to the segments with one label. In most protocols, the size
-        distinguishes a write from a heartbeat.
-        """
-        return _format_label(self.kind, self.is_reply, len(self.data).bit_length())
-
-    def format_fields(self) -> str:
-        """Return members of a JSON object: the listening port, and the size and the start of the data."""
-        port = f'"port":{(self.source if self.is_reply else self.destination).port}'
-        if not self.data:
-            return port
-        text = b" ".join(self.data[:_SHOWN_BYTES].translate(_UNPRINTABLE).split()).decode()
-        return f'{port},"bytes":{len(self.data)},"text":{encode_basestring_ascii(text)}'
-
-
-@cache
-def _format_label(kind: Kind, is_reply: bool, size_bits: int) -> str:
-    name = kind.name.lower()
-    if kind is Kind.DATA:
-        name = "reply" if is_reply else "send"
-    return f"{name} <{1 << size_bits}" if size_bits else name
+    The label has the least power of two above the size, such as `send <64`. An injected fault may apply only
+    to the segments with one label. In most protocols, the size distinguishes a write from a heartbeat.
+    """
+    label, fields = ("reply" if is_reply else "send") if kind is Kind.DATA else kind.name.lower(), ""
+    if size:
+        label += f" <{1 << size.bit_length()}"
+        text = b" ".join(start.translate(_UNPRINTABLE).split()).decode()
+        fields = f',"bytes":{size},"text":{encode_basestring_ascii(text)}'
+    line = f'{{"src":"{sender}","dest":"{receiver}","body":{{"type":"{label}","port":{port}{fields}'
+    return label, line.encode()
 
 
 def build_envelope(
-    sender: str, receiver: str, segment: Segment, number: int, received: int, **further: Any
+    sender: str, receiver: str, segment: Segment, number: int, received: int, origin: object = None
 ) -> Envelope:
     """Wrap a segment as a message of the network. The JSON line only describes it, for the run's trace.
 
     That line is part of a run's digest, so its format cannot change.
 
-    `number` counts the sender's segments in this connection, and `received` those that it has got.
+    `number` counts the sender's segments in this connection, and `received` those that it has got. `origin`
+    is the transport's record of the sender.
     """
-    label = segment.classify()
-    fields = f'"type":"{label}",{segment.format_fields()}'
+    kind, source, destination, data = segment
+    is_reply = destination.port in EPHEMERAL_PORTS
+    port = source.port if is_reply else destination.port
+    label, line = _describe(sender, receiver, kind, is_reply, port, len(data), data[:_SHOWN_BYTES])
     # A diagram pairs a client's request with its reply by `msg_id` and `in_reply_to`, as in Maelstrom's
     # protocol. A segment to a client counts as the reply to the last one that was delivered from it.
     if is_client(sender):
-        fields += f',"msg_id":{number}'
+        line += b',"msg_id":%d' % number
     elif is_client(receiver):
-        fields += f',"in_reply_to":{received - 1}'
-    line = f'{{"src":"{sender}","dest":"{receiver}","body":{{{fields}}}}}'.encode()
-    body = {"type": label, "segment": segment, "number": number, **further}
-    return Envelope(sender, receiver, body, line, segment.data, label)
+        line += b',"in_reply_to":%d' % (received - 1)
+    body = {"type": label, "segment": segment, "number": number, "origin": origin}
+    return Envelope(sender, receiver, body, line + b"}}", data, label)
 
 
 def get_segment(packet: Packet) -> Segment:
@@ -153,13 +143,14 @@ def get_segment(packet: Packet) -> Segment:
     return segment
 
 
-def decode_segments(data: bytes) -> Iterator[Segment]:
-    end = 0
+def decode_segments(data: bytes) -> list[Segment]:
+    segments, end = [], 0
     while end < len(data):
         start = end + _HEADER.size
         kind, source, destination, size = _decode_header(data[end:start])
         end = start + size
-        yield Segment(kind, source, destination, data[start:end])
+        segments.append(Segment(kind, source, destination, data[start:end]))
+    return segments
 
 
 @lru_cache(maxsize=1024)

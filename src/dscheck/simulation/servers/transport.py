@@ -271,7 +271,8 @@ class Transport:
             end.has_received_close |= get_segment(packet).kind is Kind.CLOSE
             self._deliver(packet)
         self._acknowledge(origin)
-        self._acknowledge(end)
+        if end.unacknowledged or end.has_sent_close:
+            self._acknowledge(end)
         return True
 
     def _open_peer(self, origin: _End) -> bool:
@@ -305,8 +306,10 @@ class Transport:
 
     def _acknowledge(self, end: _End) -> None:
         """Release the segments of `end` that its peer has delivered, if the peer can report that."""
-        peer, queue = end.live_peer, end.unacknowledged
-        delivered = peer.delivered if peer and not (end.is_connecting or peer.has_zero_window) else 0
+        peer, queue = end.peer, end.unacknowledged
+        delivered = (
+            peer.delivered if peer and not (peer.is_gone or peer.has_zero_window or end.is_connecting) else 0
+        )
         if queue and queue[0].number < delivered and not self._is_cut(end.peer_name, end.name):
             while queue and queue[0].number < delivered:
                 end.acknowledged_bytes += queue.popleft().size

@@ -167,7 +167,8 @@ class ServerWorld(World):
         return self._names.get(address.host) or self.client_host.get_owner(address)
 
     def _find_node(self, address: Address) -> Node | None:
-        return self.client_node if address.host == CLIENT_HOST else self.nodes.get(self._find_name(address))
+        host = address.host
+        return self.client_node if host == CLIENT_HOST else self.nodes.get(self._names.get(host, ""))
 
     def _send(self, segment: Segment) -> None:
         self.transport.send(self._find_name(segment.source), self._find_name(segment.destination), segment)

@@ -10,7 +10,7 @@ import socket
 import subprocess
 import sys
 import threading
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from contextvars import ContextVar
 from importlib import import_module
@@ -114,7 +114,6 @@ class _Program(Runtime):
     def __init__(self, address: str) -> None:
         self.dscheck, self._folder = _Dscheck(self, address), WatchedFolder(os.getcwd())
         self._contexts, self._has_servers = ExitStack(), False
-        self._watches_folder = True
 
     def load(self, module: str, name: str, variables: Mapping[str, str]) -> None:
         """Import the system's class, in the user's current folder and with the user's environment."""
@@ -135,9 +134,9 @@ class _Program(Runtime):
         if {"dscheck.harness.environment", "dscheck.recording.workloads.workload"} & sys.modules.keys():
             import_module("dscheck.histories.capture.recorder")
 
-    def stop_watching_folder(self) -> None:
-        """Leave it to the supervisor to find the folder's changes. Here, each file costs two stops."""
-        self._watches_folder = False
+    def save_stops(self) -> None:
+        """Follow the rule `saves_stops`. The supervisor then finds the folder's changes, without any stop."""
+        self.saves_stops = True
 
     def check_deletion(self, path: Path) -> None:
         if self._has_servers and path.is_relative_to(self._folder.path):
@@ -167,6 +166,9 @@ class _Program(Runtime):
     def create_folder(self) -> Iterator[Path]:
         yield Path(self._folder.path)
 
+    def read_version(self, program: Path, read: Callable[[Path], str]) -> str:
+        return str(self.dscheck.call_root("read_version", program)) if self.saves_stops else read(program)
+
     def choose_server_class(self, requested: type) -> type:
         if requested is not Server:
             self.dscheck.call_root("refuse_server_class", requested.__name__)
@@ -192,12 +194,12 @@ class _Program(Runtime):
             self._send_folder()
             status, error_output = self.dscheck.call_root("run_setup_command", *command, seconds)
             output.write(error_output)
-        if self._watches_folder:
+        if not self.saves_stops:
             self._folder.refresh()  # dscheck has copied the command's results into it
         return cast("int | None", status)
 
     def _send_folder(self) -> None:
-        if not self._watches_folder:
+        if self.saves_stops:
             self.dscheck.call_root("fetch_folder")
         elif any(changes := self._folder.take_changes()):
             self.dscheck.call_root("update_folder", *changes)

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
+from contextlib import nullcontext
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import Trigger
 from dscheck.recording.processes import find_error_line
+from dscheck.recording.systems.library_session import LibrarySession
 from dscheck.simulation.envelopes import SETUP_CLIENT
 from dscheck.simulation.nodes import MIN_LOOKAHEAD, Process
 from dscheck.simulation.servers.client_program.proxies import (
@@ -24,6 +26,8 @@ from dscheck.simulation.servers.tasks import Task, Tasks
 
 _MAX_THREADS: Final = 64
 """With more channels than this, a new client gets the thread of an old one."""
+_CONSTANT_MEMBERS: Final = ("errors", "transaction", "reading")
+"""A `LibrarySession` always has the same `errors`, and its contexts are either always empty, or never."""
 
 
 class _TaskChannel(Channel):
@@ -63,6 +67,18 @@ class ProgramPeer(Peer):
         """By their numbers. The one that was used last comes last."""
         self._by_task: dict[Task, _TaskChannel] = {}
         self._connecting: Task | None = None
+        self.keeps_constants = False
+        """Whether it requests each of the `_CONSTANT_MEMBERS` only once. Each call would need two."""
+        self._constants: dict[tuple[object, str], Any] = {}
+
+    def request(self, kind: str, *arguments: Any) -> Any:
+        target, name, *_ = arguments
+        if not (self.keeps_constants and name in _CONSTANT_MEMBERS and target.__class__ is LibrarySession):
+            return super().request(kind, *arguments)
+        result = self._constants.get((target, name)) or super().request(kind, *arguments)
+        if isinstance(result, tuple | nullcontext):
+            self._constants[target, name] = result
+        return result
 
     def get_channel(self) -> Channel:
         """Return the current task's channel. A client keeps its thread, as in real time."""

@@ -16,6 +16,7 @@ from dscheck.common.option_names import current_formatter, format_flag
 from dscheck.harness.plan import SECOND
 from dscheck.harness.relocation import replace_paths
 from dscheck.recording.processes import Server
+from dscheck.recording.systems.programs import read_version
 from dscheck.recording.systems.system import System
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.server import Entry, User, replace_path
@@ -38,6 +39,7 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
     assert place is not None
     with runtime.create_folder() as folder:
         folder.chmod(0o755)  # a setup command may run as another user
+        runtime.folder.defers_results = True
         program = _build_program(place.file, is_isolated=world.machine_host.is_isolated)
         node = world.start_client_program(program, _Services(runtime))
         # A proxy of the user's network could not be reached.
@@ -46,7 +48,8 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
         if not isinstance(target.origin, str):
             node.peer.call_root("set_attributes", _list_attributes(target.system_class))
         if world.settings.rules.saves_stops:
-            node.peer.call_root("stop_watching_folder")
+            node.peer.call_root("save_stops")
+            node.peer.keeps_constants = True
         else:
             node.peer.call_root("import_former_modules")
         # The time that imports take depends on caches of bytecode, and must not shift the run.
@@ -95,6 +98,9 @@ class _Services:
 
     def find_free_port(self) -> int:
         return self._runtime.find_free_port()
+
+    def read_version(self, program: Path) -> str:
+        return self._runtime.read_version(Path(self._localise(program)), read_version)
 
     def check_deletion(self, path: Path) -> None:
         check_deletion(path)
