@@ -83,3 +83,14 @@ def test_deferred_results_of_a_setup_command_read_like_real_ones(tmp_path):
     assert sorted(path.name for path in real.rglob("*")) == ["db", "server"]
     folder.run_once(["another"], lambda: 0)
     assert (real / "db/path").read_text("utf-8") == str(real)
+
+
+@pytest.mark.slow
+def test_no_search_for_a_busy_loop_cuts_a_long_copy_short(start):
+    code = """
+import os
+source, target = (os.memfd_create("") for _ in range(2))
+os.ftruncate(source, 256 << 20)
+print(os.copy_file_range(source, target, 1 << 30) >> 20)
+"""
+    assert start(code).run(0, SECOND).log[0].data == b"256"

@@ -56,6 +56,8 @@ pub struct Watchdog {
     /// Whether it was for the early search.
     pub is_early: bool,
     awaits_early_alarm: bool,
+    /// Whether the thread only executes one system call. An interrupt for a search would cut a long copy short.
+    pub is_in_call: bool,
 }
 
 impl Watchdog {
@@ -81,6 +83,7 @@ impl Watchdog {
             has_preempted: false,
             is_early: false,
             awaits_early_alarm: false,
+            is_in_call: false,
         }
     }
 
@@ -118,6 +121,12 @@ impl Watchdog {
         self.last_cycle.replace(start) == Some(start)
     }
 
+    /// A thread that touches new memory is in no cycle. This spares the start of a runtime any search.
+    fn may_be_in_cycle(&mut self, thread: &Thread) -> bool {
+        let faults = thread.id.count_page_faults();
+        std::mem::replace(&mut self.page_faults, faults) == faults && !self.is_in_call
+    }
+
     /// Handles an alarm. If it preempts the thread, it returns the virtual time that the thread has used.
     pub fn check(&mut self, thread: &mut Thread, searches_early: bool) -> Option<Time> {
         let sample = thread.process.cpu_time();
@@ -134,7 +143,7 @@ impl Watchdog {
         let used = sample - first_sample;
         self.is_early = std::mem::take(&mut self.awaits_early_alarm);
         if self.is_early {
-            if used >= EARLY_SEARCH / 2 && self.page_faults == thread.id.count_page_faults() {
+            if used >= EARLY_SEARCH / 2 && self.may_be_in_cycle(thread) {
                 thread.id.interrupt();
             }
             return None;
@@ -142,9 +151,7 @@ impl Watchdog {
         let is_asleep = thread.id.read_proc("status").contains("State:\tS");
         self.sleep_count = if is_asleep { self.sleep_count + 1 } else { 0 };
         if used < self.slice && self.sleep_count < MAX_SLEEP_COUNT {
-            // A thread that touches new memory is in no cycle. This spares the start of a runtime any search.
-            let faults = thread.id.count_page_faults();
-            if std::mem::replace(&mut self.page_faults, faults) == faults && used >= self.next_search {
+            if self.may_be_in_cycle(thread) && used >= self.next_search {
                 self.last_search = used;
                 self.next_search = 6 * used; // single-stepping is slow, so searches become rarer
                 thread.id.interrupt();

@@ -307,7 +307,10 @@ impl Supervisor {
     fn execute(&mut self, call: &Call) -> io::Result<i64> {
         call.load();
         call.thread.resume_to_call_boundary();
-        Ok(match self.wait_for_stop(call.thread)? {
+        self.watchdog.is_in_call = true;
+        let stop = self.wait_for_stop(call.thread);
+        self.watchdog.is_in_call = false;
+        Ok(match stop? {
             Stop::Exit(_) => -i64::from(libc::ESRCH),
             _ => call.thread.registers().rax as i64,
         })
