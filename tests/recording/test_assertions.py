@@ -17,9 +17,10 @@ from dscheck.recording.assertions.results import FailedAssertionError
 from dscheck.recording.assertions.shared_state import find_carried_data
 from dscheck.recording.assertions.workload import WorkloadAssertions
 from dscheck.recording.runtime import Runtime, use_runtime
+from dscheck.recording.workloads.workload import Progress
 
 FILE = """
-from dscheck.recording import Session, System, Workload, eventually
+from dscheck.recording import NoEffect, Session, System, Workload, eventually
 
 def require_positive(number):
     assert number > 0, "not positive"
@@ -50,7 +51,7 @@ def write(folder, body, members=""):
 
 
 def load(folder, body, members=""):
-    return WorkloadAssertions(load_workload_class(write(folder, body, members))(2), timeout=30)
+    return WorkloadAssertions(load_workload_class(write(folder, body, members))(2), Progress(), timeout=30)
 
 
 @pytest.mark.parametrize(
@@ -70,7 +71,7 @@ def load(folder, body, members=""):
 )
 def test_failure_has_the_message_and_the_values(tmp_path, body, line):
     with pytest.raises(FailedAssertionError) as raised:
-        load(tmp_path, body).run("act", None)
+        load(tmp_path, body).act(None)
     assert line in raised.value.args
 
 
@@ -88,14 +89,14 @@ def test_failure_has_the_message_and_the_values(tmp_path, body, line):
 def test_only_an_evaluated_condition_of_the_workload_is_reached(tmp_path, body, counts):
     assertions = load(tmp_path, body)
     with suppress(ZeroDivisionError):
-        assertions.run("act", None)
+        assertions.act(None)
     assert list(assertions.count().invariants.values()) == counts
 
 
 @pytest.mark.parametrize("body", ["Link().run('x', -1)", "import threading; threading.Thread(group=1)"])
 def test_assertion_of_a_session_or_library_is_no_violation(tmp_path, body):
     with pytest.raises(AssertionError):
-        load(tmp_path, body).run("act", None)
+        load(tmp_path, body).act(None)
 
 
 @pytest.mark.slow
@@ -106,9 +107,9 @@ def test_workload_that_pytest_has_rewritten_is_counted():
         def act(self, client):
             assert client < limit
 
-    assertions = WorkloadAssertions(Local(2), 30)
+    assertions = WorkloadAssertions(Local(2), Progress(), 30)
     with pytest.raises(FailedAssertionError, match="client = 2"):
-        assertions.run("act", 2)
+        assertions.act(2)
     assert list(assertions.count().invariants.values()) == [1]
 
 
@@ -216,6 +217,61 @@ def test_check_that_cannot_work_is_reported(tmp_path, members, code, text):
     assert (result.exit_code, text in result.output) == (code, True), result.output
 
 
+UNTYPED = "needs = 'set'\nService.offers = ('set',)\nService.default_workload = __file__\n"
+RETRIED = "for n in (6, 5):\n    try: assert client.run('charge') == n\n    except Exception: pass"
+IN_THREAD = """from concurrent.futures import ThreadPoolExecutor
+assert client.run('charge')
+with ThreadPoolExecutor() as pool: pool.submit(require_positive, -1)"""
+REPEATED = """def finish(self, client):
+    self.paid = getattr(self, 'paid', 0) + 1
+    assert self.paid == 1
+    raise NoEffect('down')"""
+SHARED = UNTYPED + "paid = 0\ndef finish(self, client): assert self.paid == {}"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("body", "members", "processes", "text"),
+    [
+        ("pass", UNTYPED + FINISH.format(5).replace("read", "audit"), "1", "no `act` completed"),
+        (RETRIED, "", "1", "its error was caught"),
+        (IN_THREAD, "", "1", "its error was caught"),
+        ("client.run('charge')", REPEATED, "1", "self.paid = 2"),
+        ("self.paid = client.run('charge')", SHARED.format(0), "2", "own copy"),
+        ("self.paid = client.run('charge')", SHARED.format(5), "2", "self.paid = 0"),
+        ("assert client.run('charge') == self.paid", SHARED.format(0), "2", "self.paid = 0"),
+    ],
+    ids=["idle", "retried", "thread", "repeated", "copy-passes", "copy-fails", "copy-fails-in-act"],
+)
+def test_assertion_that_proves_nothing_leaves_the_run_undecided(tmp_path, body, members, processes, text):
+    folder = str(tmp_path / "run")
+    options = ("--for", "0.01s", "--processes", processes, "--rate", "500", "--verify", "--into", folder)
+    for result in (dscheck("record", write(tmp_path, body, members), *options), dscheck("verify", folder)):
+        assert (result.exit_code, text in result.output) == (3, True), result.output
+
+
+@pytest.mark.slow
+def test_failure_is_reported_although_the_calls_resemble_a_data_type(tmp_path):
+    file = write(tmp_path, "assert not client.run('pay')", UNTYPED)
+    assert dscheck("record", file, "--verify", "--into", str(tmp_path / "run")).exit_code == 1
+
+
+@pytest.mark.slow
+def test_workload_that_a_built_in_one_replaces_is_named(tmp_path):
+    members = "Service.offers, Link.add, Link.elements = ('set',), Link.run, lambda self: []"
+    options = ("--for", "0.01s", "--rate", "500", "--into", str(tmp_path / "run"))
+    assert "and not Own" in dscheck("record", write(tmp_path, "pass", members), *options).output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("processes", ["1", "2"])
+def test_caught_assertion_is_a_warning_beside_a_detected_type(tmp_path, processes):
+    body = "with client.call('write', 5): pass\n" + RETRIED.replace("charge", "read")
+    options = ("--for", "0.01s", "--processes", processes, "--verify", "--into", str(tmp_path / "run"))
+    result = dscheck("record", write(tmp_path, body, UNTYPED), "--rate", "500", *options)
+    assert (result.exit_code, "its error was caught" in result.output) == (0, True), result.output
+
+
 @pytest.mark.parametrize(
     ("header", "function", "verdict"),
     [
@@ -223,6 +279,7 @@ def test_check_that_cannot_work_is_reported(tmp_path, members, code, text):
         ({"datatype": "assertions", "hints": {"reached_assertions": "many"}}, "read", Verdict.UNDECIDED),
         ({"datatype": "assertions"}, "read", Verdict.UNDECIDED),
         ({"hints": {"reached_assertions": 1}}, "refund", Verdict.HOLDS),
+        ({"hints": {"reached_assertions": 1, "assertion_doubts": [7]}}, "refund", Verdict.UNDECIDED),
         ({"hints": {"reached_assertions": 1}}, "read", Verdict.VIOLATED),
     ],
 )

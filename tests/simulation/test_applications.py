@@ -8,12 +8,13 @@ import sys
 from contextlib import closing
 from importlib.util import find_spec
 from pathlib import Path
+from types import MappingProxyType
 
 import pytest
 
 from command import dscheck
 from dscheck import DscheckError, Verdict, simulate, simulate_system
-from dscheck.recording import Application, Role, Workload
+from dscheck.recording import Application, NoEffect, Role, Workload
 from dscheck.recording.systems.library import list_assumptions
 from dscheck.simulation.plan import draw_plan
 from dscheck.simulation.settings import Settings
@@ -164,6 +165,21 @@ def refuse(self, node):
     raise HTTPError("", 502, "tenant-7 is not registered", {}, None)
 Office.generate = refuse
 """
+UNRECORDED = """
+Office.offers, Visitors.needs = ("set",), "set"
+Office.audit = Office.elements = lambda self, node: []
+Visitors.act = lambda self, client: client.session.run("generate")
+def finish(self, client):
+    assert not client.run("audit")
+Visitors.finish = finish
+"""
+WRITING = """
+from dscheck.recording import NoEffect
+def finish(self, client):
+    assert client.run("generate") <= len(self.seen) + 2  # one for each desk
+    raise NoEffect("down")
+Visitors.finish = finish
+"""
 CARRYING = "Visitors.seen = set(); del Visitors.prepare"
 NEVER = """
 from dscheck.recording import eventually
@@ -181,10 +197,12 @@ Visitors.is_empty = is_empty
     [
         (SILENT, 3, "no assertion was reached"),
         (REFUSING, 3, "generate: HTTPError: HTTP Error 502: tenant-7 is not registered"),
+        (REFUSING + UNRECORDED, 3, "no `act` completed"),
+        (WRITING, 3, "an earlier call of `finish`"),
         (CARRYING, 4, "`Visitors.seen` still has data of an earlier run"),
         (NEVER, 1, "still false after 2 s"),
     ],
-    ids=["silent", "refusing", "carrying", "never"],
+    ids=["silent", "refusing", "unrecorded", "writing", "carrying", "never"],
 )
 def test_simulation_says_why_it_does_not_hold(record, code, exit_code, text):
     expect(record(*SIMULATED, code=code), exit_code, text)
@@ -209,6 +227,36 @@ class EvenIds(Workload):
 def test_failed_assertion_is_a_violation_for_node_programs_too():
     result = simulate(EvenIds, [sys.executable, "-S", "-c", CONSTANT_NODE], nodes=1, runs=1, shrink=0)
     assert (result.verdict, "number = 7" in str(result)) == (Verdict.VIOLATED, True)
+
+
+class FailingSteps(Workload):
+    header = MappingProxyType({"datatype": "assertions"})
+
+    def act(self, client):
+        raise NoEffect("down")
+
+    def finish(self, client):
+        with client.call("audit"):
+            assert client.session.request({"type": "generate"})["id"] == 7
+
+
+class WritingFinish(FailingSteps):
+    act = FailingSteps.finish
+
+    def finish(self, client):
+        assert not client.memory
+        client.memory["paid"] = True
+        raise NoEffect("down")
+
+
+@pytest.mark.slow
+@supervised
+@pytest.mark.parametrize(
+    ("workload", "text"), [(FailingSteps, "no `act` completed"), (WritingFinish, "an earlier call of")]
+)
+def test_assertion_that_proves_nothing_leaves_node_programs_undecided(workload, text):
+    result = simulate(workload, [sys.executable, "-S", "-c", CONSTANT_NODE], nodes=1, runs=1, shrink=0)
+    assert (result.verdict, text in str(result)) == (Verdict.UNDECIDED, True), str(result)
 
 
 @pytest.mark.slow

@@ -94,7 +94,7 @@ WORKLOAD: Final = Option(
 DURATION: Final = Option(
     "Runs", "duration", "Duration of a run, before its recovery, such as 10s or 5m.", flags=("--for",)
 )
-RATE: Final = Option("Runs", "number", "Most calls per second, of all clients together.")
+RATE: Final = Option("Runs", "number", "Most workload steps per second, of all clients together.")
 RUNS: Final = Option("Runs", "integer", "Number of simulated runs.")
 SHRINK: Final = Option("Limits", "integer", "Most runs for shrinking a failure; 0 turns it off.", minimum=0)
 RECOVERY_TIMEOUT: Final = Option(

@@ -1,26 +1,31 @@
 """The verdict on a recorded run whose calls belong to no data type, so that only its assertions check it.
 
-They were evaluated during the run. The header has a finding if one failed, and the number that were reached.
+They were evaluated during the run. The header has a finding if one failed, the number that were reached, and
+the doubts that count only here: whether the calls have a data type is not known until they are checked.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from dataclasses import replace
 from typing import Final
 
 from dscheck.common.account import Account, Doubt, Exercise
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
+from dscheck.common.stored import find_mismatch
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.interpretation.datatypes import UnknownTypeError
 from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
-from dscheck.histories.assertion_names import ASSERTIONS, REACHED_ASSERTIONS
+from dscheck.histories.assertion_names import ASSERTION_DOUBTS, ASSERTIONS, REACHED_ASSERTIONS
 from dscheck.histories.history import OK, History
 
 _ALGORITHM: Final = "checks by the workload and the programs during the run"
+_DOUBTS_SHAPE: Final = [{"reason": str, "remedy": str, "is_vacuity": bool}]
 
 
 def has_only_assertions(history: History, request: Request) -> bool:
@@ -34,7 +39,8 @@ def has_only_assertions(history: History, request: Request) -> bool:
     try:
         interpret(history, request)
     except DscheckError as error:
-        return isinstance(error, UnknownTypeError)
+        has_failed = any(finding.level == ASSERTIONS for finding in history.metadata.findings)
+        return has_failed or isinstance(error, UnknownTypeError)
     return False
 
 
@@ -43,7 +49,9 @@ def check_assertions(history: History, request: Request) -> Verification:
     count = reached if type(reached) is int and reached > 0 else 0
     account = request.account + history.account + Account(exercised=(Exercise("operation", len(history)),))
     if not history.metadata.findings:
-        account += Account(untested=_list_doubts(history, count))
+        doubts = tuple(_list_doubts(history, count))
+        warnings = tuple(text for text in account.warnings if text not in map(str, doubts))
+        account = replace(account, warnings=warnings) + Account(untested=doubts)
     # `Verification` replaces this result if an assertion has failed.
     covered = f"{plural(count, 'assertion')}; the calls were not checked against a data type"
     result = LevelResult(level=ASSERTIONS, verdict=Verdict.HOLDS, covered=covered, algorithm=_ALGORITHM)
@@ -56,10 +64,20 @@ def check_assertions(history: History, request: Request) -> Verification:
     )
 
 
-def _list_doubts(history: History, reached: int) -> tuple[Doubt, ...]:
+def _list_doubts(history: History, reached: int) -> Iterator[Doubt]:
+    """Vacuity comes last, since a search passes over a run whose first doubt is that."""
+    entries = history.hints.get(ASSERTION_DOUBTS, [])
+    if mismatch := find_mismatch(entries, _DOUBTS_SHAPE, ASSERTION_DOUBTS):
+        yield Doubt(f"the header is malformed: {mismatch}", "record again")
+        return
+    stored = [Doubt(entry["reason"], entry["remedy"], entry["is_vacuity"]) for entry in entries]
+    yield from (doubt for doubt in stored if not doubt.is_vacuity)
     if not reached:
         remedy = (
             f"let the workload `assert` what must hold, or name a data type with {format_option('model')}"
         )
-        return (Doubt.of_vacuity("no assertion was reached", remedy),)
-    return () if (history.outcome == OK).any() else (Doubt.of_vacuity("no call succeeded"),)
+        yield Doubt.of_vacuity("no assertion was reached", remedy)
+    elif not (history.outcome == OK).any():
+        yield Doubt.of_vacuity("no call succeeded")
+    else:
+        yield from (doubt for doubt in stored if doubt.is_vacuity)

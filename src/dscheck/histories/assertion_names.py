@@ -7,3 +7,6 @@ ASSERTIONS: Final = "assertions"
 
 REACHED_ASSERTIONS: Final = "reached_assertions"
 """The hint with the number of assertions that a test run has reached."""
+
+ASSERTION_DOUBTS: Final = "assertion_doubts"
+"""The hint with the reasons why a run's assertions alone cannot show that it is correct."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from dscheck.histories.assertion_names import REACHED_ASSERTIONS
+from dscheck.histories.assertion_names import ASSERTION_DOUBTS, REACHED_ASSERTIONS
 from dscheck.histories.formats.encoding import to_json
 from dscheck.histories.history import FINDINGS, NODE_FAILURES, History
 from dscheck.specifications.catalogue import DETECTION_ORDER, SPECIFICATIONS, canonical
@@ -26,6 +26,7 @@ _DESCRIPTIONS: Final = {
     NODE_FAILURES: "the finding that a node failed",
     FINDINGS: "the findings of the run's clients",
     REACHED_ASSERTIONS: "the number of assertions that the run reached",
+    ASSERTION_DOUBTS: "the doubts about the run's assertions",
     **dict.fromkeys(("container", "items", "missing"), "the description of the watched container"),
     **dict.fromkeys(
         (

@@ -26,13 +26,13 @@ from dscheck.common.errors import DscheckError
 from dscheck.harness.environment import Clock, FinalReads, Load, Unanswered
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, to_nanoseconds
 from dscheck.histories.capture.recorder import Recorder
-from dscheck.recording.assertions.results import FailedAssertionError
-from dscheck.recording.assertions.workload import WorkloadAssertions
+from dscheck.recording.assertions.workload import WorkloadAssertions, has_final_phase
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.clients import ClientProcesses, ClientThreads
 from dscheck.recording.health import list_called_nodes
 from dscheck.recording.routing import Router
 from dscheck.recording.runtime import monotonic
+from dscheck.recording.systems.library import list_assumptions
 from dscheck.recording.systems.system import NoEffect, NotLeader, Session, System
 from dscheck.recording.workloads.workload import (
     Client,
@@ -58,7 +58,14 @@ class SessionLoad(Load):
     advice_on_answers = ", and see the node's log"
 
     def __init__(
-        self, system: System, workload: Workload, recorder: Recorder, names: Sequence[str], timeout: float
+        self,
+        system: System,
+        workload: Workload,
+        recorder: Recorder,
+        names: Sequence[str],
+        timeout: float,
+        *,
+        is_forked: bool = False,
     ) -> None:
         """`names` are the nodes that get calls. `timeout` is the time to recover, in seconds."""
         self._system, self._workload, self._names = system, workload, names
@@ -70,9 +77,11 @@ class SessionLoad(Load):
         self._marks_final_reads = False
         """Whether the reads of `finish` are marked as final, so that a write which they miss is lost."""
         is_own = has_own_operations(workload, system.__class__)
-        self.assertions = WorkloadAssertions(workload, timeout, has_own_operations=is_own)
-        self.has_final_phase = has_final_read(workload) or bool(self.assertions.longest_wait)
-        """Whether the workload reads or checks anything at the end."""
+        self.assertions = WorkloadAssertions(
+            workload, self.progress, timeout, has_own_operations=is_own, is_forked=is_forked
+        )
+        self.has_final_phase = has_final_phase(workload)
+        self.assumptions = (*list_assumptions(system.__class__, workload.needs), *workload._assumptions)
         self._final_start: float | None = None
         """When the first final read began, in seconds."""
 
@@ -114,13 +123,7 @@ class SessionLoad(Load):
         try:
             self.assertions.await_all(replace(client, is_final=False), self._final_start)
             if has_final_read(self._workload):
-                self.assertions.run("finish", client)
-        except FailedAssertionError as error:
-            if earlier := self.final_reads.errors.get(node):
-                error.args += (
-                    f"this was a further attempt, so it must be safe to repeat; the last had {earlier}",
-                )
-            raise
+                self.assertions.finish(node, client)
         except expected_errors as error:
             client.handle_error(error)
             if isinstance(error, NotLeader):
@@ -150,7 +153,9 @@ class RealLoad(SessionLoad):
         seed: int,
         timeout: float,
     ) -> None:
-        super().__init__(system, workload, recorder, list_called_nodes(system), timeout)
+        super().__init__(
+            system, workload, recorder, list_called_nodes(system), timeout, is_forked=processes > 1
+        )
         self._clock = clock
         self._client_count, self._processes, self._rate, self._seed = clients, processes, rate, seed
         nodes = len(self._names)
@@ -244,7 +249,7 @@ class RealLoad(SessionLoad):
                 client = router.choose_client()
                 pause = client.random.expovariate(self._rate / self._client_count) if self._rate else 0.0
                 try:
-                    self.assertions.run("act", client)
+                    self.assertions.act(client)
                     client.progress.done += 1
                 except expected_errors as error:
                     client.handle_error(error)

@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from dscheck._compat import aliases
-from dscheck.common.account import Account
+from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.files import create_folder
@@ -44,6 +44,7 @@ from dscheck.recording.accounting import (
 )
 from dscheck.recording.assertion_files import AssertionFiles, collect_assertions
 from dscheck.recording.assertions.programs import ProgramAssertions
+from dscheck.recording.assertions.results import InconclusiveAssertionError
 from dscheck.recording.assertions.workload import list_eventual_checks
 from dscheck.recording.clients import ClientProcesses, ClientThreads
 from dscheck.recording.command_faults import CommandFault
@@ -67,7 +68,6 @@ from dscheck.recording.systems import SYSTEMS, format_system_source
 from dscheck.recording.systems.databases.schema import SchemaLeftError
 from dscheck.recording.systems.findings import FindingError
 from dscheck.recording.systems.invalid import raise_if_invalid
-from dscheck.recording.systems.library import list_assumptions
 from dscheck.recording.systems.system import NoEffect, Session, System
 from dscheck.recording.workloads import WORKLOADS, get_workload_name
 from dscheck.recording.workloads.workload import (
@@ -84,7 +84,6 @@ _METADATA_FILE: Final = "run.json"
 _RECOVERY_TIMEOUT_SECONDS: Final = 30.0
 _UNREPORTED_EXTRA_SECONDS: Final = 10
 """A plan may outlast `Run.seconds` by this much before the user gets a message about it."""
-_SEPARATE_COPIES: Final = "no assertion needs data in the workload, of which each process has its own copy"
 _FILL_INTERVAL: Final = SECOND // 4
 _RETRY_INTERVAL: Final = 20 * MILLISECOND
 
@@ -325,6 +324,7 @@ class Run:
         )
         harness = Harness(Environment(clock, nodes, load), rules)
         findings: list[Finding] = []
+        inconclusive: list[Doubt] = []
         programs = ProgramAssertions()
 
         def raise_failure() -> None:
@@ -340,6 +340,8 @@ class Run:
                 load.start()
                 self._run_plan(harness, database, session, clock, nodes, load)
                 raise_failure()
+        except InconclusiveAssertionError as error:
+            inconclusive.append(error.doubt)
         except FindingError as error:
             findings.append(Finding(error.level, self._redact(str(error))))
         except DscheckError as error:  # its message may quote the password
@@ -348,22 +350,18 @@ class Run:
             raise
         finally:
             failures = nodes.collect_failures(self._redact)
-            account = build_account(
-                history, harness, load, self.faults, has_failure=bool(failures), was_cut_short=bool(findings)
+            was_cut_short = bool(findings or inconclusive)
+            account = Account(untested=tuple(inconclusive)) + build_account(
+                history, harness, load, self.faults, has_failure=bool(failures), was_cut_short=was_cut_short
             )
             warnings = (NO_FINAL_READ,) if self.faults and not rules.has_final_read else ()
             counts = load.assertions.count() + programs.counts
             account += Account(exercised=tuple(counts.list_exercises()))
-            if counts.invariants and self.processes > 1:
-                account += Account(assumptions=(_SEPARATE_COPIES,))
-            if not (findings or failures):
-                account += programs.account + load.assertions.build_account(header)
+            if not (was_cut_short or failures):
+                account += programs.account + load.assertions.build_account()
                 account += Account(warnings=tuple(counts.list_warnings()))
             account = redact_account(account, self._redact) + Account(
-                assumptions=(
-                    *list_assumptions(type(database), self.workload.needs),
-                    *self.workload._assumptions,
-                ),
+                assumptions=load.assumptions,
                 warnings=(*warnings, *list_import_warnings(self.database, self.workload)),
                 allow_vacuous=self.allow_vacuous,
             )
@@ -374,7 +372,7 @@ class Run:
                 report(line)
         for failure in failures:
             report(failure.sentence)
-        if not (failures or findings):
+        if not (was_cut_short or failures):
             nodes.report_logs(harness.list_unrecovered_nodes(), self._redact)
         return {
             "account": account.to_json(),

@@ -139,11 +139,11 @@ class Clients:
             self._workload = workload_factory()
             # The nodes have not started, so any request in this session is an error.
             self._workload.prepare(NodeSession(node_names[0], _refuse_request))
-        self.assertions = WorkloadAssertions(self._workload, timeout / SECOND)
+        self.progress = Progress()
+        self.assertions = WorkloadAssertions(self._workload, self.progress, timeout / SECOND)
         if self.assertions.longest_wait:
             raise DscheckError("@eventually is for `dscheck record`: move its assertions to `finish`")
         self.recorder = SimulatedRecorder(self._workload.header, now)
-        self.progress = Progress()
         self.final_reads, self.requests = FinalReads(), RequestLog()
         self.descriptions: dict[int, str] = {}
         """The requests of each step, by its number."""
@@ -292,7 +292,10 @@ class Clients:
         earlier_memory = dict(client.memory) if step.is_final else {}  # a final read keeps its position there
         with locate_errors():
             try:
-                self.assertions.run("finish" if step.is_final else "act", client)
+                if step.is_final:
+                    self.assertions.finish(node, client)
+                else:
+                    self.assertions.act(client)
             except (NoEffect, RpcError) as failure:
                 error = self.progress.last_error = summarize_error(failure)
         # A malformed reply is a failure of the node, even if the workload has caught the exception.

@@ -31,7 +31,7 @@ from dscheck.harness.plan import SECOND, CallStep, FaultStep, Plan, Step, get_fa
 from dscheck.harness.recovery import MIN_IGNORED, RecoveryRules
 from dscheck.harness.run import Harness
 from dscheck.histories.history import FINDINGS, NODE_FAILURES, Finding, NodeFailure
-from dscheck.recording.assertions.results import AssertionCounts
+from dscheck.recording.assertions.results import AssertionCounts, InconclusiveAssertionError
 from dscheck.recording.systems.findings import FindingError
 from dscheck.simulation.events import EventQueue
 from dscheck.simulation.faults import VIRTUAL_FAULTS, SimulatedNodes, describe_fault_step
@@ -124,6 +124,8 @@ class Execution(ABC):
             self._run_phases()
         except RunEnded as end:
             self._cause = end.cause
+        except InconclusiveAssertionError as error:
+            self._cause = Limit("final reads", error.doubt)
         except FindingError as error:  # a client has seen a violation directly, such as a missing table
             self._finding = Finding(error.level, str(error))
             self._recovery_account = self._harness.build_partial_account()
@@ -274,7 +276,7 @@ class _MaelstromExecution(Execution):
             raise RunEnded(Failure("wrong result", error.node, str(error))) from None
         except MalformedReplyError as error:
             raise RunEnded(Failure("broken line", error.node, str(error))) from None
-        self._recovery_account += world.clients.assertions.build_account(world.workload.workload_class.header)
+        self._recovery_account += world.clients.assertions.build_account()
         if self._load.has_stale_reads:
             self._recovery_account = Account(assumptions=(_STALE_SERVICE,)) + self._recovery_account
 

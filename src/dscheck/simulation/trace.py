@@ -85,7 +85,7 @@ class Failure(NamedTuple):
 class Limit(NamedTuple):
     """A limit that ended the run early, so that it cannot pass."""
 
-    kind: Literal["messages", "output", "time", "steps"]
+    kind: Literal["messages", "output", "time", "steps", "final reads"]
     doubt: Doubt
 
 

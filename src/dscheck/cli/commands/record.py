@@ -66,12 +66,14 @@ from dscheck.recording.workloads import (
     WORKLOADS,
     choose_default_workload,
     get_workload_name,
+    list_workloads_beside,
     load_workload_class,
 )
 from dscheck.simulation.settings import FAULTS as SIMULATED_FAULTS
 
 if TYPE_CHECKING:
     from dscheck.consistency.verification import Verification
+    from dscheck.recording.systems.system import System
 
 _system_option: Final = partial(option, "System")
 _fault_option: Final = partial(option, "Faults by commands", show_default=True)
@@ -321,6 +323,8 @@ def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any
         raise click.BadParameter(str(error), param_hint="'--fault'") from None
     if options["plan"]:
         options = apply_plan(ctx, options["plan"], system, options)
+    if not options["name"]:
+        _mention_unused_workloads(system)
     workload_name = options.pop("name") or choose_default_workload(system)
     workload_class = load_workload_class(workload_name)
     workload = workload_class(options["keys"], skew=options["skew"], longest=options["longest"])
@@ -373,6 +377,8 @@ def _simulate(target: str, into: Path | None, given: Collection[str], options: d
     arguments = {name: options[name] for name in given if name in names}
     arguments |= {"into": into, "time": options["check_seconds"], "workload": options["name"]}
     with use_formatter(format_flag):  # so that no advice names an option as `dscheck verify --NAME`
+        if not options["name"] and parse_file_path(target):
+            _mention_unused_workloads(resolve_system(target)[0])
         return run_simulation(
             partial(simulate_system, target),
             arguments,
@@ -380,6 +386,13 @@ def _simulate(target: str, into: Path | None, given: Collection[str], options: d
             progress=options["progress"],
             verbose=options["verbose"],
         )
+
+
+def _mention_unused_workloads(system: type[System]) -> None:
+    if (default := choose_default_workload(system)) in WORKLOADS and (own := list_workloads_beside(system)):
+        name = own[0].__name__
+        text = f"running the workload {default}, and not {name}; for that, add --workload FILE.py:{name}"
+        show([Line("note", text)], err=True)
 
 
 def _add_endpoint(url: str, endpoint: str) -> str:
@@ -454,7 +467,7 @@ def _report_run(
         show(errors, err=True)
     show([Line("note", f"report: {page}")], err=True)
     if result.verdict is Verdict.VIOLATED:
-        if run_info["level"] and run_info["level"] not in result.requested_levels:
+        if run_info["level"] not in ("", "default", *result.requested_levels):
             show([Line("note", f"{run_info['system']} ran in the mode {run_info['level']}")], err=True)
         what = "faults" if result.history.events else "workload"
         # A plan does not store the levels to check.

@@ -11,9 +11,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from typing import Any
 
-from dscheck.common.account import Exercise
-from dscheck.histories.assertion_names import ASSERTIONS, REACHED_ASSERTIONS
+from dscheck.common.account import Doubt, Exercise
+from dscheck.histories.assertion_names import ASSERTION_DOUBTS, ASSERTIONS, REACHED_ASSERTIONS
 from dscheck.recording.systems.findings import FindingError
 
 
@@ -26,6 +27,17 @@ class FailedAssertionError(FindingError):
         return "\n".join(self.args)
 
 
+class InconclusiveAssertionError(FailedAssertionError):
+    """The way in which the workload was run may explain the failure, so the run ends undecided.
+
+    Its arguments are the reason and the remedy.
+    """
+
+    @property
+    def doubt(self) -> Doubt:
+        return Doubt(*self.args)
+
+
 @dataclass
 class AssertionCounts:
     invariants: dict[str, int] = field(default_factory=dict)
@@ -34,18 +46,28 @@ class AssertionCounts:
     """How often each `sometimes` or `reachable` of a program was reported as true."""
     exits: dict[str, int] = field(default_factory=dict)
     """How often each node of a role with `restarts` has exited by itself."""
+    doubts: tuple[Doubt, ...] = ()
+    """Why the assertions alone cannot show that the run is correct."""
 
     def __add__(self, other: AssertionCounts) -> AssertionCounts:
         return AssertionCounts(
             _add(self.invariants, other.invariants),
             _add(self.goals, other.goals),
             _add(self.exits, other.exits),
+            tuple(dict.fromkeys(self.doubts + other.doubts)),
         )
 
-    def to_hints(self) -> dict[str, int]:
+    def to_hints(self) -> dict[str, Any]:
         """Return the hints for the history's header."""
-        reached = sum(count > 0 for count in self.invariants.values())
-        return {REACHED_ASSERTIONS: reached} if self.invariants else {}
+        if not self.invariants:
+            return {}
+        hints: dict[str, Any] = {REACHED_ASSERTIONS: sum(count > 0 for count in self.invariants.values())}
+        if self.doubts:
+            hints[ASSERTION_DOUBTS] = [
+                {"reason": doubt.reason, "remedy": doubt.remedy, "is_vacuity": doubt.is_vacuity}
+                for doubt in self.doubts
+            ]
+        return hints
 
     def list_exercises(self) -> Iterator[Exercise]:
         for unit, counts in (("assertion", self.invariants), ("`sometimes` condition", self.goals)):

@@ -17,15 +17,15 @@ import inspect
 import linecache
 import reprlib
 import warnings
-from collections.abc import Callable, Iterator, Set
+from collections.abc import Iterator, Set
 from contextlib import suppress
 from contextvars import ContextVar
 from functools import lru_cache
 from itertools import permutations
 from pathlib import Path
 from types import CodeType, FunctionType
-from typing import Any, Final, NamedTuple, TypeVar
-from weakref import WeakKeyDictionary
+from typing import Any, Final, NamedTuple, Protocol, TypeVar
+from weakref import WeakKeyDictionary, WeakSet
 
 from dscheck.common.formatting import shorten
 from dscheck.common.syntax import list_syntax
@@ -47,8 +47,14 @@ class Statement(NamedTuple):
         return f"`assert {self.condition}` ({self.place})"
 
 
-on_reached: Final = ContextVar[Callable[[Statement, bool], None] | None]("on_reached", default=None)
-"""Gets the value of each condition that was evaluated without an exception."""
+class Observer(Protocol):
+    def note_evaluation(self, statement: Statement, holds: bool) -> None: ...
+
+
+current_observer: Final = ContextVar[Observer | None]("current_observer", default=None)
+"""It gets the value of each condition that this thread has evaluated without an exception."""
+all_observers: Final = WeakSet[Observer]()
+"""They get those of a thread without an observer, such as one that a workload has started."""
 _statements: Final = WeakKeyDictionary[FunctionType, list[Statement]]()
 
 
@@ -67,8 +73,9 @@ class Evaluation:
 
     def decide(self, condition: object) -> bool:
         holds = bool(condition)
-        if report := on_reached.get():
-            report(self.statement, holds)
+        current = current_observer.get()
+        for observer in [current] if current else list(all_observers):
+            observer.note_evaluation(self.statement, holds)
         return holds
 
     def fail(self, *message: object) -> AssertionError:

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import inspect
 import sys
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from ctypes import c_int64
-from functools import partial
 from itertools import takewhile
 from math import inf
 from pathlib import Path
+from threading import Lock
 from traceback import walk_stack, walk_tb
 from types import FrameType, FunctionType, ModuleType
 from typing import Any, Final, TypeVar, overload
@@ -24,19 +24,47 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.option_names import format_option
 from dscheck.common.user_frames import is_user_code, nested_codes
-from dscheck.histories.assertion_names import ASSERTIONS
-from dscheck.recording.assertions.results import AssertionCounts, FailedAssertionError
-from dscheck.recording.assertions.statements import Statement, get_evaluation, instrument, on_reached
+from dscheck.recording.assertions.results import (
+    AssertionCounts,
+    FailedAssertionError,
+    InconclusiveAssertionError,
+)
+from dscheck.recording.assertions.statements import (
+    Statement,
+    all_observers,
+    current_observer,
+    get_evaluation,
+    instrument,
+)
 from dscheck.recording.clients import format_error
 from dscheck.recording.runtime import monotonic, sleep
 from dscheck.recording.systems.system import NoEffect, NotLeader, Session, System
-from dscheck.recording.workloads.workload import Client, Workload, WorkloadError, allocate_shared
+from dscheck.recording.workloads.workload import (
+    Client,
+    Progress,
+    Workload,
+    WorkloadError,
+    allocate_shared,
+    has_final_read,
+)
 
 _MARK: Final = "dscheck_within"
 _FIRST_PAUSE_SECONDS: Final = 0.1
 _MAX_PAUSE_SHARE: Final = 0.1
 """The pause between two attempts doubles, up to this share of the time limit."""
 _MESSAGE_LINES: Final = 10
+_NO_STEP: Final = Doubt.of_vacuity(
+    "no `act` completed with a successful call",
+    "see the clients' errors, and record its requests with `client.run` or `client.call`",
+)
+_SEPARATE_COPIES: Final = Doubt(
+    "each process has its own copy of the workload's data", "remove `--processes`"
+)
+_ASSUMED_OF_COPIES: Final = "no assertion needs data in the workload, of which each process has its own copy"
+_REPEATED_FINISH: Final = Doubt(
+    "an earlier call of `finish` may have changed the data",
+    "if it only reads, let it retry its own requests, or in `record` make it a method with @eventually",
+)
 _Method = TypeVar("_Method", bound=Callable[[Any, Client], object])
 
 
@@ -76,13 +104,27 @@ def list_eventual_checks(workload: type) -> dict[str, float | None]:
     return {name: getattr(value, _MARK) for name, value in marked}
 
 
+def has_final_phase(workload: Workload) -> bool:
+    """Return whether the workload reads or checks anything at the end."""
+    return has_final_read(workload) or bool(list_eventual_checks(type(workload)))
+
+
 class WorkloadAssertions:
     """Those of one run. `timeout` is the default time limit of `@eventually`, in seconds.
 
     A workload that `has_own_operations` makes no request itself, so none of its own errors is that of a call.
+    One that `is_forked` has its clients in several processes.
     """
 
-    def __init__(self, workload: Workload, timeout: float, *, has_own_operations: bool = False) -> None:
+    def __init__(
+        self,
+        workload: Workload,
+        progress: Progress,
+        timeout: float,
+        *,
+        has_own_operations: bool = False,
+        is_forked: bool = False,
+    ) -> None:
         cls = type(workload)
         self._workload, self._timeout, self._limits = workload, timeout, list_eventual_checks(cls)
         self._modules = {base.__module__ for base in list_own_bases(cls)}
@@ -91,13 +133,20 @@ class WorkloadAssertions:
         members = [value for base in list_own_bases(cls) for value in vars(base).values()]
         self._counts = {statement: allocate_shared(c_int64) for statement in self._instrument(members)}
         """Forked clients share these, without a lock."""
+        self._caught = {statement: allocate_shared(c_int64) for statement in self._counts}
+        """The failures of each whose errors have not reached `_run`."""
+        self._caught_lock = Lock()
+        self._has_completed_step = allocate_shared(c_int64)
         # A method that nothing calls may lack its `@eventually`, so its assertions are expected too.
         others = self._list_reachable(dir(cls)) - self._list_reachable(["__init__", "prepare", "fill"])
         self._expected = others | self._list_reachable(["act", "finish", *self._limits])
-        self._has_own_operations = has_own_operations
-        self._doubts: dict[Doubt, None] = {}
+        self._progress, self._has_own_operations, self._is_forked = progress, has_own_operations, is_forked
+        self._finished_nodes: set[str] = set()
+        """The nodes for which `finish` has been called."""
+        self._has_returned_false = False
         self.is_closed = False
         """Set it to end the attempts that are in progress."""
+        all_observers.add(self)
 
     @property
     def longest_wait(self) -> float:
@@ -106,18 +155,56 @@ class WorkloadAssertions:
 
     def count(self) -> AssertionCounts:
         listed = (one for one, count in self._counts.items() if count.value or one in self._expected)
-        return AssertionCounts({statement.label: self._counts[statement].value for statement in listed})
+        doubts = list(self._find_ignored_failures())
+        if self._is_forked and self._has_reached_any:
+            doubts.append(_SEPARATE_COPIES)
+        if not self._has_completed_step.value:
+            doubts.append(_NO_STEP)
+        return AssertionCounts({one.label: self._counts[one].value for one in listed}, doubts=tuple(doubts))
 
-    def build_account(self, header: Mapping[str, Any]) -> Account:
-        """Report checks that failed without effect. They are doubts unless the history has a data type."""
-        doubts = tuple(self._doubts)
-        is_typed = header.get("datatype") not in (None, ASSERTIONS)
-        return Account(warnings=tuple(map(str, doubts))) if is_typed else Account(untested=doubts)
+    def build_account(self) -> Account:
+        """Return what remains of the doubts of `count` if a data type decides the verdict."""
+        return Account(
+            assumptions=(_ASSUMED_OF_COPIES,) if self._is_forked and self._has_reached_any else (),
+            warnings=tuple(map(str, self._find_ignored_failures())),
+        )
 
-    def run(self, name: str, client: Client) -> object:
-        """Call a method of the workload. Raises FailedAssertionError."""
-        latest: dict[Statement, bool] = {}
-        token = on_reached.set(partial(self._note_reached, latest))
+    @property
+    def _has_reached_any(self) -> bool:
+        return any(count.value for count in self._counts.values())
+
+    def _find_ignored_failures(self) -> Iterator[Doubt]:
+        for statement, count in self._caught.items():
+            if count.value > 0:
+                reason = f"{statement.label} failed, but its error was caught, or stayed in another thread"
+                yield Doubt(reason, "let the AssertionError propagate")
+        if self._has_returned_false:
+            yield Doubt("`finish` returned False, which is not checked", "use `assert`")
+
+    def act(self, client: Client) -> None:
+        """Perform one step. Raises FailedAssertionError."""
+        successes = self._progress.successes
+        self._run("act", client)
+        if self._progress.successes > successes:
+            self._has_completed_step.value = True
+
+    def finish(self, node: str, client: Client) -> None:
+        """Make one attempt at a node's final read. Raises FailedAssertionError."""
+        doubt = _REPEATED_FINISH if node in self._finished_nodes else None
+        self._finished_nodes.add(node)
+        try:
+            if self._run("finish", client, doubt) is False:
+                self._has_returned_false = True
+        except InconclusiveAssertionError:
+            raise
+        except FailedAssertionError as error:
+            if len(self._finished_nodes) > 1:
+                error.args += (f"for {node}; `finish` runs for each node, and is assumed to only read",)
+            raise
+
+    def _run(self, name: str, client: Client, doubt: Doubt | None = None) -> object:
+        """Call a method of the workload. With a `doubt`, a failed assertion is inconclusive."""
+        token = current_observer.set(self)
         try:
             result = getattr(self._workload, name)(client)
         except AssertionError as error:
@@ -125,8 +212,13 @@ class WorkloadAssertions:
             is_own = self._is_own(frame.f_globals.get("__name__"), frame.f_code.co_filename)
             if not is_own or _comes_from_system(error):
                 raise
-            latest.clear()
-            raise FailedAssertionError(*_describe_failure(error, frame, line)) from error
+            if (evaluation := get_evaluation(error)) and evaluation.statement in self._caught:
+                self._count_caught(evaluation.statement, -1)
+            lines = list(_describe_failure(error, frame, line))
+            if doubt := _SEPARATE_COPIES if self._is_forked else doubt:
+                reason = f"{lines[0]} ({'; '.join(lines[1:])}), but {doubt.reason}"
+                raise InconclusiveAssertionError(reason, doubt.remedy) from error
+            raise FailedAssertionError(*lines) from error
         except (NoEffect, DscheckError):
             raise
         except Exception as error:
@@ -134,17 +226,12 @@ class WorkloadAssertions:
                 raise WorkloadError(f"the workload failed: {format_error(error)}") from error
             raise
         finally:
-            on_reached.reset(token)
-            for statement in (statement for statement, holds in latest.items() if not holds):
-                reason = f"{statement.label} failed, but its error was caught"
-                self._doubts[Doubt(reason, "let the AssertionError propagate")] = None
+            current_observer.reset(token)
         if inspect.iscoroutine(result) or inspect.isgenerator(result):
             result.close()
             raise WorkloadError(
                 f"`{name}` of the workload must be a plain method, without `async` or `yield`"
             )
-        if result is False and name == "finish":
-            self._doubts[Doubt("`finish` returned False, which is not checked", "use `assert`")] = None
         return result
 
     def await_all(self, client: Client, start: float) -> None:
@@ -159,7 +246,7 @@ class WorkloadAssertions:
         while not self.is_closed:
             is_last = monotonic() >= start + limit
             try:
-                result = self.run(name, client)
+                result = self._run(name, client)
             except FailedAssertionError as error:
                 if is_last:
                     option = "`within`" if self._limits[name] else format_option("recovery_timeout")
@@ -182,13 +269,19 @@ class WorkloadAssertions:
             pause = min(2 * pause, _MAX_PAUSE_SHARE * limit)
         raise NoEffect("the run has ended")
 
-    def _note_reached(self, latest: dict[Statement, bool], statement: Statement, holds: bool) -> None:
+    def note_evaluation(self, statement: Statement, holds: bool) -> None:
         stack = [frame for frame, _ in walk_stack(sys._getframe())]
-        callers = list(takewhile(lambda frame: frame.f_code is not WorkloadAssertions.run.__code__, stack))
-        is_in_client_thread = len(callers) < len(stack)
-        if statement in self._counts and is_in_client_thread and not any(map(_is_of_system, callers)):
+        callers = list(takewhile(lambda frame: frame.f_code is not WorkloadAssertions._run.__code__, stack))
+        if statement not in self._counts or any(map(_is_of_system, callers)):
+            return
+        if len(callers) < len(stack):  # another thread may be preparing data, or belong to another run
             self._counts[statement].value += 1
-            latest[statement] = holds
+        if not holds:
+            self._count_caught(statement, 1)
+
+    def _count_caught(self, statement: Statement, change: int) -> None:
+        with self._caught_lock:
+            self._caught[statement].value += change
 
     def _is_own(self, module: str | None, file: str) -> bool:
         return module in self._modules or is_user_code(file)

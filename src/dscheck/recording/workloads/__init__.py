@@ -82,15 +82,20 @@ def get_workload_name(workload: Workload) -> str:
     )
 
 
-def choose_default_workload(system: type[System]) -> str:
-    """Return the system's default. If it has only operations of its own, that is the workload in its file."""
+def list_workloads_beside(system: type[System]) -> list[type[Workload]]:
+    """Return the workloads that the system's file defines."""
     from dscheck.recording.workloads.workload import Workload
 
     module = inspect.getmodule(system)
-    if system.offers or system.default_workload not in WORKLOADS or module is None:
+    classes = [value for value in vars(module).values() if isinstance(value, type)] if module else []
+    return [cls for cls in classes if issubclass(cls, Workload) and cls.__module__ == system.__module__]
+
+
+def choose_default_workload(system: type[System]) -> str:
+    """Return the system's default. If it has roles or no interface, that is the workload in its file."""
+    if (system.offers and not system._node_roles) or system.default_workload not in WORKLOADS:
         return system.default_workload
-    classes = (value for value in vars(module).values() if isinstance(value, type))
-    own = [cls for cls in classes if issubclass(cls, Workload) and cls.__module__ == module.__name__]
+    own = list_workloads_beside(system)
     if len(own) > 1:
         names = ", ".join(cls.__name__ for cls in own)
         raise DscheckError(

@@ -330,7 +330,7 @@ class Workload(ABC, metaclass=aliases.Overridable):
         """Read everything, so that lost data is noticed.
 
         It runs once for each node after all other clients have stopped, and again after an error. Here and
-        in `act`, a failed `assert` is a violation.
+        in `act`, a failed `assert` is a violation; in a repeated call, it leaves the run undecided.
         """
 
     def _resume_keys(self, client: Client, batch: int = 1) -> Iterator[range]:

@@ -88,7 +88,6 @@ class ServerLoad(SessionLoad):
         names, events = world.settings.called_names, world.events
         recorder = _DescribingRecorder(header, lambda: events.now)
         super().__init__(system, workload, recorder, names, world.settings.recovery_timeout / SECOND)
-        self.has_completed_step = False
         self._world, self._events, self._numbers = world, events, numbers
         self._half_open = half_open
         workload._plan_rules = world.settings.rules
@@ -149,8 +148,7 @@ class ServerLoad(SessionLoad):
             expected_errors: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
             leader = None
             try:
-                self.assertions.run("act", client)
-                self.has_completed_step = True
+                self.assertions.act(client)
             except expected_errors as error:
                 client.handle_error(error)
                 if isinstance(error, NotLeader) and redirects:

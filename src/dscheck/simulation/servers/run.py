@@ -13,16 +13,14 @@ from contextlib import closing
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from dscheck.common.account import Account, Doubt
+from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import MILLISECOND, SECOND, Plan, get_fault_kind, to_nanoseconds
 from dscheck.harness.recovery import RecoveryRules
-from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.recording.assertions.results import AssertionCounts
 from dscheck.recording.processes import limit_starts
 from dscheck.recording.run import advise_on_settling, build_header
 from dscheck.recording.steps import list_steps
-from dscheck.recording.systems.library import list_assumptions
 from dscheck.recording.systems.system import NoEffect, System
 from dscheck.recording.workloads.workload import Workload
 from dscheck.simulation.envelopes import SETUP_CLIENT
@@ -219,11 +217,6 @@ class _ServerExecution(Execution):
             world, system, workload, started.header, number_further_calls(settings, plan), half_open
         )
         self._load, self._programs, self._half_open = load, world.assertions, half_open
-        self._client_assumptions = (
-            *list_assumptions(system.__class__, workload.needs),
-            *workload._assumptions,
-        )
-        self._header = started.header
         rules = RecoveryRules(
             timeout=settings.recovery_timeout,
             has_final_read=load.has_final_phase,
@@ -236,16 +229,12 @@ class _ServerExecution(Execution):
         super().__init__(world, plan, nodes, load, rules)
 
     def _build_account(self) -> Account:
-        assumptions = list(self._client_assumptions)
+        assumptions = list(self._load.assumptions)
         if len(self._world.nodes) > 1:
             assumptions.append(_SEPARATE_DISKS)
         if self._world.settings.own_steps:
             assumptions.append(_HIDDEN_FILES)
-        account = super()._build_account() + Account(assumptions=tuple(assumptions)) + self._half_open.account
-        has_only_assertions = self._header.get("datatype") == ASSERTIONS
-        if has_only_assertions and not (self._load.has_completed_step or self._finding):
-            account += Account(untested=(Doubt.of_vacuity("every call of `act` ended with an error"),))
-        return account
+        return super()._build_account() + Account(assumptions=tuple(assumptions)) + self._half_open.account
 
     def _count_assertions(self) -> AssertionCounts:
         return self._load.assertions.count() + self._programs.counts
@@ -261,4 +250,4 @@ class _ServerExecution(Execution):
             self._programs.raise_failure()
             raise
         self._programs.raise_failure()  # a node may be ahead of the run's clock
-        self._recovery_account += self._programs.account + self._load.assertions.build_account(self._header)
+        self._recovery_account += self._programs.account + self._load.assertions.build_account()

@@ -19,11 +19,11 @@ from dscheck.consistency.level_result import INTERRUPT_REASON
 from dscheck.consistency.levels import split_levels
 from dscheck.harness.plan import Plan, require_range
 from dscheck.harness.relocation import Place, keep_class_name
-from dscheck.recording.assertions.workload import list_eventual_checks
+from dscheck.recording.assertions.workload import has_final_phase
 from dscheck.recording.lookup import format_source, locate_source, parse_file_path
 from dscheck.recording.run import require_offered
 from dscheck.recording.workloads import WORKLOADS, get_workload_name, load_workload_class
-from dscheck.recording.workloads.workload import Workload, has_final_read
+from dscheck.recording.workloads.workload import Workload
 from dscheck.simulation.checking import RunCheck, conclude_check
 from dscheck.simulation.envelopes import SETUP_CLIENT
 from dscheck.simulation.final_reads import discount_unsettled
@@ -86,7 +86,7 @@ class SystemWorkloadFactory(WorkloadFactory):
 
     @property
     def has_final_read(self) -> bool:
-        return has_final_read(self()) or bool(list_eventual_checks(self.workload_class))
+        return has_final_phase(self())
 
     @property
     def needs_settling(self) -> bool:

@@ -28,7 +28,7 @@ from typing import Any, Final
 
 from dscheck.common.account import Account
 from dscheck.common.stored import HISTORY
-from dscheck.histories.assertion_names import ASSERTIONS, REACHED_ASSERTIONS
+from dscheck.histories.assertion_names import ASSERTION_DOUBTS, ASSERTIONS, REACHED_ASSERTIONS
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.formats.json_names import scan_fields
@@ -91,6 +91,7 @@ _HINTS: Final = (
     NODE_FAILURES,
     FINDINGS,
     REACHED_ASSERTIONS,
+    ASSERTION_DOUBTS,
 )
 """The known keys of `hints`. Those from `order` to `late` are options of data types."""
 _MAX_HEADER_BYTES: Final = 1 << 24
