@@ -51,8 +51,8 @@ BUGS: Final = {
     "nats-6888": Bug(
         "NATS 2.10.20",
         "https://github.com/nats-io/nats-server/issues/6888",
-        build_case("nats", 3, "kill", "set", consistency="lossless"),
-        "the stream",
+        build_case("nats", 3, "kill", "queue", consistency="at-least-once"),
+        r"the (stream|consumer) \w+ is gone",
     ),
     "redis-5177": Bug(
         "Redis 7.0.15",

@@ -13,10 +13,11 @@ from dataclasses import replace
 from random import Random
 from typing import Final
 
-from dscheck.harness.plan import MILLISECOND, CallStep
+from dscheck.harness.plan import MILLISECOND, CallStep, Step
+from dscheck.simulation.catch_up import draw_episodes
 from dscheck.simulation.rules import OpenPlan
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.styles import draw_rules
+from dscheck.simulation.styles import CATCH_UP, choose_style, draw_rules
 
 _ONE_NODE_SHARE: Final = 0.4
 """The share of bursts whose calls all go to the same node."""
@@ -24,7 +25,10 @@ _ONE_NODE_SHARE: Final = 0.4
 
 def draw_plan(settings: Settings, seed: int) -> OpenPlan:
     calls = _draw_calls(settings, Random(f"{seed} calls"))
-    return OpenPlan(seed, calls, rules=draw_rules(settings, seed))
+    steps: list[Step] = list(calls)
+    if choose_style(settings, seed) is CATCH_UP:
+        steps += draw_episodes(settings, calls[-1].time, Random(f"{seed} episodes"))
+    return OpenPlan(seed, tuple(sorted(steps, key=lambda step: step.time)), rules=draw_rules(settings, seed))
 
 
 def vary_plan(settings: Settings, parent: OpenPlan, seed: int, start: int, target: str) -> OpenPlan:

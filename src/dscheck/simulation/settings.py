@@ -106,7 +106,7 @@ class Settings:
     starts_slowly: bool = False
     """Whether the program is an interpreter, and so slow to start. Its runs then draw fewer restarts."""
     stalls_threads: bool = False
-    """Whether some runs draw crashes that follow the stall of a thread, as those of servers do."""
+    """Whether some runs draw crashes after the stall of a thread or during catch-up, as for servers."""
     drawn: tuple[str, ...] = ()
     """Which of `duration`, `rate` and `keys` each run varies at random, instead of using the value here.
 

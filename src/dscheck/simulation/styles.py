@@ -1,4 +1,4 @@
-"""The styles of runs: twelve combinations of load and fault rules, which the seeds take in turn.
+"""The styles of runs: thirteen combinations of load and fault rules, which the seeds take in turn.
 
 A deep bug needs several conditions at once, and one fault may hide the effect of another, as a restart
 repairs a node's state. So runs that draw everything independently find much less. Each style instead aims at
@@ -18,6 +18,7 @@ from random import Random
 from typing import Any, Final, NamedTuple
 
 from dscheck.harness.plan import MILLISECOND, SECOND, get_fault_kind
+from dscheck.simulation.catch_up import list_usable_crashes
 from dscheck.simulation.events import draw_log_uniform
 from dscheck.simulation.rules import Action, FaultRule
 from dscheck.simulation.settings import (
@@ -274,12 +275,16 @@ _STYLES: Final = (
 """Those with many restarts come late, because a program that starts slowly gets few runs."""
 _STALLS: Final = Style(_crash_during_stall, CRASHES, calls=2)
 """With `Settings.stalls_threads`, it takes the seeds 5, 9, 13 and so on, since a stall has many points."""
+CATCH_UP: Final = Style(lambda _: iter(()), CRASHES, length=3, calls=2)
+"""For servers, it takes the seeds 3, 11, 19 and so on. Its crashes are drawn in advance, by `catch_up`."""
 
 
 def choose_style(settings: Settings, seed: int) -> Style:
     """Return the style of a seed, among those that the user's faults and nodes allow."""
     if settings.stalls_threads and seed > 1 and seed % 4 == 1 and _STALLS.suits(settings):
         return _STALLS
+    if settings.stalls_threads and seed % 8 == 3 and list_usable_crashes(settings):
+        return CATCH_UP
     styles = [style for style in _STYLES if style is _MIXED or style.suits(settings)]
     # The size of a run also depends on its seed: large runs come at a fixed period. With `seed % len(styles)`
     # they could always fall on the same styles. So each cycle through the styles is shifted by one.
@@ -314,7 +319,7 @@ def draw_rules(settings: Settings, seed: int) -> tuple[FaultRule, ...]:
     if seed:
         rules += own_choices.draw_own_steps(chance=1 if style is _MIXED else 0.75)
     # The mixed style has every fault. And if the user chose only one fault, no run is left without it.
-    if style is _MIXED or (not rules and len(settings.faults) == 1):
+    if style is _MIXED or (not rules and len(settings.faults) == 1 and style is not CATCH_UP):
         rules += _add_remaining_faults(settings, rules)
     if settings.starts_slowly:
         rules = [replace(rule, restarts=max(1, rule.restarts // _SLOW_START_FACTOR)) for rule in rules]
