@@ -67,6 +67,8 @@ def load(folder, body, members=""):
         ("def inner(): assert client\ninner()", "client = None"),
         ("require_positive(-2)", "number = -2"),
         ("raise AssertionError('by hand')", "by hand"),
+        ("import unittest; unittest.TestCase().assertEqual(1, 2)", "1 != 2"),
+        ("import pytest; pytest.fail('twice')", "twice"),
     ],
 )
 def test_failure_has_the_message_and_the_values(tmp_path, body, line):
@@ -83,7 +85,8 @@ def test_failure_has_the_message_and_the_values(tmp_path, body, line):
         ("assert 1 / 0", [0]),
         ("require_positive(1); require_positive(2)", [2]),
         ("Link().run('x'); client and require_positive(1)", [0]),
-        ("assert True; assert (n for n in [0])", []),
+        ("assert True", []),
+        ("import unittest; unittest.TestCase().assertIsNone(client)", [1]),
     ],
 )
 def test_only_an_evaluated_condition_of_the_workload_is_reached(tmp_path, body, counts):
@@ -91,6 +94,27 @@ def test_only_an_evaluated_condition_of_the_workload_is_reached(tmp_path, body, 
     with suppress(ZeroDivisionError):
         assertions.act(None)
     assert list(assertions.count().invariants.values()) == counts
+
+
+SUPPRESS = "import contextlib, unittest\nwith contextlib.suppress(Exception): "
+
+
+@pytest.mark.parametrize(
+    ("body", "text"),
+    [
+        (SUPPRESS + "assert False", "was caught"),
+        (SUPPRESS + "raise AssertionError", "was caught"),
+        (SUPPRESS + "unittest.TestCase().assertTrue(client)", "was caught"),
+        ("try: exec('assert client')\nexcept Exception: pass", "was caught"),
+        ("try: 1 / 0\nexcept* Exception: pass", "no `act` completed"),
+        ("assert (n for n in [0])", "is always true"),
+        ("return False", "`act` returned False"),
+    ],
+)
+def test_check_without_effect_is_a_doubt(tmp_path, body, text):
+    assertions = load(tmp_path, body)
+    assertions.act(None)
+    assert text in assertions.count().doubts[0].reason
 
 
 @pytest.mark.parametrize("body", ["Link().run('x', -1)", "import threading; threading.Thread(group=1)"])
@@ -139,6 +163,11 @@ def test_eventual_check_has_its_whole_limit_and_names_it(tmp_path):
         wait(tmp_path, lambda clock: clock.now > 5.1)
     with pytest.raises(FailedAssertionError, match=r"after 30 s.*recovery.timeout"):
         wait(tmp_path, lambda _: False, "@eventually")
+
+
+@pytest.mark.parametrize("outer", ["classmethod", "(lambda inner: lambda *values: inner(*values))"])
+def test_eventual_check_may_have_a_further_decorator(tmp_path, outer):
+    assert wait(tmp_path, lambda clock: clock.now > 1, f"@{outer}\n@eventually") > 1
 
 
 def test_slow_attempt_from_before_the_limit_is_no_violation(tmp_path):
@@ -204,6 +233,8 @@ def test_real_run_and_its_saved_history_have_one_verdict(tmp_path, body, members
         ("async def finish(self, client): assert not client", 4, "without `async`"),
         ("def finish(self, client): return False", 3, "`finish` returned False"),
         ("def finish(self, client): int('x')", 4, "own.py, line 25: ValueError"),
+        ("def finish(self, client): raise SystemExit('twice')", 4, "own.py, line 25: SystemExit"),
+        ("def act(self, c): c.memory[1] = 1\ndef finish(self, c): assert not c.memory", 4, "lacks the data"),
         ("def forgotten(self, client): assert not client", 0, "never reached: `assert not client`"),
         ("Service.check = eventually(lambda self, client: None)", 4, "move it to the workload"),
         ("def prepare(self, _): pass\ndef finish(self, client): self.key(client, 1)", 4, "super().prepare"),
@@ -248,6 +279,14 @@ def test_assertion_that_proves_nothing_leaves_the_run_undecided(tmp_path, body, 
     options = ("--for", "0.01s", "--processes", processes, "--rate", "500", "--verify", "--into", folder)
     for result in (dscheck("record", write(tmp_path, body, members), *options), dscheck("verify", folder)):
         assert (result.exit_code, text in result.output) == (3, True), result.output
+
+
+@pytest.mark.slow
+def test_history_of_a_run_that_an_error_ended_is_undecided(tmp_path):
+    body = "assert client.run('charge')\nif client.next() > 3: raise ValueError"
+    folder = tmp_path / "run"
+    assert dscheck("record", write(tmp_path, body), "--for", "1h", "--into", folder).exit_code == 4
+    assert "ended the run" in verify(folder / "history.jsonl").account.obstacle
 
 
 @pytest.mark.slow

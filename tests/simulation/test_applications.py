@@ -159,6 +159,37 @@ def test_own_type_is_checked_in_the_run_and_its_replay(record, mode):
     expect(dscheck("replay", "run"), 1, "is not linearizable")
 
 
+@pytest.mark.slow
+@supervised
+@both_modes
+def test_saved_history_is_undecided_without_its_own_type(record, mode):
+    expect(record(*mode, "--model", "./office.py", code=MODEL), 0)
+    expect(dscheck("verify", "run"), 3, "the same `--model`")
+    expect(dscheck("verify", "run", "--model", "./office.py"), 0)
+
+
+CATCHING = """
+def generate(self, state, fails):
+    if state or fails:
+        state.append("late reply")
+        raise ConnectionResetError(len(state))
+def act(self, client):
+    try:
+        client.run("generate", True)
+    except ConnectionResetError as error:
+        assert error.args == (1,)
+    client.run("generate", False)
+Office.connect, Office.generate, Visitors.act = lambda self, node: [], generate, act
+"""
+
+
+@pytest.mark.slow
+@supervised
+@both_modes
+def test_workload_catches_the_error_of_a_method_and_gets_a_new_connection(record, mode):
+    expect(record(*mode, code=CATCHING), 0, "1 reached")
+
+
 REFUSING = """
 from urllib.error import HTTPError
 def refuse(self, node):

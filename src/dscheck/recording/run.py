@@ -44,7 +44,7 @@ from dscheck.recording.accounting import (
 )
 from dscheck.recording.assertion_files import AssertionFiles, collect_assertions
 from dscheck.recording.assertions.programs import ProgramAssertions
-from dscheck.recording.assertions.results import InconclusiveAssertionError
+from dscheck.recording.assertions.results import MISSING_MODEL, AssertionCounts, InconclusiveAssertionError
 from dscheck.recording.assertions.workload import list_eventual_checks
 from dscheck.recording.clients import ClientProcesses, ClientThreads
 from dscheck.recording.command_faults import CommandFault
@@ -84,6 +84,7 @@ _METADATA_FILE: Final = "run.json"
 _RECOVERY_TIMEOUT_SECONDS: Final = 30.0
 _UNREPORTED_EXTRA_SECONDS: Final = 10
 """A plan may outlast `Run.seconds` by this much before the user gets a message about it."""
+_ABORTED: Final = Doubt("an error or an interrupt ended the run", "record again")
 _FILL_INTERVAL: Final = SECOND // 4
 _RETRY_INTERVAL: Final = 20 * MILLISECOND
 
@@ -334,12 +335,13 @@ class Run:
                 raise programs.failure
             load.raise_failure()
 
-        clock.check = raise_failure
+        clock.check, is_complete = raise_failure, False
         try:
             with recorder, closing(load):
                 load.start()
                 self._run_plan(harness, database, session, clock, nodes, load)
                 raise_failure()
+            is_complete = True
         except InconclusiveAssertionError as error:
             inconclusive.append(error.doubt)
         except FindingError as error:
@@ -356,6 +358,10 @@ class Run:
             )
             warnings = (NO_FINAL_READ,) if self.faults and not rules.has_final_read else ()
             counts = load.assertions.count() + programs.counts
+            if not (is_complete or was_cut_short):
+                counts += AssertionCounts(doubts=(_ABORTED,))
+            if self.model:
+                counts += AssertionCounts(doubts=(MISSING_MODEL,))
             account += Account(exercised=tuple(counts.list_exercises()))
             if not (was_cut_short or failures):
                 account += programs.account + load.assertions.build_account()

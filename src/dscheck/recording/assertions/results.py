@@ -11,11 +11,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from dscheck.common.account import Doubt, Exercise
 from dscheck.histories.assertion_names import ASSERTION_DOUBTS, ASSERTIONS, REACHED_ASSERTIONS
 from dscheck.recording.systems.findings import FindingError
+
+MISSING_MODEL: Final = Doubt(
+    "the run was recorded for a data type of your own", "give the same `--model` again"
+)
 
 
 class FailedAssertionError(FindingError):

@@ -13,7 +13,7 @@ from typing import Final
 from weakref import WeakKeyDictionary
 
 from dscheck.common.user_frames import nested_codes
-from dscheck.recording.assertions.workload import list_own_bases
+from dscheck.recording.assertions.discovery import list_own_bases
 
 _initial: Final = WeakKeyDictionary[type, dict[str, str]]()
 

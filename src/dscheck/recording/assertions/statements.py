@@ -2,11 +2,13 @@
 
 Evaluating a failed condition again could send its requests again. So `assert paid(x) == 1, text` becomes
 
-    evaluation = Evaluation(condition, place)
+    evaluation = Evaluation(subject, place)
     if not evaluation.decide(evaluation.keep("paid(x)", paid(evaluation.keep("x", x))) == 1):
         raise evaluation.fail(text)
 
-That also runs under `python -O`. A function without source code stays as it is.
+That also runs under `python -O`. A call such as unittest's `assertEqual`, and `raise AssertionError`, run
+within `with Evaluation(...)`. Each `except` reports any other AssertionError that it catches. A function
+without source code stays as it is.
 """
 
 from __future__ import annotations
@@ -15,7 +17,9 @@ import __future__
 import ast
 import inspect
 import linecache
+import re
 import reprlib
+import sys
 import warnings
 from collections.abc import Iterator, Set
 from contextlib import suppress
@@ -24,7 +28,7 @@ from functools import lru_cache
 from itertools import permutations
 from pathlib import Path
 from types import CodeType, FunctionType
-from typing import Any, Final, NamedTuple, Protocol, TypeVar
+from typing import Any, Final, NamedTuple, Protocol, TypeGuard, TypeVar
 from weakref import WeakKeyDictionary, WeakSet
 
 from dscheck.common.formatting import shorten
@@ -39,12 +43,15 @@ _Value = TypeVar("_Value")
 
 
 class Statement(NamedTuple):
-    condition: str
+    subject: str
+    """Such as "`assert paid`"."""
     place: str
+    is_always_true: bool = False
+    """Whether it is a mistake such as `assert (condition, message)`."""
 
     @property
     def label(self) -> str:
-        return f"`assert {self.condition}` ({self.place})"
+        return f"{self.subject} ({self.place})"
 
 
 class Observer(Protocol):
@@ -59,13 +66,28 @@ _statements: Final = WeakKeyDictionary[FunctionType, list[Statement]]()
 
 
 class Evaluation:
-    """One execution of an `assert`."""
+    """One execution of an assertion."""
 
-    def __init__(self, condition: str, place: str) -> None:
-        self.statement = Statement(condition, place)
+    def __init__(self, subject: str, place: str, is_always_true: bool) -> None:
+        self.statement = Statement(subject, place, is_always_true)
         self._values: dict[str, Any] = {}
         self.lines: list[str] = []
         """After a failure, the values of the operands."""
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
+        if error is None:
+            self.decide(True)
+        else:
+            self.note_exception()
+
+    def note_exception(self) -> None:
+        """Report the exception that is being handled, if it is a failure that no other evaluation has."""
+        if isinstance(error := sys.exception(), AssertionError) and not get_evaluation(error):
+            self.decide(False)
+            setattr(error, _VARIABLE, self)
 
     def keep(self, source: str, value: _Value) -> _Value:
         self._values[source] = value
@@ -96,7 +118,7 @@ class Evaluation:
                     yield f"only in {one}: {_format(difference)}"
 
 
-def get_evaluation(error: AssertionError) -> Evaluation | None:
+def get_evaluation(error: BaseException) -> Evaluation | None:
     return getattr(error, _VARIABLE, None)
 
 
@@ -117,26 +139,40 @@ def instrument(function: FunctionType) -> list[Statement]:
     """Replace a function's code, once. Return its assertions, except those such as `assert False`."""
     if function not in _statements:
         code = function.__code__
-        nodes = [node for node in list_syntax(code) or () if isinstance(node, ast.Assert)]
+        nodes = [node for node in list_syntax(code) or () if _is_instrumented(node)]
         if nodes:
             text = "".join(linecache.getlines(code.co_filename))
             codes = _compile(text, code.co_filename, code.co_flags & __future__.annotations.compiler_flag)
             new = codes.get((code.co_qualname, code.co_firstlineno))
             if new and new.co_freevars == code.co_freevars:
                 function.__globals__[_CLASS], function.__code__ = Evaluation, new
-        _statements[function] = [
-            _describe(node, code.co_filename) for node in nodes if not _is_constant(node.test)
-        ]
+        _statements[function] = [_describe(node, code.co_filename) for node in nodes if _has_condition(node)]
     return _statements[function]
 
 
-def _is_constant(condition: ast.expr) -> bool:
-    """Whether it has one value in every run, as has the mistake `assert (condition, message)`."""
-    return isinstance(condition, ast.Constant | ast.Tuple | ast.GeneratorExp | ast.Lambda | ast.JoinedStr)
+def _is_instrumented(node: ast.AST) -> TypeGuard[ast.stmt | ast.ExceptHandler]:
+    match node:
+        case ast.Raise(ast.Name("AssertionError") | ast.Call(ast.Name("AssertionError"))):
+            return True
+        case ast.Expr(ast.Call(ast.Attribute(attr=name))):
+            return bool(re.match("assert[A-Z]", name))
+    return isinstance(node, ast.Assert | ast.ExceptHandler)
 
 
-def _describe(node: ast.Assert, file: str) -> Statement:
-    return Statement(shorten(ast.unparse(node.test), 200), f"{Path(file).name}, line {node.lineno}")
+def _has_condition(node: ast.AST) -> bool:
+    if isinstance(node, ast.Assert):
+        return not isinstance(node.test, ast.Constant)
+    return isinstance(node, ast.Expr)
+
+
+def _describe(node: ast.stmt | ast.ExceptHandler, file: str) -> Statement:
+    place = f"{Path(file).name}, line {node.lineno}"
+    if isinstance(node, ast.Assert):
+        is_always_true = isinstance(node.test, ast.Tuple | ast.GeneratorExp | ast.Lambda | ast.JoinedStr)
+        return Statement(f"`assert {shorten(ast.unparse(node.test), 200)}`", place, is_always_true)
+    if isinstance(node, ast.ExceptHandler):
+        return Statement("an assertion", f"before {place}")
+    return Statement(f"`{shorten(ast.unparse(node), 200)}`", place)
 
 
 @lru_cache(maxsize=8)
@@ -156,10 +192,17 @@ class _Assertions(ast.NodeTransformer):
         self._file = file
 
     def visit(self, node: ast.AST) -> Any:
-        if not isinstance(node, ast.Assert):
+        if not _is_instrumented(node):
             return self.generic_visit(node)
         arguments: list[ast.expr] = [ast.Constant(text) for text in _describe(node, self._file)]
         creation = ast.Call(ast.Name(_CLASS, ast.Load()), arguments, [])
+        if isinstance(node, ast.ExceptHandler):
+            self.generic_visit(node)
+            report = ast.Expr(ast.Call(ast.Attribute(creation, "note_exception", ast.Load()), [], []))
+            node.body.insert(0, ast.copy_location(report, node))
+            return node
+        if not isinstance(node, ast.Assert):
+            return ast.copy_location(ast.With([ast.withitem(creation)], [node]), node)
         has_failed = ast.UnaryOp(ast.Not(), _call("decide", _Operands().visit(node.test)))
         error = _call("fail", node.msg) if node.msg else _call("fail")
         statements = (

@@ -8,22 +8,22 @@ from __future__ import annotations
 
 import inspect
 import sys
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
+from collections.abc import Callable, Iterator
 from ctypes import c_int64
 from itertools import takewhile
 from math import inf
 from pathlib import Path
 from threading import Lock
 from traceback import walk_stack, walk_tb
-from types import FrameType, FunctionType, ModuleType
+from types import FrameType
 from typing import Any, Final, TypeVar, overload
 
 from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.option_names import format_option
-from dscheck.common.user_frames import is_user_code, nested_codes
+from dscheck.common.user_frames import nested_codes
+from dscheck.recording.assertions.discovery import WorkloadCode, list_captured
 from dscheck.recording.assertions.results import (
     AssertionCounts,
     FailedAssertionError,
@@ -34,7 +34,6 @@ from dscheck.recording.assertions.statements import (
     all_observers,
     current_observer,
     get_evaluation,
-    instrument,
 )
 from dscheck.recording.clients import format_error
 from dscheck.recording.runtime import monotonic, sleep
@@ -100,8 +99,21 @@ def eventually(method: Any = None, /, *, within: float | None = None) -> Any:
 def list_eventual_checks(workload: type) -> dict[str, float | None]:
     """Return the names of the methods with `@eventually`, and their limits. An override keeps the mark."""
     members = (member for base in reversed(workload.__mro__) for member in vars(base).items())
-    marked = ((name, value) for name, value in members if inspect.isfunction(value) and hasattr(value, _MARK))
-    return {name: getattr(value, _MARK) for name, value in marked}
+    return {name: getattr(one, _MARK) for name, value in members for one in _find_marked(name, value, set())}
+
+
+def _find_marked(name: str, value: object, seen: set[int]) -> Iterator[object]:
+    """Yield the function with the mark, which another decorator may have wrapped."""
+    if isinstance(value, staticmethod | classmethod):
+        value = value.__func__
+    if not inspect.isfunction(value) or id(value) in seen:
+        return
+    if hasattr(value, _MARK) and (not seen or value.__name__ == name):
+        yield value
+    else:
+        seen.add(id(value))
+        for inner in list_captured(value):
+            yield from _find_marked(name, inner, seen)
 
 
 def has_final_phase(workload: Workload) -> bool:
@@ -127,23 +139,20 @@ class WorkloadAssertions:
     ) -> None:
         cls = type(workload)
         self._workload, self._timeout, self._limits = workload, timeout, list_eventual_checks(cls)
-        self._modules = {base.__module__ for base in list_own_bases(cls)}
         if wrong := self._limits.keys() & dir(Workload):
             raise WorkloadError(f"`{min(wrong)}` cannot have @eventually: give that check a name of its own")
-        members = [value for base in list_own_bases(cls) for value in vars(base).values()]
-        self._counts = {statement: allocate_shared(c_int64) for statement in self._instrument(members)}
+        self._code = WorkloadCode(cls, ["act", "finish", *self._limits])
+        self._counts = {one: allocate_shared(c_int64) for one in self._code.statements}
         """Forked clients share these, without a lock."""
         self._caught = {statement: allocate_shared(c_int64) for statement in self._counts}
         """The failures of each whose errors have not reached `_run`."""
         self._caught_lock = Lock()
         self._has_completed_step = allocate_shared(c_int64)
-        # A method that nothing calls may lack its `@eventually`, so its assertions are expected too.
-        others = self._list_reachable(dir(cls)) - self._list_reachable(["__init__", "prepare", "fill"])
-        self._expected = others | self._list_reachable(["act", "finish", *self._limits])
         self._progress, self._has_own_operations, self._is_forked = progress, has_own_operations, is_forked
         self._finished_nodes: set[str] = set()
         """The nodes for which `finish` has been called."""
-        self._has_returned_false = False
+        self._returning_false: set[str] = set()
+        self._has_used_memory = False
         self.is_closed = False
         """Set it to end the attempts that are in progress."""
         all_observers.add(self)
@@ -154,8 +163,17 @@ class WorkloadAssertions:
         return max((limit or self._timeout for limit in self._limits.values()), default=0)
 
     def count(self) -> AssertionCounts:
-        listed = (one for one, count in self._counts.items() if count.value or one in self._expected)
+        listed = (one for one, count in self._counts.items() if count.value or one in self._code.expected)
         doubts = list(self._find_ignored_failures())
+        doubts += (
+            Doubt(f"{statement.label} is always true", "write `assert CONDITION, MESSAGE`, or use `all`")
+            for statement, count in self._counts.items()
+            if statement.is_always_true and count.value
+        )
+        doubts += (
+            Doubt(f"`{name}` returned False, which is not checked", "use `assert`, or return nothing")
+            for name in sorted(self._returning_false)
+        )
         if self._is_forked and self._has_reached_any:
             doubts.append(_SEPARATE_COPIES)
         if not self._has_completed_step.value:
@@ -163,10 +181,12 @@ class WorkloadAssertions:
         return AssertionCounts({one.label: self._counts[one].value for one in listed}, doubts=tuple(doubts))
 
     def build_account(self) -> Account:
-        """Return what remains of the doubts of `count` if a data type decides the verdict."""
+        """Return the assumptions, and what remains of the doubts if a data type decides the verdict."""
+        assumptions = [f"repeating `{name}` changes no data" for name in self._limits]
+        if self._is_forked and self._has_reached_any:
+            assumptions.append(_ASSUMED_OF_COPIES)
         return Account(
-            assumptions=(_ASSUMED_OF_COPIES,) if self._is_forked and self._has_reached_any else (),
-            warnings=tuple(map(str, self._find_ignored_failures())),
+            assumptions=tuple(assumptions), warnings=tuple(map(str, self._find_ignored_failures()))
         )
 
     @property
@@ -174,17 +194,17 @@ class WorkloadAssertions:
         return any(count.value for count in self._counts.values())
 
     def _find_ignored_failures(self) -> Iterator[Doubt]:
-        for statement, count in self._caught.items():
+        for statement, count in list(self._caught.items()):
             if count.value > 0:
                 reason = f"{statement.label} failed, but its error was caught, or stayed in another thread"
                 yield Doubt(reason, "let the AssertionError propagate")
-        if self._has_returned_false:
-            yield Doubt("`finish` returned False, which is not checked", "use `assert`")
 
     def act(self, client: Client) -> None:
         """Perform one step. Raises FailedAssertionError."""
         successes = self._progress.successes
         self._run("act", client)
+        if self._has_own_operations and client.memory:
+            self._has_used_memory = True
         if self._progress.successes > successes:
             self._has_completed_step.value = True
 
@@ -193,8 +213,7 @@ class WorkloadAssertions:
         doubt = _REPEATED_FINISH if node in self._finished_nodes else None
         self._finished_nodes.add(node)
         try:
-            if self._run("finish", client, doubt) is False:
-                self._has_returned_false = True
+            self._run("finish", client, doubt)
         except InconclusiveAssertionError:
             raise
         except FailedAssertionError as error:
@@ -204,15 +223,23 @@ class WorkloadAssertions:
 
     def _run(self, name: str, client: Client, doubt: Doubt | None = None) -> object:
         """Call a method of the workload. With a `doubt`, a failed assertion is inconclusive."""
+        method = getattr(self._workload, name)
+        if self._has_used_memory and name != "act" and _names_memory(method):
+            raise WorkloadError(
+                f"`{name}` has a client of its own, whose `memory` lacks the data of `act`: keep that in "
+                "attributes of the workload, and create them in `prepare`"
+            )
         token = current_observer.set(self)
         try:
-            result = getattr(self._workload, name)(client)
-        except AssertionError as error:
-            *_, (frame, line) = walk_tb(error.__traceback__)
-            is_own = self._is_own(frame.f_globals.get("__name__"), frame.f_code.co_filename)
+            result = method(client)
+        except _list_failure_classes() as error:
+            *_, (frame, line) = (
+                one for one in walk_tb(error.__traceback__) if not _is_of_test_library(one[0])
+            )
+            is_own = self._code.is_own(frame.f_globals.get("__name__"), frame.f_code.co_filename)
             if not is_own or _comes_from_system(error):
                 raise
-            if (evaluation := get_evaluation(error)) and evaluation.statement in self._caught:
+            if evaluation := get_evaluation(error):
                 self._count_caught(evaluation.statement, -1)
             lines = list(_describe_failure(error, frame, line))
             if doubt := _SEPARATE_COPIES if self._is_forked else doubt:
@@ -221,8 +248,8 @@ class WorkloadAssertions:
             raise FailedAssertionError(*lines) from error
         except (NoEffect, DscheckError):
             raise
-        except Exception as error:
-            if self._has_own_operations and not _comes_from_system(error):
+        except (Exception, SystemExit) as error:
+            if isinstance(error, SystemExit) or (self._has_own_operations and not _comes_from_system(error)):
                 raise WorkloadError(f"the workload failed: {format_error(error)}") from error
             raise
         finally:
@@ -232,6 +259,8 @@ class WorkloadAssertions:
             raise WorkloadError(
                 f"`{name}` of the workload must be a plain method, without `async` or `yield`"
             )
+        if result is False:
+            self._returning_false.add(name)
         return result
 
     def await_all(self, client: Client, start: float) -> None:
@@ -253,7 +282,9 @@ class WorkloadAssertions:
                     remark = (
                         f"it was still false after {limit:g} s without faults; to wait longer, raise {option}"
                     )
-                    raise FailedAssertionError(*error.args, remark) from error
+                    raise FailedAssertionError(
+                        *error.args, remark, "repeating it is assumed to change no data"
+                    ) from error
             except expected_errors as error:
                 if is_last or isinstance(error, NotLeader):
                     raise
@@ -272,71 +303,44 @@ class WorkloadAssertions:
     def note_evaluation(self, statement: Statement, holds: bool) -> None:
         stack = [frame for frame, _ in walk_stack(sys._getframe())]
         callers = list(takewhile(lambda frame: frame.f_code is not WorkloadAssertions._run.__code__, stack))
-        if statement not in self._counts or any(map(_is_of_system, callers)):
+        if any(map(_is_of_system, callers)):
             return
-        if len(callers) < len(stack):  # another thread may be preparing data, or belong to another run
+        # Another thread may be preparing data, or belong to another run.
+        if statement in self._counts and len(callers) < len(stack):
             self._counts[statement].value += 1
         if not holds:
             self._count_caught(statement, 1)
 
     def _count_caught(self, statement: Statement, change: int) -> None:
         with self._caught_lock:
-            self._caught[statement].value += change
-
-    def _is_own(self, module: str | None, file: str) -> bool:
-        return module in self._modules or is_user_code(file)
-
-    def _list_reachable(self, names: Iterable[str]) -> set[Statement]:
-        return set(
-            self._instrument(inspect.getattr_static(type(self._workload), name, None) for name in names)
-        )
-
-    def _instrument(self, roots: Iterable[object]) -> Iterator[Statement]:
-        """Yield the assertions of these functions, and of the user's functions that they name."""
-        queue, seen = list(roots), set[int]()
-        for value in queue:
-            if id(value) in seen:
-                continue
-            seen.add(id(value))
-            if isinstance(value, staticmethod | classmethod):
-                queue.append(value.__func__)
-            elif isinstance(value, type) and not issubclass(value, System | Session | Workload):
-                queue += (member for base in list_own_bases(value) for member in vars(base).values())
-            elif isinstance(value, FunctionType):
-                queue.append(getattr(value, "__wrapped__", None))
-                if self._is_own(value.__globals__.get("__name__"), value.__code__.co_filename):
-                    queue += self._list_named(value)
-                    yield from instrument(value)
-
-    def _list_named(self, function: FunctionType) -> list[object]:
-        """Return what a function's names may refer to: variables, and members of modules or of `self`."""
-        names = [name for code in nested_codes(function.__code__) for name in code.co_names]
-        values = [function.__globals__.get(name) for name in names]
-        for cell in function.__closure__ or ():
-            with suppress(ValueError):  # it is empty
-                values.append(cell.cell_contents)
-        modules = [value for value in values if isinstance(value, ModuleType)]
-        owners = [*list_own_bases(type(self._workload)), *modules]
-        return values + [vars(owner).get(name) for owner in owners for name in names]
-
-
-def list_own_bases(cls: type) -> list[type]:
-    """Return a class and its bases, except those of dscheck and of Python."""
-    packages = ((base, str(base.__module__).partition(".")[0]) for base in cls.__mro__)
-    return [base for base, package in packages if package not in ("dscheck", "builtins", "abc", "typing")]
+            self._caught.setdefault(statement, c_int64()).value += change
 
 
 def _is_of_system(frame: FrameType) -> bool:
-    return isinstance(frame.f_locals.get("self"), Session | System)
+    return frame.f_code is Client.run.__code__ or isinstance(frame.f_locals.get("self"), Session | System)
 
 
-def _comes_from_system(error: Exception) -> bool:
+def _is_of_test_library(frame: FrameType) -> bool:
+    return str(frame.f_globals.get("__name__")).partition(".")[0] in ("unittest", "_pytest")
+
+
+def _list_failure_classes() -> tuple[type[BaseException], ...]:
+    pytest = sys.modules.get("pytest")
+    return (AssertionError, pytest.fail.Exception) if pytest else (AssertionError,)
+
+
+def _names_memory(method: object) -> bool:
+    code = getattr(method, "__code__", None)
+    return code is not None and any("memory" in inner.co_names for inner in nested_codes(code))
+
+
+def _comes_from_system(error: BaseException) -> bool:
     return any(_is_of_system(frame) for frame, _ in walk_tb(error.__traceback__))
 
 
-def _describe_failure(error: AssertionError, frame: FrameType, line: int) -> Iterator[str]:
+def _describe_failure(error: BaseException, frame: FrameType, line: int) -> Iterator[str]:
     evaluation = get_evaluation(error)
-    subject = f"`assert {evaluation.statement.condition}`" if evaluation else "an assertion"
+    subject = evaluation.statement.subject if evaluation else "an assertion"
     yield f"{subject} failed in {frame.f_code.co_name}"
     yield from (shorten(text, 400) for text in str(error).splitlines()[:_MESSAGE_LINES])
     yield from evaluation.lines if evaluation else ()

@@ -103,7 +103,7 @@ class Client:
     numbers: Iterator[int]
     """The source of `next`."""
     memory: dict[Any, Any] = field(default_factory=dict)
-    """State that the workload keeps for this client between steps."""
+    """State that the workload keeps for this client between steps. `finish` has a client of its own."""
     is_final: bool = False
     """Whether the history marks its reads as final: all faults are over, and replicas have caught up."""
     _replies: Attempts | None = field(default=None, repr=False)
@@ -173,9 +173,23 @@ class Client:
             function: The name of the method, and of the operation in the history.
             *arguments: Its arguments. The history has several as one list.
             key: The key that it applies to, which the method gets before the other arguments.
+
+        Raises:
+            Exception: That of the method, if the request has failed. The next call gets a new connection.
         """
-        with self.call(function, arguments[0] if len(arguments) == 1 else arguments or None, key=key) as call:
-            call.result = result = self.session.run(function, *([] if key is None else [key]), *arguments)
+        argument = arguments[0] if len(arguments) == 1 else arguments or None
+        try:
+            with self.call(function, argument, key=key) as call:
+                call.result = result = self.session.run(function, *([] if key is None else [key]), *arguments)
+        except Exception as error:
+            # Lazily: what the client program imports is a part of every saved run.
+            from dscheck.recording.systems.library_session import UnknownOutcomeError
+
+            if not isinstance(error, NoEffect | DscheckError):
+                self.session.close()  # the workload may catch the error, and then get this call's late reply
+            if isinstance(error, UnknownOutcomeError) and isinstance(error.__cause__, self.session.errors):
+                raise error.__cause__ from None
+            raise
         return result
 
     def handle_error(self, error: BaseException) -> None:

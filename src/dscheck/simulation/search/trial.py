@@ -153,7 +153,7 @@ class Trial:
         """
         if self.status != "undecided" or self.run.recovery_doubts:
             return False
-        if not all(doubt.is_vacuity for doubt in self.run.assertions.doubts):
+        if any(doubt.reason == self.check.reason for doubt in self.run.assertions.doubts):
             return False
         return self.run.limit is None or self.run.limit.kind in ("messages", "output")
 

@@ -5,6 +5,7 @@ A saved plan.json has two further fields for it, `system` and `load`.
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -19,6 +20,7 @@ from dscheck.consistency.level_result import INTERRUPT_REASON
 from dscheck.consistency.levels import split_levels
 from dscheck.harness.plan import Plan, require_range
 from dscheck.harness.relocation import Place, keep_class_name
+from dscheck.recording.assertions.results import MISSING_MODEL, AssertionCounts
 from dscheck.recording.assertions.workload import has_final_phase
 from dscheck.recording.lookup import format_source, locate_source, parse_file_path
 from dscheck.recording.run import require_offered
@@ -253,12 +255,13 @@ class ServerSetup(Setup):
     def execute(self, host: Host, plan: Plan, deadline: float) -> Run:
         assert isinstance(host, ServerHost)
         with substitute_clocks([self.system.system_class, self.workload.workload_class]):
-            return execute_with_timers(
+            run = execute_with_timers(
                 lambda half_open: execute_on_servers(
                     host, self.system, self.workload, self.settings, plan, half_open, deadline
                 ),
                 lambda run: self.check(run, CHECK_SECONDS),
             )
+        return _require_model(run) if self.model else run
 
     def check(self, run: Run, seconds: float | None) -> RunCheck:
         """Check a run as `record --verify` does, within `seconds`.
@@ -278,6 +281,14 @@ class ServerSetup(Setup):
             return conclude_check(run, discount_unsettled(verification, LAG_LEVELS))
         is_unsettled = run.limit or run.recovery_doubts
         return conclude_check(run, discount_unsettled(verification) if is_unsettled else verification)
+
+
+def _require_model(run: Run) -> Run:
+    """Note in the history that its assertions are not all that a later check needs."""
+    line, _, operations = run.history.partition(b"\n")
+    header = json.loads(line)
+    header["hints"] |= (run.assertions + AssertionCounts(doubts=(MISSING_MODEL,))).to_hints()
+    return replace(run, history=json.dumps(header).encode() + b"\n" + operations)
 
 
 def locate_program(program: str) -> str:
