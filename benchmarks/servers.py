@@ -7,7 +7,8 @@
 The failures were known while the simulator was written, so they are no independent test. NATS gets only
 `partition` and `pause`, since version 2.9 has no setting that is safe under `power`. It is checked only for
 lost writes, because it is not linearizable under partitions. One alarm of PostgreSQL is true: after a crash
-that leaves `postmaster.pid` empty, a real one refuses to start too.
+that leaves `postmaster.pid` empty, a real one refuses to start too. ZooKeeper 3.8.0 has true alarms
+under `kill`; see `reported_bugs`.
 """
 
 from __future__ import annotations

@@ -235,6 +235,7 @@ def test_real_run_and_its_saved_history_have_one_verdict(tmp_path, body, members
         ("def finish(self, client): int('x')", 4, "own.py, line 25: ValueError"),
         ("def finish(self, client): raise SystemExit('twice')", 4, "own.py, line 25: SystemExit"),
         ("def act(self, c): c.memory[1] = 1\ndef finish(self, c): assert not c.memory", 4, "lacks the data"),
+        ("def finish(self, c): import threading; threading.Thread(group=1)", 4, "line 25: AssertionError"),
         ("def forgotten(self, client): assert not client", 0, "never reached: `assert not client`"),
         ("Service.check = eventually(lambda self, client: None)", 4, "move it to the workload"),
         ("def prepare(self, _): pass\ndef finish(self, client): self.key(client, 1)", 4, "super().prepare"),
@@ -282,6 +283,12 @@ def test_assertion_that_proves_nothing_leaves_the_run_undecided(tmp_path, body, 
 
 
 @pytest.mark.slow
+def test_inconclusive_failure_is_not_accepted_as_vacuous(tmp_path):
+    options = ("--for", "0.01s", "--verify", "--allow-vacuous", "--into", tmp_path / "run")
+    assert dscheck("record", write(tmp_path, "client.run('charge')", REPEATED), *options).exit_code == 3
+
+
+@pytest.mark.slow
 def test_history_of_a_run_that_an_error_ended_is_undecided(tmp_path):
     body = "assert client.run('charge')\nif client.next() > 3: raise ValueError"
     folder = tmp_path / "run"
@@ -319,6 +326,11 @@ def test_caught_assertion_is_a_warning_beside_a_detected_type(tmp_path, processe
         ({"datatype": "assertions"}, "read", Verdict.UNDECIDED),
         ({"hints": {"reached_assertions": 1}}, "refund", Verdict.HOLDS),
         ({"hints": {"reached_assertions": 1, "assertion_doubts": [7]}}, "refund", Verdict.UNDECIDED),
+        (
+            {"hints": {"reached_assertions": 1, "account": {"untested": [{"reason": ""}]}}},
+            "refund",
+            Verdict.UNDECIDED,
+        ),
         ({"hints": {"reached_assertions": 1}}, "read", Verdict.VIOLATED),
     ],
 )

@@ -202,7 +202,7 @@ class Account:
     def obstacle(self) -> str:
         """The first reason why this account does not support "holds"; empty if it does."""
         if self.doubts and not self.allow_vacuous:
-            return self.doubts[0].reason
+            return self.doubts[0].reason or "a stored doubt has no reason"
         return "" if self.exercised else "nothing was checked"
 
     @property

@@ -369,7 +369,7 @@ class Run:
             account = redact_account(account, self._redact) + Account(
                 assumptions=load.assumptions,
                 warnings=(*warnings, *list_import_warnings(self.database, self.workload)),
-                allow_vacuous=self.allow_vacuous,
+                allow_vacuous=self.allow_vacuous and not inconclusive,
             )
             store_account(account, history, failures, findings, counts.to_hints())
             self._save_plan(history.parent, Plan(self.seed, tuple(harness.list_fault_steps())))

@@ -238,6 +238,7 @@ class WorkloadAssertions:
             )
             is_own = self._code.is_own(frame.f_globals.get("__name__"), frame.f_code.co_filename)
             if not is_own or _comes_from_system(error):
+                self._raise_if_mistake(error)
                 raise
             if evaluation := get_evaluation(error):
                 self._count_caught(evaluation.statement, -1)
@@ -249,8 +250,7 @@ class WorkloadAssertions:
         except (NoEffect, DscheckError):
             raise
         except (Exception, SystemExit) as error:
-            if isinstance(error, SystemExit) or (self._has_own_operations and not _comes_from_system(error)):
-                raise WorkloadError(f"the workload failed: {format_error(error)}") from error
+            self._raise_if_mistake(error)
             raise
         finally:
             current_observer.reset(token)
@@ -262,6 +262,11 @@ class WorkloadAssertions:
         if result is False:
             self._returning_false.add(name)
         return result
+
+    def _raise_if_mistake(self, error: BaseException) -> None:
+        """Keep an error of the workload itself from being taken for a failed request."""
+        if isinstance(error, SystemExit) or (self._has_own_operations and not _comes_from_system(error)):
+            raise WorkloadError(f"the workload failed: {format_error(error)}") from error
 
     def await_all(self, client: Client, start: float) -> None:
         """Repeat each method with `@eventually` until it returns. Their time limits count from `start`."""
