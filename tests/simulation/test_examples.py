@@ -60,7 +60,9 @@ def test_class_gets_a_verdict_that_repeats(name, monkeypatch):
         pytest.skip(f"needs {' and '.join(NEEDS[name])}")
     monkeypatch.chdir(EXAMPLES)
     result = simulate_system(f"./{name}.py", runs=1, seconds=2, shrink=0)
-    assert (result.verdict in (Verdict.HOLDS, Verdict.VIOLATED), result.differing) == (True, ()), str(result)
+    is_known_hang = name == "tarantool_sync" and "n0 did not respond" in result.sentence()  # docs/findings.md
+    is_decided = result.verdict in (Verdict.HOLDS, Verdict.VIOLATED)
+    assert (is_decided or is_known_hang, result.differing) == (True, ()), str(result)
 
 
 def test_every_finding_has_a_plan_without_the_paths_of_a_real_checkout():
