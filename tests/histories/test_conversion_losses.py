@@ -140,7 +140,7 @@ METADATA_FEATURES = {
 OTHER_HINTS = {
     **dict.fromkeys(("capacity", "rate", "permits", "tolerance", "late", "missing"), 2),
     "reached_assertions": 2,
-    "assertion_doubts": [{"reason": "caught", "remedy": "", "is_vacuity": False}],
+    "assertion_doubts": ({"reason": "caught", "remedy": "", "is_vacuity": False},),
     "versions": "consecutive",
     "values_as_arguments": ("take",),
     "container": "sequence",

@@ -88,9 +88,10 @@ def test_deferred_results_of_a_setup_command_read_like_real_ones(tmp_path):
 @pytest.mark.slow
 def test_no_search_for_a_busy_loop_cuts_a_long_copy_short(start):
     code = """
-import os
-source, target = (os.memfd_create("") for _ in range(2))
+import ctypes, os
+libc = ctypes.CDLL(None)  # not every build of Python has these two calls
+source, target = (libc.memfd_create(b"", 0) for _ in range(2))
 os.ftruncate(source, 256 << 20)
-print(os.copy_file_range(source, target, 1 << 30) >> 20)
+print(libc.copy_file_range(source, None, target, None, ctypes.c_size_t(1 << 30), 0) >> 20)
 """
     assert start(code).run(0, SECOND).log[0].data == b"256"
