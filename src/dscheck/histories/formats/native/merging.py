@@ -24,11 +24,21 @@ import numpy.typing as npt
 
 from dscheck.common.account import Account
 from dscheck.histories.alternatives import Change, with_alternatives
+from dscheck.histories.assertion_names import ASSERTION_DOUBTS
 from dscheck.histories.building import Builder
 from dscheck.histories.capture.watched_calls import iter_watched, with_watched
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.engine_columns import mark_lines
-from dscheck.histories.history import INFO, NEVER, OUTCOMES, Alternative, Event, History
+from dscheck.histories.history import (
+    FINDINGS,
+    INFO,
+    NEVER,
+    NODE_FAILURES,
+    OUTCOMES,
+    Alternative,
+    Event,
+    History,
+)
 from dscheck.histories.not_found import mark_not_found, move_not_found
 from dscheck.histories.sources.locations import get_line_offset, unpack_lines
 from dscheck.histories.stored_readings import (
@@ -68,7 +78,7 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
         )
     merged = _copy_echoed(_copy_watched(builder.build(), histories), histories)
     times = _list_event_times(merged)
-    hints = {name: value for history in histories for name, value in history.hints.items()}
+    hints = _merge_hints(histories)
     warnings = [text for history in histories for text in history.hints.get("warnings", ())]
     if not one_clock:
         warnings.append(_SEPARATE_CLOCKS_WARNING)
@@ -82,6 +92,19 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
     ordered = tuple(sorted(events, key=lambda event: event.begin))
     merged = replace(merged, events=ordered, hints=hints, account=account)
     return unpack_lines(_copy_alternatives(merged, histories), paths)
+
+
+def _merge_hints(histories: Sequence[History]) -> dict[str, Any]:
+    """A later file overrides a hint, except one that reports a failure or limits the verdict."""
+    hints = {name: value for history in histories for name, value in history.hints.items()}
+    for name in hints.keys() & {"partial", "incomplete"}:
+        hints[name] = any(history.hints.get(name) for history in histories)
+    for name in hints.keys() & {FINDINGS, NODE_FAILURES, ASSERTION_DOUBTS}:
+        hints[name] = []
+        for history in histories:
+            entries = history.hints.get(name, ())
+            hints[name] += entries if isinstance(entries, list | tuple) else [entries]  # still malformed
+    return hints
 
 
 def _copy_alternatives(merged: History, histories: Sequence[History]) -> History:
