@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from decimal import Decimal
 from pathlib import Path
@@ -290,3 +291,23 @@ def test_the_same_class_is_simulated(arguments: str, summary: str, tmp_path: Pat
     result = dscheck("record", f"{library_system.__file__}:{name}", *words, "--into", tmp_path / "run")
     assert summary in result.output, result.output
     assert "the client library sends no write twice" in result.output
+
+
+def test_second_thread_waits_for_the_client_that_is_being_opened():
+    is_connecting, may_connect = Event(), Event()
+
+    def connect(*_):
+        is_connecting.set()
+        return may_connect.wait()
+
+    def echo(client):
+        return client
+
+    second = property(lambda _: may_connect.set() or echo)
+    with (
+        open_session(connect=connect, first=staticmethod(echo), second=second) as session,
+        ThreadPoolExecutor() as pool,
+    ):
+        first = pool.submit(session.run, "first")
+        is_connecting.wait()
+        assert session.run("second") is first.result() is True

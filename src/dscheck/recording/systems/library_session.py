@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
 from numbers import Number
+from threading import RLock
 from typing import Any, ClassVar, Final, Protocol
 
 from dscheck.common.errors import DscheckError
@@ -55,6 +56,7 @@ class LibrarySession(Consumer):
         self._thread: CallThread | None = None
         self._clients: list[Any] = []
         """The client of `_thread`, once `connect` has returned."""
+        self._opening = RLock()
         self._is_draining = False
 
     @property
@@ -82,7 +84,8 @@ class LibrarySession(Consumer):
     def _run_method(self, name: str, values: Sequence[Any], seconds: float) -> Any:
         if (method := getattr(self._system, name, None)) is None:
             raise self._describe_missing(name)
-        thread, clients = self._thread or self.open(), self._clients
+        with self._opening:  # a workload's threads may share the session
+            thread, clients = self._thread or self.open(), self._clients
 
         def call() -> Any:
             result = method(clients[0], *values)
