@@ -251,8 +251,9 @@ impl Network {
 
     /// Sends CLOSE or RESET for each connection on which the program has stopped writing.
     ///
-    /// The supervisor cannot tell which `close` is the last, so it polls its ends. Any event means that the
-    /// program writes no more. `POLLHUP` means that both directions have ended, so the connection is removed.
+    /// The supervisor cannot determine which `close` is the last, so it polls its ends. Any event means that
+    /// the program writes no more. `POLLHUP` means that both directions have ended, so the connection is
+    /// removed.
     pub fn collect_closes(&mut self) {
         let mut all_events =
             names::poll(self.connections.values().map(|connection| &connection.socket)).into_iter();
