@@ -3,6 +3,7 @@
 import json
 import re
 from contextlib import suppress
+from itertools import chain, cycle
 from textwrap import indent
 from types import SimpleNamespace
 
@@ -13,7 +14,7 @@ from dscheck import DscheckError, Verdict, verify
 from dscheck.recording import NoEffect, Workload, eventually, load_workload_class
 from dscheck.recording.assertion_files import collect_assertions
 from dscheck.recording.assertions.programs import ProgramAssertions
-from dscheck.recording.assertions.results import FailedAssertionError
+from dscheck.recording.assertions.results import FailedAssertionError, InconclusiveAssertionError
 from dscheck.recording.assertions.shared_state import find_carried_data
 from dscheck.recording.assertions.workload import WorkloadAssertions
 from dscheck.recording.runtime import Runtime, use_runtime
@@ -68,6 +69,7 @@ def load(folder, body, members=""):
         ("require_positive(-2)", "number = -2"),
         ("raise AssertionError('by hand')", "by hand"),
         ("import unittest; unittest.TestCase().assertEqual(1, 2)", "1 != 2"),
+        ("import unittest; list(map(unittest.TestCase().assertEqual, [1], [2]))", "1 != 2"),
         ("import pytest; pytest.fail('twice')", "twice"),
     ],
 )
@@ -105,6 +107,8 @@ SUPPRESS = "import contextlib, unittest\nwith contextlib.suppress(Exception): "
         (SUPPRESS + "assert False", "was caught"),
         (SUPPRESS + "raise AssertionError", "was caught"),
         (SUPPRESS + "unittest.TestCase().assertTrue(client)", "was caught"),
+        (SUPPRESS + "list(map(unittest.TestCase().assertTrue, [client]))", "was caught"),
+        (SUPPRESS + "[unittest.TestCase().assertTrue(expr=n) for n in (1, 0)]", "was caught"),
         ("try: exec('assert client')\nexcept Exception: pass", "was caught"),
         ("try: 1 / 0\nexcept* Exception: pass", "no `act` completed"),
         ("assert (n for n in [0])", "is always true"),
@@ -183,6 +187,86 @@ def test_eventual_check_that_ends_with_errors_is_no_violation(tmp_path):
         wait(tmp_path, fail_later)
 
 
+def repeat(folder, data, body, replies):
+    """Run a check of `self.data`, in which `client.read()` has these results. None is a failed request."""
+    replies = chain(replies, cycle(replies[-1:]))
+
+    def read():
+        if (reply := next(replies)) is None:
+            raise NoEffect("down")
+        return reply
+
+    members = f"def __init__(self, _): self.data = {data}\n@eventually\ndef done(self, client):\n"
+    assertions = load(folder, "pass", "class Box: pass\n" + members + indent(body, "    "))
+    client = SimpleNamespace(session=SimpleNamespace(errors=()), handle_error=lambda _: None, read=read)
+    with use_runtime(Clock()):
+        assertions.await_all(client, 0)
+    return [doubt.reason for doubt in assertions.count().doubts if not doubt.is_vacuity]
+
+
+@pytest.mark.parametrize(
+    ("data", "body"),
+    [
+        ("[1, 2, 3]", "while self.data: assert self.data.pop() in client.read()"),
+        ("{'a': [1, 2]}", "while self.data['a']: assert self.data['a'].pop() in client.read()"),
+        ("self.Box(); self.data.x = {2}", "while self.data.x: assert self.data.x.pop() in client.read()"),
+        (
+            "__import__('queue').Queue(); self.data.put(2)",
+            "while self.data.qsize(): assert self.data.get() in client.read()",
+        ),
+        ("{1, 2}", "batch, self.data = self.data, set()\nassert batch <= client.read()"),
+    ],
+)
+def test_failure_that_the_next_attempt_cannot_see_is_a_doubt(tmp_path, data, body):
+    [doubt] = repeat(tmp_path, data, body, [{1, 3}])
+    assert "removed items from `self.data" in doubt
+    assert not repeat(tmp_path, data, body, [{1, 2, 3}])
+
+
+@pytest.mark.parametrize(
+    ("data", "body"),
+    [
+        ("{1, 2}", "self.data -= client.read()\nassert not self.data"),
+        ("{1, 2}", "self.data = self.data - client.read()\nassert len(self.data) == 0"),
+        ("[1, 2]", "for n in list(self.data): assert n in client.read(); self.data.remove(n)"),
+        ("set()", "self.data |= client.read()\nassert sum(self.data) == 3"),
+    ],
+)
+def test_eventual_check_may_drain_a_queue(tmp_path, data, body):
+    assert not repeat(tmp_path, data, body, [{1}, set(), None, {2}])
+    with pytest.raises(FailedAssertionError, match="still false"):
+        repeat(tmp_path, data, body, [{1}, set()])
+    with pytest.raises(InconclusiveAssertionError, match="request failed"):  # it may have taken 2
+        repeat(tmp_path, data, body, [{1}, None, set()])
+
+
+def test_eventual_check_that_only_reads_is_violated_despite_a_failed_request(tmp_path):
+    with pytest.raises(FailedAssertionError, match="still false"):
+        repeat(tmp_path, "{1, 2}", "assert self.data <= client.read()", [None, {1}])
+
+
+def test_eventual_check_shows_its_last_progress(tmp_path):
+    replies = [list(range(size)) for size in (60, 50, 40)]
+    with pytest.raises(
+        FailedAssertionError, match=r"(?s)\(40 items\).*last changed after 0.1 s.*\(50 items\)"
+    ):
+        repeat(tmp_path, "0", "assert not client.read()", replies)
+
+
+@pytest.mark.parametrize(
+    ("body", "decorator", "is_doubt"),
+    [
+        ("pass", "", True),
+        ("client and self.check(client)", "", False),
+        ("client and getattr(self, client)(client)", "", False),
+        ("pass", "@(lambda method: method)\n", False),
+    ],
+)
+def test_check_that_nothing_can_call_is_a_doubt(tmp_path, body, decorator, is_doubt):
+    doubts = load(tmp_path, body, f"{decorator}def check(self, client): assert client").count().doubts
+    assert ("nothing calls `check`" in doubts[0].reason) == is_doubt
+
+
 def test_mistaken_eventual_check_is_refused(tmp_path):
     with pytest.raises(DscheckError, match="returned bool"):
         wait(tmp_path, bool, body="return False")
@@ -236,7 +320,7 @@ def test_real_run_and_its_saved_history_have_one_verdict(tmp_path, body, members
         ("def finish(self, client): raise SystemExit('twice')", 4, "own.py, line 25: SystemExit"),
         ("def act(self, c): c.memory[1] = 1\ndef finish(self, c): assert not c.memory", 4, "lacks the data"),
         ("def finish(self, c): import threading; threading.Thread(group=1)", 4, "line 25: AssertionError"),
-        ("def forgotten(self, client): assert not client", 0, "never reached: `assert not client`"),
+        ("def forgotten(self, client): assert not client", 3, "nothing calls `forgotten`"),
         ("Service.check = eventually(lambda self, client: None)", 4, "move it to the workload"),
         ("def prepare(self, _): pass\ndef finish(self, client): self.key(client, 1)", 4, "super().prepare"),
     ],
@@ -259,6 +343,7 @@ REPEATED = """def finish(self, client):
     assert self.paid == 1
     raise NoEffect('down')"""
 SHARED = UNTYPED + "paid = 0\ndef finish(self, client): assert self.paid == {}"
+CONSUMED = "@eventually\ndef done(self, client): assert self.ids.pop()"
 
 
 @pytest.mark.slow
@@ -272,8 +357,19 @@ SHARED = UNTYPED + "paid = 0\ndef finish(self, client): assert self.paid == {}"
         ("self.paid = client.run('charge')", SHARED.format(0), "2", "own copy"),
         ("self.paid = client.run('charge')", SHARED.format(5), "2", "self.paid = 0"),
         ("assert client.run('charge') == self.paid", SHARED.format(0), "2", "self.paid = 0"),
+        ("self.ids = [client.run('charge'), 0]", CONSUMED, "1", "removed items from `self.ids`"),
     ],
-    ids=["idle", "retried", "thread", "repeated", "copy-passes", "copy-fails", "copy-fails-in-act"],
+    ids=[
+        "idle",
+        "retried",
+        "thread",
+        "repeated",
+        "copy-passes",
+        "copy-fails",
+        "in-act",
+        "eventually",
+        "consumed",
+    ],
 )
 def test_assertion_that_proves_nothing_leaves_the_run_undecided(tmp_path, body, members, processes, text):
     folder = str(tmp_path / "run")
@@ -341,6 +437,23 @@ def test_assertions_do_not_replace_a_data_type(tmp_path, header, function, verdi
     ]
     (path := tmp_path / "h.jsonl").write_text("\n".join(map(json.dumps, [{"dscheck": 1, **header}, *calls])))
     assert verify(path).verdict is verdict
+
+
+@pytest.mark.parametrize(
+    ("name", "entry", "verdict"),
+    [
+        ("findings", ["assertions", "it failed"], Verdict.VIOLATED),
+        ("node_failures", ["n1 has exited", ""], Verdict.VIOLATED),
+        ("assertion_doubts", {"reason": "caught", "remedy": "", "is_vacuity": False}, Verdict.UNDECIDED),
+    ],
+)
+def test_merged_histories_keep_the_results_of_every_file(tmp_path, name, entry, verdict):
+    paths = [tmp_path / "a.jsonl", tmp_path / "b.jsonl"]
+    for path, entries in zip(paths, [[entry], []], strict=True):
+        header = {"dscheck": 1, "datatype": "assertions", "hints": {"reached_assertions": 1, name: entries}}
+        call = {"process": 1, "f": "pay", "call": 1, "return": 2}
+        path.write_text(f"{json.dumps(header)}\n{json.dumps(call)}\n")
+    assert verify(paths).verdict is verify(paths[::-1]).verdict is verdict
 
 
 def report(kind, *, hit=True, must_hit=True, condition=False):

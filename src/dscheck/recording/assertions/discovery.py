@@ -3,14 +3,20 @@
 from __future__ import annotations
 
 import inspect
+import linecache
+import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from types import FunctionType, ModuleType
+from typing import Final
 
 from dscheck.common.user_frames import is_user_code, nested_codes
 from dscheck.recording.assertions.statements import Statement, instrument
 from dscheck.recording.systems.system import Session, System
 from dscheck.recording.workloads.workload import Workload
+
+_REFLECTION: Final = frozenset({"getattr", "getmembers", "methodcaller", "vars", "locals", "__dict__"})
+"""With these, code can call a method without naming it."""
 
 
 class WorkloadCode:
@@ -21,8 +27,15 @@ class WorkloadCode:
         members = [value for base in list_own_bases(cls) for value in vars(base).values()]
         self.statements = list(self._instrument(members))
         others = self._list_reachable(dir(cls)) - self._list_reachable(["__init__", "prepare", "fill"])
-        self.expected = others | self._list_reachable(checks)
-        """Those that a run should reach. A method that nothing calls may lack its `@eventually`."""
+        reachable = self._list_reachable(checks)
+        self.expected = others | reachable
+        """Those that a run should reach."""
+        self.uncalled = {
+            name: statements
+            for name, member in vars(cls).items()
+            if (statements := self._list_reachable([name]) & (others - reachable)) and _is_unused(member)
+        }
+        """The assertions of each method that nothing calls, such as one that lacks its `@eventually`."""
 
     def is_own(self, module: str | None, file: str) -> bool:
         return module in self._modules or is_user_code(file)
@@ -55,6 +68,16 @@ class WorkloadCode:
         modules = [value for value in values if isinstance(value, ModuleType)]
         owners = [*list_own_bases(self._class), *modules]
         return values + [vars(owner).get(name) for owner in owners for name in names]
+
+
+def _is_unused(method: object) -> bool:
+    """Whether it has no decorator, and its file neither names it again nor uses reflection."""
+    if not isinstance(method, FunctionType) or method.__name__.startswith("_"):
+        return False
+    file, first_line = method.__code__.co_filename, method.__code__.co_firstlineno
+    words = re.findall(r"\w+", "".join(linecache.getlines(file)))
+    is_decorated = linecache.getline(file, first_line).lstrip().startswith("@")
+    return words.count(method.__name__) == 1 and _REFLECTION.isdisjoint(words) and not is_decorated
 
 
 def list_captured(function: FunctionType) -> Iterator[object]:

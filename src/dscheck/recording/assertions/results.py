@@ -9,7 +9,7 @@ never reached: `assert shipped`
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -36,6 +36,10 @@ class InconclusiveAssertionError(FailedAssertionError):
 
     Its arguments are the reason and the remedy.
     """
+
+    @classmethod
+    def from_failure(cls, lines: Sequence[str], doubt: Doubt) -> InconclusiveAssertionError:
+        return cls(f"{lines[0]} ({'; '.join(lines[1:])}), but {doubt.reason}", doubt.remedy)
 
     @property
     def doubt(self) -> Doubt:

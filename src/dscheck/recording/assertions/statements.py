@@ -39,7 +39,9 @@ _CLASS: Final = "@Evaluation"
 _VARIABLE: Final = "@evaluation"
 """No source code can have these two names."""
 _MAX_VALUES: Final = 8
+_MAX_ITEMS: Final = 12
 _Value = TypeVar("_Value")
+_Instrumented = ast.stmt | ast.ExceptHandler | ast.Attribute
 
 
 class Statement(NamedTuple):
@@ -93,6 +95,18 @@ class Evaluation:
         self._values[source] = value
         return value
 
+    def has_operand(self, value: object) -> bool:
+        return any(operand is value for operand in self._values.values())
+
+    def wrap(self, method: Any) -> Any:
+        """Return a method such as `assertEqual`, whose failures are reported wherever it is called."""
+
+        def call(*arguments: object, **keywords: object) -> object:
+            with self:
+                return method(*arguments, **keywords)
+
+        return call if inspect.ismethod(method) else method
+
     def decide(self, condition: object) -> bool:
         holds = bool(condition)
         current = current_observer.get()
@@ -130,9 +144,12 @@ def _is_data(value: Any) -> bool:
 
 def _format(value: object) -> str:
     formatter = reprlib.Repr()
-    formatter.maxlist = formatter.maxtuple = formatter.maxset = formatter.maxfrozenset = 12
-    formatter.maxdict, formatter.maxstring, formatter.maxother = 12, 200, 200
-    return shorten(formatter.repr(value), 400)
+    formatter.maxlist = formatter.maxtuple = formatter.maxset = formatter.maxfrozenset = _MAX_ITEMS
+    formatter.maxdict, formatter.maxstring, formatter.maxother = _MAX_ITEMS, 200, 200
+    text = shorten(formatter.repr(value), 400)
+    if isinstance(value, list | tuple | set | frozenset | dict) and len(value) > _MAX_ITEMS:
+        return f"{text} ({len(value):,} items)"
+    return text
 
 
 def instrument(function: FunctionType) -> list[Statement]:
@@ -150,11 +167,11 @@ def instrument(function: FunctionType) -> list[Statement]:
     return _statements[function]
 
 
-def _is_instrumented(node: ast.AST) -> TypeGuard[ast.stmt | ast.ExceptHandler]:
+def _is_instrumented(node: ast.AST) -> TypeGuard[_Instrumented]:
     match node:
         case ast.Raise(ast.Name("AssertionError") | ast.Call(ast.Name("AssertionError"))):
             return True
-        case ast.Expr(ast.Call(ast.Attribute(attr=name))):
+        case ast.Expr(ast.Call(ast.Attribute(attr=name))) | ast.Attribute(attr=name, ctx=ast.Load()):
             return bool(re.match("assert[A-Z]", name))
     return isinstance(node, ast.Assert | ast.ExceptHandler)
 
@@ -165,7 +182,7 @@ def _has_condition(node: ast.AST) -> bool:
     return isinstance(node, ast.Expr)
 
 
-def _describe(node: ast.stmt | ast.ExceptHandler, file: str) -> Statement:
+def _describe(node: _Instrumented, file: str) -> Statement:
     place = f"{Path(file).name}, line {node.lineno}"
     if isinstance(node, ast.Assert):
         is_always_true = isinstance(node.test, ast.Tuple | ast.GeneratorExp | ast.Lambda | ast.JoinedStr)
@@ -201,6 +218,8 @@ class _Assertions(ast.NodeTransformer):
             report = ast.Expr(ast.Call(ast.Attribute(creation, "note_exception", ast.Load()), [], []))
             node.body.insert(0, ast.copy_location(report, node))
             return node
+        if isinstance(node, ast.Attribute):
+            return ast.copy_location(ast.Call(ast.Attribute(creation, "wrap", ast.Load()), [node], []), node)
         if not isinstance(node, ast.Assert):
             return ast.copy_location(ast.With([ast.withitem(creation)], [node]), node)
         has_failed = ast.UnaryOp(ast.Not(), _call("decide", _Operands().visit(node.test)))

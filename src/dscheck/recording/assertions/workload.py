@@ -24,12 +24,14 @@ from dscheck.common.formatting import shorten
 from dscheck.common.option_names import format_option
 from dscheck.common.user_frames import nested_codes
 from dscheck.recording.assertions.discovery import WorkloadCode, list_captured
+from dscheck.recording.assertions.repetition import Repetition
 from dscheck.recording.assertions.results import (
     AssertionCounts,
     FailedAssertionError,
     InconclusiveAssertionError,
 )
 from dscheck.recording.assertions.statements import (
+    Evaluation,
     Statement,
     all_observers,
     current_observer,
@@ -151,6 +153,7 @@ class WorkloadAssertions:
         self._progress, self._has_own_operations, self._is_forked = progress, has_own_operations, is_forked
         self._finished_nodes: set[str] = set()
         """The nodes for which `finish` has been called."""
+        self._repetitions: dict[str, Repetition] = {}
         self._returning_false: set[str] = set()
         self._has_used_memory = False
         self.is_closed = False
@@ -173,6 +176,11 @@ class WorkloadAssertions:
         doubts += (
             Doubt(f"`{name}` returned False, which is not checked", "use `assert`, or return nothing")
             for name in sorted(self._returning_false)
+        )
+        doubts += (
+            Doubt(f"nothing calls `{name}`", "call it, name it `finish`, give it @eventually, or remove it")
+            for name, statements in self._code.uncalled.items()
+            if not any(self._counts[one].value for one in statements)
         )
         if self._is_forked and self._has_reached_any:
             doubts.append(_SEPARATE_COPIES)
@@ -198,6 +206,7 @@ class WorkloadAssertions:
             if count.value > 0:
                 reason = f"{statement.label} failed, but its error was caught, or stayed in another thread"
                 yield Doubt(reason, "let the AssertionError propagate")
+        yield from (one.hidden_failure for one in list(self._repetitions.values()) if one.hidden_failure)
 
     def act(self, client: Client) -> None:
         """Perform one step. Raises FailedAssertionError."""
@@ -244,8 +253,7 @@ class WorkloadAssertions:
                 self._count_caught(evaluation.statement, -1)
             lines = list(_describe_failure(error, frame, line))
             if doubt := _SEPARATE_COPIES if self._is_forked else doubt:
-                reason = f"{lines[0]} ({'; '.join(lines[1:])}), but {doubt.reason}"
-                raise InconclusiveAssertionError(reason, doubt.remedy) from error
+                raise InconclusiveAssertionError.from_failure(lines, doubt) from error
             raise FailedAssertionError(*lines) from error
         except (NoEffect, DscheckError):
             raise
@@ -277,20 +285,31 @@ class WorkloadAssertions:
         """Only an attempt that began after the time limit shows a violation, or passes on its error."""
         expected_errors: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
         limit, pause = self._limits[name] or self._timeout, _FIRST_PAUSE_SECONDS
+        repetition = self._repetitions.setdefault(name, Repetition(name, self._workload))
+        values: list[tuple[float, list[str]]] = []
         while not self.is_closed:
             is_last = monotonic() >= start + limit
             try:
                 result = self._run(name, client)
             except FailedAssertionError as error:
+                evaluation = get_evaluation(error.__cause__ or error)
+                repetition.note_failure(evaluation)
+                values.append((monotonic() - start, evaluation.lines if evaluation else []))
                 if is_last:
+                    if doubt := repetition.explain_failure():
+                        raise InconclusiveAssertionError.from_failure(error.args, doubt) from error
                     option = "`within`" if self._limits[name] else format_option("recovery_timeout")
                     remark = (
                         f"it was still false after {limit:g} s without faults; to wait longer, raise {option}"
                     )
                     raise FailedAssertionError(
-                        *error.args, remark, "repeating it is assumed to change no data"
+                        *error.args,
+                        remark,
+                        *_describe_last_change(values),
+                        "repeating it is assumed to change no data",
                     ) from error
             except expected_errors as error:
+                repetition.has_failed_request = True
                 if is_last or isinstance(error, NotLeader):
                     raise
                 client.handle_error(error)
@@ -313,7 +332,10 @@ class WorkloadAssertions:
         # Another thread may be preparing data, or belong to another run.
         if statement in self._counts and len(callers) < len(stack):
             self._counts[statement].value += 1
-        if not holds:
+        if holds:
+            for repetition in list(self._repetitions.values()):
+                repetition.passes[statement] += 1
+        else:
             self._count_caught(statement, 1)
 
     def _count_caught(self, statement: Statement, change: int) -> None:
@@ -326,7 +348,8 @@ def _is_of_system(frame: FrameType) -> bool:
 
 
 def _is_of_test_library(frame: FrameType) -> bool:
-    return str(frame.f_globals.get("__name__")).partition(".")[0] in ("unittest", "_pytest")
+    module = str(frame.f_globals.get("__name__"))
+    return module == Evaluation.__module__ or module.partition(".")[0] in ("unittest", "_pytest")
 
 
 def _list_failure_classes() -> tuple[type[BaseException], ...]:
@@ -350,3 +373,12 @@ def _describe_failure(error: BaseException, frame: FrameType, line: int) -> Iter
     yield from (shorten(text, 400) for text in str(error).splitlines()[:_MESSAGE_LINES])
     yield from evaluation.lines if evaluation else ()
     yield f"at {Path(frame.f_code.co_filename).name}, line {line}"
+
+
+def _describe_last_change(attempts: list[tuple[float, list[str]]]) -> Iterator[str]:
+    """Show whether the system was still making progress. An attempt has its time and its operands' values."""
+    _, last = attempts[-1]
+    for seconds, lines in reversed(attempts):
+        if earlier := [line for line in lines if line not in last]:
+            yield f"its values last changed after {seconds:.1f} s, from {'; '.join(earlier)}"
+            return
