@@ -10,7 +10,7 @@ from dscheck.simulation.plan import draw_plan
 from dscheck.simulation.settings import Settings
 from recording.available import system_param
 
-SERVERS = Settings(faults=("kill",), stalls_threads=True, duration=30 * SECOND)
+SERVERS = Settings(faults=("kill",), aims_crashes=True, duration=30 * SECOND)
 
 
 def list_faults(settings, seed):
@@ -25,7 +25,7 @@ def list_faults(settings, seed):
         ({"faults": ("kill:leader",)}, []),
         ({"nodes": 2}, []),
         ({"roles": ("db", "api", "api"), "called_roles": ("api",)}, []),
-        ({"stalls_threads": False}, []),
+        ({"aims_crashes": False}, []),
     ],
 )
 def test_only_like_servers_that_may_all_crash_get_episodes(changes, seeds):

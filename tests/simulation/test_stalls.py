@@ -89,5 +89,5 @@ def test_a_thread_stalls_before_the_chosen_call(at_clock, count, deadline, early
 @pytest.mark.parametrize(("fault", "seeds"), [("kill", [5, 9, 13]), ("power", [5, 9, 13]), ("pause", [])])
 def test_stalls_change_only_some_seeds_with_crashes(fault, seeds):
     plain = Settings(faults=(fault,), nodes=2)
-    stalling = replace(plain, stalls_threads=True)
+    stalling = replace(plain, aims_crashes=True)
     assert [seed for seed in range(16) if draw_rules(plain, seed) != draw_rules(stalling, seed)] == seeds

@@ -105,7 +105,7 @@ class Settings:
     """Whether the workload `kafka` records the committed offsets that nodes list, as `durable-acks` needs."""
     starts_slowly: bool = False
     """Whether the program is an interpreter, and so slow to start. Its runs then draw fewer restarts."""
-    stalls_threads: bool = False
+    aims_crashes: bool = False
     """Whether some runs draw crashes after the stall of a thread or during catch-up, as for servers."""
     drawn: tuple[str, ...] = ()
     """Which of `duration`, `rate` and `keys` each run varies at random, instead of using the value here.
@@ -184,7 +184,7 @@ class Settings:
 
     def to_json(self) -> dict[str, Any]:
         data = asdict(self) | {name: list(getattr(self, name)) for name in _LISTS}
-        for name in ("own_steps", "roles", "called_roles", "records_offsets", "stalls_threads"):
+        for name in ("own_steps", "roles", "called_roles", "records_offsets", "aims_crashes"):
             if not data[name]:
                 del data[name]
         return data
@@ -221,7 +221,7 @@ _SETTINGS_SHAPE: Final[Shape] = {
     "roles?": [str],
     "called_roles?": [str],
     "drawn?": [str],
-    **dict.fromkeys(("late_replies?", "records_offsets?", "starts_slowly?", "stalls_threads?"), bool),
+    **dict.fromkeys(("late_replies?", "records_offsets?", "starts_slowly?", "aims_crashes?"), bool),
 }
 """A name that ends with `?` may be missing, as in the files of revision 1."""
 

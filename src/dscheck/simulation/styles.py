@@ -274,16 +274,16 @@ _STYLES: Final = (
 )
 """Those with many restarts come late, because a program that starts slowly gets few runs."""
 _STALLS: Final = Style(_crash_during_stall, CRASHES, calls=2)
-"""With `Settings.stalls_threads`, it takes the seeds 5, 9, 13 and so on, since a stall has many points."""
+"""With `Settings.aims_crashes`, it takes the seeds 5, 9, 13 and so on, since a stall has many points."""
 CATCH_UP: Final = Style(lambda _: iter(()), CRASHES, length=3, calls=2)
 """For servers, it takes the seeds 3, 11, 19 and so on. Its crashes are drawn in advance, by `catch_up`."""
 
 
 def choose_style(settings: Settings, seed: int) -> Style:
     """Return the style of a seed, among those that the user's faults and nodes allow."""
-    if settings.stalls_threads and seed > 1 and seed % 4 == 1 and _STALLS.suits(settings):
+    if settings.aims_crashes and seed > 1 and seed % 4 == 1 and _STALLS.suits(settings):
         return _STALLS
-    if settings.stalls_threads and seed % 8 == 3 and list_usable_crashes(settings):
+    if settings.aims_crashes and seed % 8 == 3 and list_usable_crashes(settings):
         return CATCH_UP
     styles = [style for style in _STYLES if style is _MIXED or style.suits(settings)]
     # The size of a run also depends on its seed: large runs come at a fixed period. With `seed % len(styles)`

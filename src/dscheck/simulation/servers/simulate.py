@@ -145,7 +145,7 @@ def simulate_system(
         own_steps=tuple(sorted(set(map(get_fault_kind, own)))),
         max_messages=_MAX_SEGMENTS,
         max_output=_MAX_OUTPUT,
-        stalls_threads=True,
+        aims_crashes=True,
     )
     if not isinstance(model, str | None):
         raise OptionError(f"model={model!r:.80}: a saved run must find it, so pass a name or `file.py:Class`")
