@@ -366,8 +366,7 @@ CONSUMED = "@eventually\ndef done(self, client): assert self.ids.pop()"
         "repeated",
         "copy-passes",
         "copy-fails",
-        "in-act",
-        "eventually",
+        "copy-fails-in-act",
         "consumed",
     ],
 )
