@@ -379,7 +379,7 @@ def test_assertion_that_proves_nothing_leaves_the_run_undecided(tmp_path, body, 
 
 @pytest.mark.slow
 def test_inconclusive_failure_is_not_accepted_as_vacuous(tmp_path):
-    options = ("--for", "0.01s", "--verify", "--allow-vacuous", "--into", tmp_path / "run")
+    options = ("--for", "0.01s", "--verify", "--no-progress", "--allow-vacuous", "--into", tmp_path / "run")
     assert dscheck("record", write(tmp_path, "client.run('charge')", REPEATED), *options).exit_code == 3
 
 

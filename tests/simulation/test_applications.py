@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 from contextlib import closing
+from dataclasses import replace
 from importlib.util import find_spec
 from pathlib import Path
 from types import MappingProxyType
@@ -336,6 +337,39 @@ def test_built_in_system_is_a_role(record, mode, system, statement):
     )
     expect(record(*mode, "--fault", "kill:extra", code=code, name="More"), 0, "kill:extra fault")
     assert Path("run/extra.log").stat().st_size
+
+
+def start_role(role):
+    roles = {"store": replace(role, serves_clients=True)}
+    return type("Store", (Application,), {"roles": roles}).started()
+
+
+@pytest.mark.parametrize("system", [system_param("postgres"), system_param("mariadb"), system_param("mysql")])
+def test_role_runs_a_script_of_several_statements(system):
+    script = "CREATE TABLE t (x text); -- one; row\nINSERT INTO t VALUES ('5%; ?');\n"
+    with start_role(Role(system=system, statements=[script])) as store:
+        assert store.run_on("store", "SELECT x FROM t") == [("5%; ?",)]
+    wrong = Role(system=system, statements=[f"{script}DROP TABLE absent;"])
+    with pytest.raises(DscheckError, match=r"role store.*absent"), start_role(wrong):
+        pass
+
+
+@pytest.mark.filterwarnings("ignore:.*_text is deprecated")  # in kafka-python
+@pytest.mark.parametrize("system", [system_param("kafka")])
+def test_single_kafka_broker_has_transactions_and_consumer_groups(system):
+    from kafka import KafkaConsumer, KafkaProducer
+
+    with start_role(Role(system=system)) as store:
+        options = {"bootstrap_servers": store.replicas_of("store").address}
+        with closing(KafkaProducer(transactional_id="t", **options)) as producer:
+            producer.init_transactions()
+            producer.begin_transaction()
+            producer.send("jobs", b"1")
+            producer.commit_transaction()
+        with closing(
+            KafkaConsumer("jobs", group_id="g", auto_offset_reset="earliest", **options)
+        ) as consumer:
+            assert next(consumer).value == b"1"
 
 
 SDK_CASES = pytest.mark.parametrize(

@@ -353,7 +353,7 @@ def _refuse_other_mode(ctx: click.Context, given: Collection[str], options: Mapp
         if wrong := [flags[name] for name in _ONLY_REAL_OPTIONS if name in given]:
             raise click.UsageError(f"{wrong[0]} cannot be combined with --simulate; remove one of them")
         return
-    wrong = [flags[name] for name in _ONLY_SIMULATED_OPTIONS if name in given]
+    wrong = [flags[name] for name in _ONLY_SIMULATED_OPTIONS if name in given and options[name] is not False]
     wrong += [f"--fault {fault}" for fault in options["faults"] if fault in _ONLY_SIMULATED_FAULTS]
     if wrong:
         advice = ""

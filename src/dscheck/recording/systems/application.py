@@ -157,9 +157,7 @@ class Application(LibrarySystem):
             system = self._systems[name] = system_class(folder, network=network)
             system.server_settings = ServerSettings(settings, system_class._setting_rules)
             system.syncs = self.syncs or system.server_settings.concern_syncing
-            system._start_supported()
-            for statement in role.statements:
-                self.run_on(name, statement)
+            system._start_as_role(role.statements)
         except (DscheckError, NoEffect, ConnectionError) as error:
             raise DscheckError(f"cannot start the role {name}: {error}") from error
         ports = getattr(system, "ports", None) or [parse_url(system.url).port or 0]

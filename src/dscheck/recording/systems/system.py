@@ -11,7 +11,7 @@ import signal
 import socket
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext
 from functools import partial
 from importlib import import_module
 from pathlib import Path
@@ -188,6 +188,8 @@ class System(ABC, metaclass=aliases.Overridable):
     _node_roles: ClassVar[tuple[str, ...]] = ()
     _called_roles: ClassVar[tuple[str, ...]] = ()
     """In an `Application`, the role of each node, and the roles that serve clients."""
+    _is_role = False
+    """Whether it is a part of an `Application`."""
     _chosen_program: str | Path | None = None
     """The user's `--program`."""
     _simulated_driver: ClassVar[str] = "socket"
@@ -299,6 +301,21 @@ class System(ABC, metaclass=aliases.Overridable):
     def identify(cls, url: str) -> type[Self]:
         """Return the class for the server at `url`, which may be a related product. Raises DscheckError."""
         return cls
+
+    def _start_as_role(self, scripts: Sequence[str]) -> None:
+        """Start the system for an application's own clients, and run its scripts, such as a schema."""
+        self._is_role = True
+        self._start_supported()
+        for script in scripts:
+            self._run_setup_script(script)
+
+    def _run_setup_script(self, script: str) -> None:
+        with closing(self.session()) as session:
+            expected_errors: tuple[type[BaseException], ...] = (NoEffect, *session.errors)
+            try:
+                session.run(script)
+            except expected_errors as error:
+                raise DscheckError(str(error)) from error
 
     def _start_supported(self) -> None:
         """Start the system. Raises DscheckError if it cannot run, is too old or ignores a setting."""

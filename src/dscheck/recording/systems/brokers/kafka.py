@@ -49,6 +49,15 @@ def find_server_jar() -> Path:
     raise DscheckError("Kafka was not found: unpack Apache's release 4, and set KAFKA_HOME to its folder")
 
 
+def _size_internal_topics(brokers: int) -> dict[str, int]:
+    """Return the settings without which consumer groups and transactions need three brokers."""
+    replicas = min(brokers, 3)
+    settings = {"offsets.topic.replication.factor": replicas}
+    for topic in ("transaction.state.log", "share.coordinator.state.topic"):
+        settings |= {f"{topic}.replication.factor": replicas, f"{topic}.min.isr": replicas // 2 + 1}
+    return settings
+
+
 class Kafka(System):
     """A record is acknowledged by `all` in-sync replicas (at least a majority), or by the `leader` alone."""
 
@@ -80,6 +89,7 @@ class Kafka(System):
                 ),
                 "default.replication.factor": len(hosts),
                 "min.insync.replicas": len(hosts) // 2 + 1,
+                **(_size_internal_topics(len(hosts)) if self._is_role else {}),
                 **self.server_settings,
             }
             file = data.with_suffix(".properties")

@@ -260,6 +260,15 @@ class MariaDB(DatabaseServer):
             raise
         return connection
 
+    def _run_setup_script(self, script: str) -> None:
+        options = {"database": self._database, "client_flag": self.module.constants.CLIENT.MULTI_STATEMENTS}
+        with (
+            self.explain_errors(),
+            closing(self._open(**options)) as connection,
+            connection.cursor() as cursor,
+        ):
+            cursor.execute(script)  # closing the cursor raises the error of any later statement
+
     def _drop(self, cursor: Any) -> None:
         """Drop the database, after disconnecting any of the run's clients that remain."""
         cursor.execute(
