@@ -240,6 +240,59 @@ def test_simulation_says_why_it_does_not_hold(record, code, exit_code, text):
     expect(record(*SIMULATED, code=code), exit_code, text)
 
 
+FINAL_CHECK = """
+import time
+from dscheck.recording import NotLeader
+def lead(self, node):
+    if node.name == "desk-1":
+        raise NotLeader("a follower")
+Office.lead = lead
+jobs = [3, 2, 1]
+Office.take = lambda self, node: jobs.pop() if jobs else None
+Office.name_of = lambda self, node: node.name
+def finish(self, client):
+    own, shared = set(), vars(self).setdefault("shared", set())
+    while (job := client.run("take")):
+        time.sleep(0.05 / job**3)
+        own.add(job), shared.add(job)
+    assert {}
+Visitors.finish = finish
+"""
+
+
+@pytest.mark.slow
+@supervised
+@both_modes
+@pytest.mark.parametrize(
+    ("condition", "exit_code", "text"),
+    [
+        ("len(shared) == 3", 0, ""),
+        ("len(shared) == 4", 1, "len(shared) = 3"),
+        ("len(own) == 3", 3, "a second call for desk-1"),
+        ("client.run('name_of') == 'desk-1'", 1, "passed for desk-1, before and after"),
+    ],
+    ids=["drained", "lost", "consumed", "diverged"],
+)
+def test_finish_for_one_replica_does_not_fail_that_for_another(record, mode, condition, exit_code, text):
+    expect(record(*mode, code=FINAL_CHECK.format(condition)), exit_code, text)
+
+
+@pytest.mark.slow
+@supervised
+@pytest.mark.parametrize(("loop", "exit_code"), [("while", 3), ("while False and", 1)])
+def test_failed_finish_explains_a_later_failure_only_if_it_had_an_effect(record, loop, exit_code):
+    code = FINAL_CHECK.format("client.run('lead')").replace("while", loop)
+    expect(record(*SIMULATED, code=code), exit_code, "client.run('lead') = None")
+
+
+@supervised
+@both_modes
+@pytest.mark.parametrize("system", [system_param("postgres")])
+def test_invalid_statement_for_a_role_ends_the_run(record, mode, system):
+    code = add_role(f"Role(system='{system}')") + "    generate = lambda self, _: self.run_on('extra', 'GTE')"
+    expect(record(*mode, code=code, name="More"), 4, "rejects `GTE`")
+
+
 CONSTANT_NODE = """
 import json, sys
 for request in map(json.loads, sys.stdin):

@@ -74,7 +74,8 @@ def _list_doubts(history: History, reached: int) -> Iterator[Doubt]:
     yield from (doubt for doubt in stored if not doubt.is_vacuity)
     if not reached:
         remedy = (
-            f"let the workload `assert` what must hold, or name a data type with {format_option('model')}"
+            "let the workload `assert` a condition (`assert False` and `raise` do not count), "
+            f"or name a data type with {format_option('model')}"
         )
         yield Doubt.of_vacuity("no assertion was reached", remedy)
     elif not (history.outcome == OK).any():

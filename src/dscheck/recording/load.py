@@ -26,6 +26,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.harness.environment import Clock, FinalReads, Load, Unanswered
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, to_nanoseconds
 from dscheck.histories.capture.recorder import Recorder
+from dscheck.recording.assertions.final_checks import FinalChecks
 from dscheck.recording.assertions.workload import WorkloadAssertions, has_final_phase
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.clients import ClientProcesses, ClientThreads
@@ -80,6 +81,9 @@ class SessionLoad(Load):
         self.assertions = WorkloadAssertions(
             workload, self.progress, timeout, has_own_operations=is_own, is_forked=is_forked
         )
+        self._checks = (
+            FinalChecks(self.assertions, names, system) if is_own and has_final_read(workload) else None
+        )
         self.has_final_phase = has_final_phase(workload)
         self.assumptions = (*list_assumptions(system.__class__, workload.needs), *workload._assumptions)
         self._final_start: float | None = None
@@ -115,15 +119,23 @@ class SessionLoad(Load):
         # only a part of the data. In neither case may a missing write count as lost.
         self._marks_final_reads = is_settled and is_built_in(self._workload.finish)
 
+    def start_final_read(self, node: str) -> None:
+        """A subclass must then start `_attempt_final_read`."""
+        if self._checks:
+            self._checks.enqueue(node)
+
     def _attempt_final_read(self, node: str, client: Client) -> None:
         expected_errors: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
         position = dict(client.memory)  # the workload keeps there how far it has read
         if self._final_start is None:
             self._final_start = monotonic()
         try:
-            self.assertions.await_all(replace(client, is_final=False), self._final_start)
-            if has_final_read(self._workload):
-                self.assertions.finish(node, client)
+            if self._checks:
+                self._checks.attempt(node, client, self._final_start)
+            else:
+                self.assertions.await_all(replace(client, is_final=False), self._final_start)
+                if has_final_read(self._workload):
+                    self.assertions.finish(node, client)
         except expected_errors as error:
             client.handle_error(error)
             if isinstance(error, NotLeader):
@@ -215,6 +227,7 @@ class RealLoad(SessionLoad):
                 return False
 
     def start_final_read(self, node: str) -> None:
+        super().start_final_read(node)
         if node not in self._read_requests:
             self._read_requests[node] = SimpleQueue()
             self._readers.start([self._first_reader + self._names.index(node)])

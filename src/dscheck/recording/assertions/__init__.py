@@ -5,6 +5,7 @@ In reading order:
     results       which assertions were reached, and the finding for one that fails
     workload      runs a workload's methods, and repeats those marked with `@eventually`
     repetition    notices when such a method changes the data that it checks
+    final_checks  runs `finish` for one node at a time
     discovery     finds the functions that a workload may call
     statements    recompiles `assert` statements, so that they are counted and keep their values
     shared_state  notices data that a workload carries from one simulated run to the next

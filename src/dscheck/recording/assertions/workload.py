@@ -62,7 +62,7 @@ _SEPARATE_COPIES: Final = Doubt(
     "each process has its own copy of the workload's data", "remove `--processes`"
 )
 _ASSUMED_OF_COPIES: Final = "no assertion needs data in the workload, of which each process has its own copy"
-_REPEATED_FINISH: Final = Doubt(
+REPEATED_FINISH: Final = Doubt(
     "an earlier call of `finish` may have changed the data",
     "if it only reads, let it retry its own requests, or in `record` make it a method with @eventually",
 )
@@ -205,7 +205,9 @@ class WorkloadAssertions:
         for statement, count in list(self._caught.items()):
             if count.value > 0:
                 reason = f"{statement.label} failed, but its error was caught, or stayed in another thread"
-                yield Doubt(reason, "let the AssertionError propagate")
+                yield Doubt(
+                    reason, "let the error propagate; to wait, poll before the `assert`, or use @eventually"
+                )
         yield from (one.hidden_failure for one in list(self._repetitions.values()) if one.hidden_failure)
 
     def act(self, client: Client) -> None:
@@ -219,7 +221,7 @@ class WorkloadAssertions:
 
     def finish(self, node: str, client: Client) -> None:
         """Make one attempt at a node's final read. Raises FailedAssertionError."""
-        doubt = _REPEATED_FINISH if node in self._finished_nodes else None
+        doubt = REPEATED_FINISH if node in self._finished_nodes else None
         self._finished_nodes.add(node)
         try:
             self._run("finish", client, doubt)

@@ -66,7 +66,8 @@ class Program:
                 actual = "MySQL" if self.product == "MariaDB" else "MariaDB"
                 raise DscheckError(
                     f"{path} is {actual} {version[0]}, not {self.product}: "
-                    f"use the system `{actual.lower()}`, or name {self.product}'s server with `--program`"
+                    f"use the system `{actual.lower()}`, or name {self.product}'s server with `--program`, "
+                    "or put it first on the PATH"
                 )
             require_supported(f"{self.product} {version[0]}", str(path))
         return path

@@ -188,7 +188,7 @@ class Client:
             if not isinstance(error, NoEffect | DscheckError):
                 self.session.close()  # the workload may catch the error, and then get this call's late reply
             if isinstance(error, UnknownOutcomeError) and isinstance(error.__cause__, self.session.errors):
-                raise error.__cause__ from None
+                raise error.__cause__ from error.__cause__.__cause__  # which may be marked as invalid
             raise
         return result
 

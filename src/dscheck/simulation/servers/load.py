@@ -123,6 +123,7 @@ class ServerLoad(SessionLoad):
         return self._events.advance(limit, lambda: not self._running)
 
     def start_final_read(self, node: str) -> None:
+        super().start_final_read(node)
         if node not in self._readers:
             self._readers[node] = self._create_caller(self._names.index(node))
         number = next(self._final_numbers)
