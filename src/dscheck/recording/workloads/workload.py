@@ -188,7 +188,8 @@ class Client:
             if not isinstance(error, NoEffect | DscheckError):
                 self.session.close()  # the workload may catch the error, and then get this call's late reply
             if isinstance(error, UnknownOutcomeError) and isinstance(error.__cause__, self.session.errors):
-                raise error.__cause__ from error.__cause__.__cause__  # which may be marked as invalid
+                original = error.__cause__
+                raise original from original.__cause__  # `raise_if_invalid` needs its cause
             raise
         return result
 

@@ -103,7 +103,8 @@ def _merge_hints(histories: Sequence[History]) -> dict[str, Any]:
         hints[name] = []
         for history in histories:
             entries = history.hints.get(name, ())
-            hints[name] += entries if isinstance(entries, list | tuple) else [entries]  # still malformed
+            # Any other value is malformed, and is kept so that the check reports it.
+            hints[name] += entries if isinstance(entries, list | tuple) else [entries]
     return hints
 
 
