@@ -56,7 +56,8 @@ class LibrarySession(Consumer):
         self._thread: CallThread | None = None
         self._clients: list[Any] = []
         """The client of `_thread`, once `connect` has returned."""
-        self._opening = RLock()
+        # Taking a lock shifts simulated time, and so saved runs. A simulated workload has no threads.
+        self._opening = nullcontext() if get_runtime().is_simulated else RLock()
         self._is_draining = False
 
     @property
