@@ -17,6 +17,7 @@ from command import dscheck
 from dscheck import DscheckError, Verdict, simulate, simulate_system
 from dscheck.recording import Application, NoEffect, Role, Workload
 from dscheck.recording.systems.library import list_assumptions
+from dscheck.simulation.machines.supervised import SupervisedMachine
 from dscheck.simulation.plan import draw_plan
 from dscheck.simulation.settings import Settings
 from recording.available import require_network, system_param
@@ -238,6 +239,33 @@ Visitors.is_empty = is_empty
 )
 def test_simulation_says_why_it_does_not_hold(record, code, exit_code, text):
     expect(record(*SIMULATED, code=code), exit_code, text)
+
+
+SLOW_SETUP = """
+import time
+Office.setup = lambda self, client: time.sleep(0.3)
+"""
+
+
+@pytest.mark.slow
+@supervised
+def test_power_loss_does_not_depend_on_the_length_of_the_setup(record, monkeypatch):
+    seeds = []
+    lose_power = SupervisedMachine.lose_power
+    monkeypatch.setattr(
+        SupervisedMachine, "lose_power", lambda self, seed: seeds.append(seed) or lose_power(self, seed)
+    )
+    expect(record(*SIMULATED, "--fault", "power:desk", "--workers", "1"), 0)
+    plan = json.loads(Path("run/plan.json").read_text())
+    fault = next(step for step in plan["plan"]["steps"] if "fault" in step)
+    plan["plan"]["steps"] = [fault | {"trigger": "time", "nodes": ["desk-1"]}]
+    Path("run/plan.json").write_text(json.dumps(plan))
+    seeds.clear()
+    dscheck("replay", "run")
+    Path("office.py").write_text(Path("office.py").read_text() + SLOW_SETUP)
+    dscheck("replay", "run")
+    fast, slow = seeds
+    assert fast == slow
 
 
 FINAL_CHECK = """

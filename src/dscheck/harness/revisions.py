@@ -71,6 +71,8 @@ class Rules:
     """Servers get the environment variable that names the file for their assertions."""
     saves_stops: bool = _since(5)
     """A server runs with fewer stops and turns; see "Cost" in docs/design/supervisor.md."""
+    draws_power_loss_by_plan: bool = _since(5)
+    """What a server's disk loses depends on the time since the setup, whose length differs between hosts."""
 
     fixes_host_files: bool = _since(5)
     """The host's name, mounts and parts of /etc are fixed; consecutive calls on its files count as one."""

@@ -110,6 +110,8 @@ class Node:
         self._servers = {*self._peers, *SERVICE_NAMES}
         self._random = RandomStream(surroundings.seed, f"boot {name}")
         self._power_random = RandomStream(surroundings.seed, f"power {name}")
+        self.power_epoch = 0
+        """The time from which `_power_random` counts its windows."""
         self._process: Process | None = None
         self._needed_starts = 1
         """Faults overlap, so the program starts only when each `kill` has had its `start`."""
@@ -168,7 +170,7 @@ class Node:
                 packet.message.fate = "down"
         self.setup.abort()
         if loses_power:
-            fraction, _ = self._power_random.draw(self._events.now)
+            fraction, _ = self._power_random.draw(self._events.now - self.power_epoch)
             if has_lost_data := self.machine.lose_power(int(fraction * 2**53)) > 0:
                 self._surroundings.disk_events.append(DiskEvent(self._events.now, self.name, "lost data"))
             return has_lost_data or process is not None

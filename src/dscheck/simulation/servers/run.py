@@ -169,6 +169,8 @@ def _set_up(
     runtime.is_set_up = True
     for node in world.servers.values():
         node.machine.sync_disk()
+        if world.settings.rules.draws_power_loss_by_plan:
+            node.power_epoch = world.events.now
     return results[0]
 
 
