@@ -60,7 +60,9 @@ def test_class_gets_a_verdict_that_repeats(name, monkeypatch):
         pytest.skip(f"needs {' and '.join(NEEDS[name])}")
     monkeypatch.chdir(EXAMPLES)
     result = simulate_system(f"./{name}.py", runs=1, seconds=2, shrink=0)
-    is_known_hang = name == "tarantool_sync" and "n0 did not respond" in result.sentence()  # docs/findings.md
+    # See docs/findings.md. A hang that begins after the last write shows only in the final read.
+    symptoms = ("n0 did not respond", "the final read of n0 did not complete")
+    is_known_hang = name == "tarantool_sync" and any(text in result.sentence() for text in symptoms)
     is_decided = result.verdict in (Verdict.HOLDS, Verdict.VIOLATED)
     assert (is_decided or is_known_hang, result.differing) == (True, ()), str(result)
 
