@@ -6,7 +6,7 @@ tiers.py selects the tests. Without `--thorough`, a test tries a tenth of its ge
 
 Hypothesis generates the same examples in every run, so a failure is reproducible.  To look for new ones:
 
-    HYPOTHESIS_PROFILE=search pytest tests/differential/test_random_models.py
+    HYPOTHESIS_PROFILE=search pytest tests/model_checker/differential/test_random_models.py
 
 Another version of Hypothesis generates other examples, so the extra `test` pins it.
 """
@@ -24,8 +24,8 @@ from hypothesis import settings
 from hypothesis.internal.conjecture import providers
 from hypothesis.internal.entropy import deterministic_PRNG
 
-pytest_plugins = ["tiers"]
-pytest.register_assert_rewrite("differential.agreement")
+pytest_plugins = ["support.tiers"]
+pytest.register_assert_rewrite("model_checker.differential.agreement")
 
 deterministic = settings(derandomize=True, database=None, deadline=None)
 settings.register_profile("quick", deterministic, max_examples=5)

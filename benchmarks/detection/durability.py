@@ -16,7 +16,7 @@ from dscheck import Verdict
 
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
-from consistency.simulated_store import DATA_TYPES, Comparison, compare
+from history_checker.consistency.simulated_store import DATA_TYPES, Comparison, compare
 
 _COLUMNS: Final = (
     "runs",

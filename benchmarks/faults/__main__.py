@@ -28,7 +28,7 @@ _PYTEST: Final = [
     "--numprocesses=1",  # in a worker, so that a crash or a hang is reported with its test
     "--max-worker-restart=0",
     "--override-ini=faulthandler_timeout=90",
-    "--deselect=tests/test_package.py::test_all_source_files_are_installed",
+    "--deselect=tests/product/test_package.py::test_all_source_files_are_installed",
 ]
 _FAILURE: Final = re.compile(r"^(?:FAILED|ERROR) (tests/[^\s\[]+)", re.MULTILINE)
 """Captures the test's function, without its parameters."""

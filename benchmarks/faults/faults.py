@@ -10,9 +10,9 @@ from typing import Final
 from benchmarks.process import BenchmarkError
 
 _AREAS: Final = {
-    "engine/src/model/": "engine differential search liveness symbolic rules",
-    "engine/src/history/": "histories linearizability isolation sessions versioned_kv consistency",
-    "engine/src/supervisor/": "simulation",
+    "engine/src/model/": "model_checker",
+    "engine/src/history/": "history_checker",
+    "engine/src/supervisor/": "faults/simulation",
 }
 """The folders of `tests/` that are most likely to catch a fault in a part of the source."""
 

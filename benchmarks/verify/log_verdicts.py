@@ -14,7 +14,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
-from deliveries.log_comparison import LEVELS, compare
+from history_checker.deliveries.log_comparison import LEVELS, compare
 
 
 def main() -> None:

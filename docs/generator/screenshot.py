@@ -22,7 +22,7 @@ STEPS = ("acquire(c1)", "on_acquire", "on_lease(c1)", "acquire(c2)", "expire(loc
 
 def capture(url: str) -> bytes:
     sys.path.insert(0, str(ROOT / "tests"))
-    from browser import Tab
+    from support.browser import Tab
 
     with TemporaryDirectory() as folder, Tab(Path(folder)) as tab:
         tab.open(url, size=(1200, 680))

@@ -12,8 +12,8 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import dscheck
-from command import dscheck as run
 from compatibility.other_surface import INPUTS
+from support.command import dscheck as run
 
 _CONVERSIONS = {
     "register": ("jsonl", "jepsen-edn", "jepsen-json", "csv"),

@@ -9,7 +9,6 @@ from pathlib import Path
 
 import pytest
 
-from command import dscheck
 from compatibility import catalogue_counterexamples as counterexamples
 from dscheck import (
     Model,
@@ -31,6 +30,7 @@ from dscheck.checker.catalogue import model_class
 from dscheck.models.consensus.raft import Raft
 from dscheck.models.messaging.webhook_delivery import BelievesTheLastToCome, NoVersionCheck, WebhookDelivery
 from dscheck.testing import conforms
+from support.command import dscheck
 
 RELEASE = Path(__file__).with_name("releases") / "f25ede26"
 STATES = 514

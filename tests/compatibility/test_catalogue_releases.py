@@ -81,7 +81,7 @@ def is_latest(release, name):
 
 
 def test_the_counts_of_a_released_revision_stay_pinned():
-    """tests/models/test_catalogue.py searches them."""
+    """tests/model_checker/models/test_catalogue.py searches them."""
     latest = [(release, name) for release in RECORDS for name in RECORDS[release] if is_latest(release, name)]
     assert len(latest) > len(RECORDS["f25ede26"])
     for release, name in latest:

@@ -10,14 +10,14 @@ from unittest.mock import patch
 
 import pytest
 
-from command import dscheck
 from dscheck import DscheckError, explore, replay
 from dscheck.checker import stored as stored_formats
 from dscheck.checker.search.checkpoint import CheckpointError
 from dscheck.cli.loading import load, mutant_of
 from dscheck.common.version import version
 from dscheck.sweep.runner import LocalRunner
-from house import ROOT
+from support.command import dscheck
+from support.source_tree import ROOT
 
 DAMAGE = {
     "empty": lambda data: b"",

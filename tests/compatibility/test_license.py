@@ -8,7 +8,7 @@ from importlib.metadata import distribution
 
 import pytest
 
-from house import ROOT
+from support.source_tree import ROOT
 
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
 APACHE_2 = "cfc7749b96f63bd31c3c42b5c471bf756814053e847c10f3eb003417bc523d30"

@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from command import dscheck
 from compatibility.snapshot import ungrouped
 from dscheck import explore, prove
 from dscheck.checker.catalogue import model_class
 from dscheck.cli import main
 from dscheck.cli.options.name_conflicts import reserved
+from support.command import dscheck
 
 FIRST = Path(__file__).with_name("releases") / "2658974"
 ORIGINAL = ungrouped((FIRST / "commands.txt").read_text("utf-8").splitlines())

@@ -10,16 +10,16 @@ from typing import Any
 
 import pytest
 
-from command import dscheck
 from compatibility import catalogue_checkpoints
 from compatibility.stored_files import answer
 from dscheck import explore, var
 from dscheck._engine import ModelChanged, read_level_sizes
 from dscheck.checker.search.checkpoint import _ENCODING, Checkpoint
 from dscheck.common.cluster import Cluster
-from plain_python.cases.crash_resets_nested_dict import Caches
-from search.test_checkpoint import mark_as_earlier_release, read_files, truncate_journal
-from search.test_disk import search_on_disk
+from model_checker.plain_python.cases.crash_resets_nested_dict import Caches
+from model_checker.search.test_checkpoint import mark_as_earlier_release, read_files, truncate_journal
+from model_checker.search.test_disk import search_on_disk
+from support.command import dscheck
 
 RELEASES = Path(__file__).with_name("releases")
 FILES = RELEASES / "fc367ae2" / "files"

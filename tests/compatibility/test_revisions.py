@@ -10,7 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from command import dscheck
 from compatibility import catalogue_counterexamples as counterexamples
 from compatibility.catalogue_checkpoints import extract
 from dscheck import Model, ModelError, Verdict, explore, models, replay
@@ -21,7 +20,8 @@ from dscheck.models import at_revision
 from dscheck.models._revisions import CHANGES
 from dscheck.models.consensus.raft import Raft
 from dscheck.models.messaging.idempotent_receiver import IdempotentReceiver, RemembersInMemory
-from house import ROOT
+from support.command import dscheck
+from support.source_tree import ROOT
 
 FIRST = Path(__file__).with_name("releases") / "998f328"
 SECOND = FIRST.with_name("f25ede26")

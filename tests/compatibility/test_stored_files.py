@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from command import dscheck
 from compatibility.stored_files import answer
+from support.command import dscheck
 
 RELEASES = Path(__file__).with_name("releases")
 ANSWERS = {

@@ -6,7 +6,6 @@ import json
 
 import pytest
 
-from command import dscheck
 from dscheck import (
     Verdict,
     action,
@@ -35,6 +34,7 @@ from dscheck.models.services.saga import Saga, Trip
 from dscheck.models.transactions.isolation import Isolation
 from dscheck.models.transactions.truetime_commit_wait import TruetimeCommitWait
 from dscheck.sweep.runner import LocalRunner
+from support.command import dscheck
 
 SMALL_RAFT = {"nodes": 2, "terms": 1, "crashes": 0}
 

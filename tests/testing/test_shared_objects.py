@@ -24,7 +24,7 @@ from hypothesis import strategies as st
 from dscheck import DscheckError
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing import example, linearizable, serializable
-from sampling import scale_count
+from support.sampling import scale_count
 from testing.shared_objects import BUGGY_AND_FIXED, Cache, Desk
 
 MANY_EXAMPLES = settings(max_examples=200, derandomize=True, database=None)

@@ -11,7 +11,7 @@ from hypothesis import settings
 
 from dscheck import DscheckError
 from dscheck.testing import conforms, linearizable, sequentially_consistent, serializable
-from ladder_models import Ladder
+from model_checker.ladder_models import Ladder
 
 FEW_EXAMPLES = settings(max_examples=6, derandomize=True, database=None)
 

@@ -16,9 +16,9 @@ from dscheck import Message, Model, Node
 
 sys.path.append(str(Path(__file__).parents[3] / "tests"))
 
-from oracle.properties import holds
-from oracle.state import State, initial_states
-from oracle.steps import Step, steps
+from model_checker.oracle.properties import holds
+from model_checker.oracle.state import State, initial_states
+from model_checker.oracle.steps import Step, steps
 
 _UNLOGGED_FAULTS: Final = ("lose", "duplicate", "partition", "heal")
 

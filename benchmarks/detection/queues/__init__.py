@@ -4,5 +4,5 @@
     python -m benchmarks.detection.queues --speed         CPU seconds for runs of 100,000 calls
 
 broker       a broker with concurrent clients, timeouts, crashes and planted faults
-comparison   checks one of its runs with dscheck, and with tests/brute/queues.py
+comparison   checks one of its runs with dscheck, and with tests/history_checker/brute/queues.py
 """

@@ -14,7 +14,7 @@ from dscheck.histories.building import Builder
 from dscheck.histories.history import OUTCOMES, History
 
 sys.path.append(str(Path(__file__).parents[3] / "tests"))
-from brute.queues import TOO_LARGE, decide
+from history_checker.brute.queues import TOO_LARGE, decide
 
 LEVELS: Final = ("at-least-once", "at-most-once", "exactly-once", "durable-acks")
 

@@ -1,7 +1,7 @@
 """Start a Ray head that listens on loopback only and contacts nothing outside.
 
 `ray.init` has no public options for most of this, so some of Ray's internals are replaced while it runs.
-tests/cluster/test_local.py traces the system calls of all processes to check the result.
+tests/product/cluster/test_local.py traces the system calls of all processes to check the result.
 """
 
 from __future__ import annotations

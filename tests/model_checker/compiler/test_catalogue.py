@@ -1,0 +1,53 @@
+"""Every compiled run of the catalogue, its mutants and the benchmark's models agrees with CPython."""
+
+from __future__ import annotations
+
+from importlib import import_module
+
+import pytest
+
+from dscheck import Model, explore
+from model_checker.differential.test_catalogue import FIRST_SIZES
+from support.sampling import scale_count
+from support.source_tree import ROOT
+
+
+def list_models(benchmark: str) -> list[str]:
+    return sorted(file.stem for file in (ROOT / "benchmarks" / benchmark / "models").glob("[a-z]*.py"))
+
+
+def assert_each_run_agrees(model: Model) -> None:
+    """A difference raises CompilerBug."""
+    options = {"direct": "on", "compile": "check", "audit": "none", "symmetry": "off"}
+    result = explore(model, states=scale_count(1_000), **options)
+    assert any(cost.compiled_runs for cost in result.profile) == (result.transitions > 0)
+
+
+@pytest.mark.slow
+@pytest.mark.sampled(ci=40)
+@pytest.mark.parametrize("model", FIRST_SIZES, ids=lambda model: model.__name__)
+def test_the_catalogue_and_its_mutants(model):
+    assert_each_run_agrees(model(**FIRST_SIZES[model]))
+
+
+@pytest.mark.slow
+@pytest.mark.sampled(ci=8)
+@pytest.mark.parametrize("name", list_models("naive"))
+def test_the_naive_models(name, monkeypatch):
+    monkeypatch.syspath_prepend(ROOT)
+    case = import_module("benchmarks.naive.suite").CASES[name]
+    assert_each_run_agrees(
+        getattr(import_module(f"benchmarks.naive.models.{name}"), case.model)(**case.small)
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.sampled(ci=6)
+@pytest.mark.parametrize("name", list_models("specifications"))
+def test_the_ported_specifications(name, monkeypatch):
+    monkeypatch.syspath_prepend(ROOT)
+    (case,) = (case for case in import_module("benchmarks.specifications.suite").CASES if case.name == name)
+    module = import_module(f"benchmarks.specifications.models.{case.name}")
+    classes = (one for one in vars(module).values() if isinstance(one, type) and issubclass(one, Model))
+    *_, model = (one for one in classes if one.__module__ == module.__name__)
+    assert_each_run_agrees(model(**case.small.params))

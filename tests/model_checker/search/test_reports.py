@@ -1,0 +1,90 @@
+"""SARIF and JUnit reports."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+from xml.etree import ElementTree
+
+import pytest
+
+from dscheck import Model, explore
+from dscheck.checker.search.reports.junit import render_junit
+from dscheck.checker.search.reports.sarif import render_sarif
+from model_checker import ladder_models
+from model_checker.ladder_models import Ladder, NotOneByOne, Overshoots, Raises, Stuck, Unreached
+
+FILE = Path(ladder_models.__file__)
+LINES = FILE.read_text("utf-8").splitlines()
+
+
+def get_sarif_run(model: Model, **request: Any) -> dict[str, Any]:
+    report = json.loads(render_sarif(explore(model, **request)))
+    assert report["version"] == "2.1.0"
+    [run] = report["runs"]
+    assert isinstance(run, dict)
+    return run
+
+
+def test_a_finding_is_located_at_its_property(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(FILE.parent)
+    run = get_sarif_run(Overshoots())
+    [entry] = run["results"]
+    assert (entry["ruleId"], entry["level"]) == ("never_above", "error")
+    [location] = entry["locations"]
+    place = location["physicalLocation"]
+    assert place["artifactLocation"]["uri"] == "ladder_models.py", "relative to the checkout"
+    assert LINES[place["region"]["startLine"]] == "    def never_above(self, c: Climber) -> bool:"
+    steps = entry["codeFlows"][0]["threadFlows"][0]["locations"]
+    assert [step["location"]["message"]["text"] for step in steps] == ["climb(c1)", "climb(c1)"]
+    assert {"never_above", "stays_near", "arrives"} == {rule["id"] for rule in run["tool"]["driver"]["rules"]}
+
+
+@pytest.mark.slow
+def test_holds_has_no_sarif_result_and_undecided_is_a_warning() -> None:
+    assert get_sarif_run(Ladder())["results"] == []
+    [entry] = get_sarif_run(Ladder(), states=2)["results"]
+    assert (entry["ruleId"], entry["level"]) == ("undecided", "warning")
+    [entry] = get_sarif_run(Raises())["results"]
+    assert entry["level"] == "error"
+    assert get_sarif_run(Raises())["invocations"][0]["executionSuccessful"] is False
+
+
+def get_junit_outcomes(model: Model, **request: Any) -> dict[str, str]:
+    """Return the outcome of each test case: passed, failure, error or skipped."""
+    suite = ElementTree.fromstring(render_junit(explore(model, **request)).partition("\n")[2])
+    outcomes = {
+        test.get("name", ""): next((part.tag for part in test if part.tag != "system-out"), "passed")
+        for test in suite
+    }
+    assert suite.get("tests") == str(len(outcomes))
+    for kind, name in (("failure", "failures"), ("error", "errors"), ("skipped", "skipped")):
+        assert suite.get(name) == str(list(outcomes.values()).count(kind))
+    return outcomes
+
+
+@pytest.mark.slow
+def test_junit_has_a_test_case_for_each_property() -> None:
+    good = {"stays_near": "passed", "arrives": "passed", "search": "passed"}
+    assert get_junit_outcomes(Ladder()) == good
+    assert get_junit_outcomes(Overshoots()) == good | {"stays_near": "skipped", "never_above": "failure"}
+    assert get_junit_outcomes(Unreached()) == good | {"flies": "failure"}
+    assert get_junit_outcomes(Stuck()) == good | {"stays_near": "skipped", "deadlock": "failure"}
+    assert get_junit_outcomes(NotOneByOne())["one_by_one"] == "failure"
+
+
+def test_undecided_is_not_a_junit_success() -> None:
+    assert get_junit_outcomes(Ladder(), states=2) == {
+        "stays_near": "skipped",
+        "arrives": "skipped",
+        "search": "error",
+    }
+    assert get_junit_outcomes(Raises())["search"] == "error"
+
+
+@pytest.mark.slow
+def test_junit_includes_the_trace() -> None:
+    text = render_junit(explore(Overshoots()))
+    assert "c1.height: 2 =&gt; 4" in text
+    assert text.startswith('<?xml version="1.0" encoding="utf-8"?>')

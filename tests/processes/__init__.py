@@ -1,7 +1,0 @@
-"""Tests of @process.
-
-    programs.py    writes random processes
-    oracle.py      runs one as a real generator, and compares each step with the state graph
-
-In `tests/`, `python -m processes FIRST_SEED COUNT` compares more of them.
-"""

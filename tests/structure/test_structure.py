@@ -1,0 +1,354 @@
+"""Structural rules of the code base: layering, no dead code, no machine-specific paths."""
+
+from __future__ import annotations
+
+import ast
+import asyncio
+import builtins
+import collections.abc
+import http.server
+import io
+import pickle
+import re
+import threading
+from functools import cache
+from pathlib import Path
+
+import click
+import networkx as nx
+import pytest
+
+from dscheck import models
+from dscheck.cli.loading import load
+from support.source_tree import (
+    PACKAGE,
+    ROOT,
+    Definition,
+    count_references,
+    format_location,
+    get_decorators,
+    iter_definitions,
+    iter_imports,
+    list_files,
+    list_modules,
+    module_name,
+    parse_file,
+)
+
+LAYERS = [
+    ["dscheck._engine", "dscheck._compat", "dscheck.common"],
+    ["dscheck.specifications"],
+    ["dscheck.histories"],
+    ["dscheck.harness"],
+    ["dscheck.recording"],
+    ["dscheck.consistency"],
+    ["dscheck.simulation"],
+    ["dscheck.checker.notation"],
+    ["dscheck.checker.catalogue"],
+    ["dscheck.checker.rules"],
+    ["dscheck.checker.traces"],
+    ["dscheck.checker.search"],
+    ["dscheck.checker"],
+    ["dscheck.trace_validation"],
+    ["dscheck"],
+    ["dscheck.models"],
+    ["dscheck.testing", "dscheck.sweep"],
+    ["dscheck.cli", "dscheck.__main__"],
+]
+"""From the bottom up: a module imports from its own layer and from lower ones."""
+
+INDEPENDENT = {
+    "dscheck.checker": (
+        "dscheck.histories",
+        "dscheck.harness",
+        "dscheck.recording",
+        "dscheck.consistency",
+        "dscheck.simulation",
+    ),
+    "dscheck.consistency": ("dscheck.harness", "dscheck.recording"),
+}
+"""Lower layers that a package does not import either."""
+
+BYTECODE_READERS = {
+    "dscheck.common.interpreter",
+    "dscheck._compat.bytecode",
+    "dscheck.checker.notation.bytecode",
+    "dscheck.trace_validation.semantics.bytecode",
+    "dscheck.testing.concurrency.bytecode",
+}
+
+NON_REGISTERING_DECORATORS = {
+    "property",
+    "cached_property",
+    "setter",
+    "staticmethod",
+    "classmethod",
+    "dataclass",
+    "dataclass_transform",
+    "cache",
+    "lru_cache",
+    "contextmanager",
+    "final",
+    "abstractmethod",
+    "overload",
+    "runtime_checkable",
+    "once_per_instruction",
+}
+
+TEXT_SUFFIXES = {"", ".py", ".pyi", ".rs", ".md", ".toml", ".json", ".yml", ".sh"}
+
+
+def assert_no_violations(violations: list[str]) -> None:
+    """Fail with the full list of violations, if there are any."""
+    if violations:
+        pytest.fail("\n".join(violations), pytrace=False)
+
+
+def get_layer(module: str) -> int:
+    """Return the index in LAYERS of the longest matching prefix."""
+    prefixes = ((name, index) for index, names in enumerate(LAYERS) for name in names)
+    return max((len(name), index) for name, index in prefixes if f"{module}.".startswith(f"{name}."))[1]
+
+
+@pytest.mark.slow
+def test_no_module_imports_a_higher_layer() -> None:
+    wrong = [
+        f"{importer} imports {imported}"
+        for importer, path in list_modules().items()
+        for imported in iter_imports(path, for_types=True)
+        if get_layer(imported) > get_layer(importer)
+    ]
+    assert_no_violations(wrong)
+
+
+@pytest.mark.slow
+def test_models_need_only_the_notation() -> None:
+    allowed = ("dscheck.checker.notation", "dscheck.specifications", "dscheck.models")
+    wrong = [
+        f"{importer} imports {imported}"
+        for importer, path in list_modules().items()
+        if importer.startswith("dscheck.models.")
+        for imported in iter_imports(path, for_types=True)
+        if imported != "dscheck" and not imported.startswith(allowed)
+    ]
+    assert_no_violations(wrong)
+
+
+@pytest.mark.slow
+def test_no_import_cycle() -> None:
+    """Imports inside functions and under TYPE_CHECKING count too.
+
+    Models, nodes, variables and runs refer to each other by nature, so the notation's modules may name each
+    other's types.
+    """
+    graph = nx.DiGraph()
+    for name, path in list_modules().items():
+        is_notation = name.startswith("dscheck.checker.notation.")
+        graph.add_edges_from((name, used) for used in iter_imports(path, for_types=not is_notation))
+    cycles = [component for component in nx.strongly_connected_components(graph) if len(component) > 1]
+    assert_no_violations([" <-> ".join(sorted(cycle)) for cycle in cycles])
+
+
+@pytest.mark.slow
+def test_the_checkers_are_independent() -> None:
+    assert_no_violations(
+        [
+            f"{importer} imports {imported}"
+            for package, forbidden in INDEPENDENT.items()
+            for importer, path in list_modules().items()
+            if importer.startswith(package)
+            for imported in iter_imports(path, for_types=True)
+            if imported.startswith(forbidden)
+        ]
+    )
+
+
+@pytest.mark.slow
+def test_no_string_with_a_join_lacks_its_f() -> None:
+    """RUF027 finds a missing `f`, but not if the braces have a method call."""
+    assert_no_violations(
+        [
+            format_location(path, node.lineno)
+            for path in list_modules().values()
+            for node in ast.walk(parse_file(path))
+            if isinstance(node, ast.Constant) and re.search(r"\{'[^']*'\.join\(", str(node.value))
+        ]
+    )
+
+
+def test_one_module_of_a_package_reads_bytecode() -> None:
+    """These modules take a safe path if `is_bytecode_known` is false."""
+    reads_bytecode = re.compile(r"^\s*(import|from) (dis|_?opcode)\b|\.co_code\b", re.MULTILINE)
+    assert_no_violations(
+        [
+            f"{name} reads bytecode"
+            for name, path in list_modules().items()
+            if name not in BYTECODE_READERS
+            if reads_bytecode.search(path.read_text("utf-8"))
+        ]
+    )
+
+
+MESSAGE_FIELDS = {"problem", "what", "reason", "remedy", "covered", "cause", "undecided_reason", "obstacle"}
+PARSING_METHODS = {"startswith", "endswith", "split", "rsplit", "partition", "rpartition", "removeprefix"}
+REGEX_METHODS = {"search", "match", "fullmatch", "findall", "finditer", "sub", "split"}
+
+
+def is_own_message(node: ast.expr) -> bool:
+    if isinstance(node, ast.Call):
+        return isinstance(node.func, ast.Attribute) and node.func.attr == "sentence"
+    return isinstance(node, ast.Attribute) and node.attr in MESSAGE_FIELDS
+
+
+def parses_a_message(node: ast.AST) -> bool:
+    match node:
+        case ast.Compare(ops=[ast.In() | ast.NotIn()], comparators=[text]):
+            return is_own_message(text)
+        case ast.Call(func=ast.Attribute(value=text, attr=method), args=arguments):
+            is_searched = method in REGEX_METHODS and any(map(is_own_message, arguments))
+            return is_searched or (method in PARSING_METHODS and is_own_message(text))
+    return False
+
+
+@pytest.mark.slow
+def test_no_code_parses_a_message() -> None:
+    """Wording may change, and quotes the user's input. What a decision needs belongs in a field."""
+    assert_no_violations(
+        [
+            format_location(path, node.lineno)
+            for path in list_modules().values()
+            for node in ast.walk(parse_file(path))
+            # The operating system's messages are not dscheck's own.
+            if isinstance(node, ast.expr) and parses_a_message(node) and "strerror" not in ast.unparse(node)
+        ]
+    )
+
+
+def test_modules_have_docstrings() -> None:
+    start = re.compile(r'(#.*\n|\n)*r?"""\s*[^\s"]')
+    texts = {path: path.read_text("utf-8") for path in list_modules().values()}
+    assert_no_violations([format_location(path, 1) for path, text in texts.items() if not start.match(text)])
+
+
+def test_overviews_list_their_files() -> None:
+    """CONTRIBUTING.md lists the top-level packages, and `dscheck models` the catalogue."""
+    unlisted = []
+    overviews = [*list_files("__init__.py", "src/dscheck"), *list_files("mod.rs", "engine/src")]
+    for overview in overviews:
+        if overview.parent == PACKAGE or overview.is_relative_to(PACKAGE / "models"):
+            continue
+        header = re.match(r'""".*?"""|(//![^\n]*\n)*', overview.read_text("utf-8"), re.DOTALL)
+        assert header
+        unlisted += [
+            format_location(path, 1)
+            for path in overview.parent.iterdir()
+            if path != overview and (path.suffix == overview.suffix or (path / overview.name).exists())
+            if not re.search(rf"\b{path.stem}\b", header[0])
+        ]
+    assert_no_violations(unlisted)
+
+
+@cache
+def list_all_definitions() -> list[tuple[Definition, ast.ClassDef | None]]:
+    return [pair for path in list_modules().values() for pair in iter_definitions(path)]
+
+
+@cache
+def find_ancestors(owner: ast.ClassDef) -> set[str]:
+    """Return the names of a class's bases, followed transitively within the package."""
+    classes = {node.name: node for node, _ in list_all_definitions() if isinstance(node, ast.ClassDef)}
+    names: set[str] = set()
+    todo = [owner]
+    while todo:
+        bases = {re.sub(r"\[.*", "", ast.unparse(base)).split(".")[-1] for base in todo.pop().bases}
+        todo += [classes[name] for name in bases - names if name in classes]
+        names |= bases
+    return names
+
+
+def is_inherited(name: str, owner: ast.ClassDef | None) -> bool:
+    """Return whether a base class, from this package, Python or click, declares this method."""
+    bases = find_ancestors(owner) if owner else set()
+    inherited = (node.name for node, parent in list_all_definitions() if parent and parent.name in bases)
+    libraries = (builtins, collections.abc, click, asyncio, http.server, io, pickle, threading)
+    external = (getattr(library, base, None) for library in libraries for base in bases)
+    return name in inherited or any(hasattr(base, name) for base in external)
+
+
+@pytest.mark.slow
+def test_no_dead_definitions() -> None:
+    """Everything is used in the package or the engine, exported, registered, or an override.
+
+    A public method of a public class is part of the interface: for it, a use in tests or documents will do.
+    """
+    used = count_references(*map(parse_file, list_modules().values()))
+    used_outside = count_references(*map(parse_file, list_files(".py", "tests", "benchmarks")))
+    used_outside.update(word for path in list_files(".md") for word in read_words(path))
+    used.update(
+        word
+        for path in list_files(".rs", "engine")
+        for word in re.findall(r'call_method\d?\((?:py, )?(?:intern!\(py, )?"(\w+)"', path.read_text("utf-8"))
+    )
+    dead = []
+    for path in list_modules().values():
+        for node, owner in iter_definitions(path):
+            elsewhere = used[node.name] - count_references(node)[node.name]
+            if owner and not node.name.startswith("_"):
+                elsewhere += used_outside[node.name]
+            registered = bool(get_decorators(node) - NON_REGISTERING_DECORATORS)
+            special = node.name.startswith(("__", "_repr_", "pytest_")) or path.name == "moved.py"
+            if not (elsewhere or registered or special or is_inherited(node.name, owner)):
+                dead.append(f"{format_location(path, node.lineno)} {node.name}")
+    assert_no_violations(dead)
+
+
+def read_words(path: Path) -> list[str]:
+    return re.findall(r"\w+", path.read_text("utf-8"))
+
+
+@pytest.mark.slow
+def test_no_dead_modules() -> None:
+    """Every module is imported by another, or named in a table of lazy ones or of entry points."""
+    used = count_references(*map(parse_file, list_modules().values()))
+    # catalogue models are found by listing
+    alive = {"__init__.py", *(f"{name}.py" for name in models.names())}
+    used.update(read_words(ROOT / "pyproject.toml"))
+    assert_no_violations(
+        [
+            format_location(path, 1)
+            for path in list_modules().values()
+            if path.name not in alive and not used[path.stem]
+        ]
+    )
+
+
+def test_no_empty_packages() -> None:
+    for folder in [p for p in PACKAGE.rglob("*") if p.is_dir() and p.name != "__pycache__"]:
+        assert (folder / "__init__.py").is_file(), f"{module_name(folder / '__init__.py')} is not a package"
+        assert len(list(folder.iterdir())) > 1, f"{folder.relative_to(ROOT)} is empty"
+
+
+@pytest.mark.sampled(7)
+@pytest.mark.parametrize("name", models.names())
+def test_every_model_has_mutants_and_pinned_counts(name: str) -> None:
+    model = load(name)
+    assert model.mutants, "write a @mutant"
+    assert all(mutant.caught and mutant.caught.steps for mutant in model.mutants), "@mutant(..., steps=...)"
+    assert len({str(count.params) for count in model.pinned}) >= 2, "pin the number of states at two sizes"
+
+
+@pytest.mark.slow
+def test_no_machine_specific_paths_or_hosts() -> None:
+    """No file names an absolute path or a package index; those belong in the tools' local configuration."""
+    paths = r"(?<![\w.~])/(work|home|root|Users|opt)/\w|[A-Z]:\\\\\w"
+    hosts = r"(index|find)-(url|links)|pypi\.org|pythonhosted|crates\.io/"
+    forbidden = re.compile(f"{paths}|{hosts}")
+    texts = [path for path in list_files("") if path.suffix in TEXT_SUFFIXES]
+    violations = [
+        f"{format_location(path, number)} {line.strip()[:80]}"
+        for path in texts
+        if path != Path(__file__).resolve()
+        for number, line in enumerate(path.read_text("utf-8", "replace").splitlines(), 1)
+        if forbidden.search(line)
+    ]
+    assert_no_violations(violations)
