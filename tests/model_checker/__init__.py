@@ -1,1 +1,1 @@
-"""Tests of the model checker, the catalogue and `follow`."""
+"""Tests of the model checker and the catalogue."""

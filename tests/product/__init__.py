@@ -1,1 +1,1 @@
-"""Tests that span the areas: the command line, the manual, the benchmarks and the installation."""
+"""Tests that span the areas: the command line, the cluster, the benchmarks and the package."""

@@ -1,0 +1,1 @@
+"""The manual agrees with the product."""

@@ -1,0 +1,239 @@
+"""Every example in the README and the docs runs and prints the documented output.
+
+* Python blocks are executed in order, in one namespace per document. A block whose first line is `# name.py`
+  is also saved under that name, for later commands.
+* In console blocks, each `$ dscheck ...`, `$ pytest ...` and `$ go ...` is run in the document's own folder,
+  and its output is compared. `...` matches anything, and measured numbers (times, memory, rates) may differ.
+  `$ echo $?` shows the exit code. Other commands (installing, building) are tested by .ci/run.
+* A block with a file name after its language is saved under that name; a diff block patches the file.
+* Other blocks are not checked.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import sys
+from contextlib import chdir
+from difflib import ndiff
+from functools import cache
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+
+from compatibility.python_surface import PUBLIC_MODULES, list_imports
+from dscheck.checker.catalogue import model_class, names
+from manual.markdown_examples import (
+    Session,
+    apply_diff,
+    importing_from,
+    matches_output,
+    normalise_output,
+    parse_blocks,
+    parse_commands,
+)
+from support.command import dscheck
+from support.source_tree import PACKAGE, ROOT, list_files
+
+DOCUMENTS = [ROOT / "README.md", *list_files(".md", "docs")]
+QUICK = ("README", "first-history", "history-format", "networks-and-faults")
+NEED_SERVERS = ("first-server", "your-own-server")
+
+
+def make_case(document: Path):
+    marks = [] if document.stem in QUICK else [pytest.mark.slow]
+    if document.stem in NEED_SERVERS:
+        marks = [pytest.mark.exhaustive]
+    return pytest.param(document, id=str(document.relative_to(ROOT)), marks=marks)
+
+
+@pytest.mark.parametrize("document", [make_case(document) for document in DOCUMENTS])
+def test_examples_are_true(
+    document: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
+) -> None:
+    if re.search(r"\$ dscheck (simulate |record .*--simulate)", document.read_text("utf-8")):
+        request.getfixturevalue("needs_supervisor")
+        monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)  # for `python3`
+    if "\nimport redis\n" in document.read_text("utf-8"):
+        pytest.importorskip("redis")
+        if shutil.which("redis-server") is None:
+            pytest.skip("Redis is not installed")
+    if "$ go " in document.read_text("utf-8"):
+        monkeypatch.setenv("PATH", f"{os.environ['PATH']}{os.pathsep}/usr/local/go/bin")
+        if shutil.which("go") is None:
+            pytest.skip("Go is not installed")
+    with importing_from(tmp_path):
+        session = Session(document, tmp_path)
+        for block in parse_blocks(document):
+            session.save(block)
+            if block.language == "python":
+                session.run_python(block)
+            elif block.language == "console":
+                for command in parse_commands(block):
+                    if command.line.startswith(("dscheck ", "pytest ", "python ", "go ", "echo $?")):
+                        location = f"{document.relative_to(ROOT)}:{block.line}: {command.line}"
+                        assert_output_matches(command.output, session.run_command(command), location)
+
+
+def assert_output_matches(shown: str, printed: str, location: str) -> None:
+    difference = "\n".join(ndiff(normalise_output(shown).split("\n"), normalise_output(printed).split("\n")))
+    assert matches_output(shown, printed), f"{location}\n{difference}"
+
+
+def test_wildcards_and_measurements() -> None:
+    shown = "holds   1,568 states, ... 0.31 s\n...\n12 MB\n"
+    assert matches_output(shown, "holds 1,568 states, depth 9, 1.2 ms\nmany\nlines\n 900 kB")
+    assert not matches_output("with version 0.3.0: dscheck", "with version 0.4.0: dscheck")
+    assert not matches_output(shown, "holds 1,569 states, depth 9, 1.2 ms\nmany\nlines\n900 kB")
+
+
+def test_diff_blocks_patch_files() -> None:
+    diff = " one\n-two\n+2\n\n@@\n four\n+five\n"
+    assert apply_diff("one\ntwo\n\nthree\nfour\n", diff) == "one\n2\n\nthree\nfour\nfive\n"
+    with pytest.raises(AssertionError, match="found 0 matches of"):
+        apply_diff("one\n", diff)
+
+
+def test_the_diffs_for_extending_dscheck_apply() -> None:
+    """Each names its file in a line that begins with `---`. The first is for a file that the page creates."""
+    blocks = parse_blocks(ROOT / "docs/design/extending.md")
+    diffs = "".join(block.text for block in blocks if block.language == "diff")
+    parts = re.findall(r"^--- (\S+)\n(?:@@.*\n)?((?:(?!--- ).*\n)+)", diffs, re.MULTILINE)[1:]
+    assert len(parts) > 10
+    for name, diff in parts:
+        text = (ROOT / name).read_text("utf-8")
+        assert apply_diff(text, diff) != text, name
+
+
+def test_readme_is_short_and_has_the_main_examples() -> None:
+    """It shows a counterexample diagram, a check of a history, and a model."""
+    text = (ROOT / "README.md").read_text("utf-8")
+    readme_blocks = list(parse_blocks(ROOT / "README.md"))
+    command_lines = [
+        c.line for block in readme_blocks if block.language == "console" for c in parse_commands(block)
+    ]
+    assert "](docs/assets/" in text
+    assert any(line.startswith("dscheck verify") for line in command_lines)
+    assert any("(Model):" in block.text for block in readme_blocks if block.language == "python")
+    assert len(text.splitlines()) <= 150
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("picture", list_files(".svg", "docs"), ids=lambda path: path.stem)
+def test_pictures_match_their_commands(picture: Path, tmp_path: Path) -> None:
+    """Some document must give the command that renders each picture."""
+    all_text = "\n".join(path.read_text("utf-8") for path in DOCUMENTS)
+    command = re.search(rf"dscheck (explore .*) --svg {picture.name}\b", all_text)
+    assert command, f"no document has the command that renders {picture.name}"
+    dscheck(*command[1].split(), "--svg", tmp_path / picture.name)
+    assert (tmp_path / picture.name).read_text("utf-8") == picture.read_text("utf-8"), command[0]
+
+
+def read_prose(page: Path) -> str:
+    return re.sub(r"^ *```.*?^ *```", "", page.read_text("utf-8"), flags=re.MULTILINE | re.DOTALL)
+
+
+@cache
+def list_anchors(page: Path) -> set[str]:
+    """Return the anchors of a page's headings, and of the Python names that it renders."""
+    prose = read_prose(page)
+    headings = re.findall(r"^#+ (.*)", prose, re.MULTILINE)
+    anchors = {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+    return anchors | set(re.findall(r"^::: (\S+)", prose, re.MULTILINE))
+
+
+def is_link_broken(page: Path, link: str) -> bool:
+    file, _, anchor = link.partition("#")
+    target = (page.parent / file).resolve() if file else page
+    if target.parent.parent == ROOT / "docs" / "catalogue" and target.stem in names():
+        return False  # the site generates a page for each model
+    return not target.exists() or bool(anchor and anchor not in list_anchors(target))
+
+
+def test_links_lead_to_existing_pages_and_headings() -> None:
+    broken = [
+        f"{page.relative_to(ROOT)}: {link}"
+        for page in [ROOT / "CONTRIBUTING.md", *DOCUMENTS]
+        for link in re.findall(r"\]\((?!https?:)([^\s)]+)\)", read_prose(page))
+        if is_link_broken(page, link)
+    ]
+    assert not broken, "\n".join(broken)
+
+
+@pytest.mark.slow
+def test_pages_that_the_source_names_exist() -> None:
+    files = [*list_files(".py", "src", "benchmarks"), *list_files(".rs", "engine/src")]
+    broken = [
+        f"{file.relative_to(ROOT)}: {link}"
+        for file in files
+        for link in re.findall(r"\bdocs/[\w/-]+\.md(?:#[\w-]+)?", file.read_text("utf-8"))
+        if is_link_broken(ROOT / "README.md", link)
+    ]
+    assert not broken, "\n".join(broken)
+
+
+@pytest.mark.slow
+def test_glossary_commands_give_the_expected_verdicts(tmp_path: Path) -> None:
+    """The verdict is "violated" for mutants and for histories checked at all levels, otherwise "holds"."""
+    glossary = ROOT / "docs" / "glossary.md"
+    session = Session(glossary, tmp_path)
+    for block in parse_blocks(glossary):
+        session.save(block)
+    command_lines = re.findall(r"`dscheck (\w+ [^`]+)`", glossary.read_text("utf-8"))
+    is_violated = {line: bool(re.search(r"--mutant|^verify \w+\.jsonl$", line)) for line in command_lines}
+    with chdir(tmp_path):
+        assert {line: dscheck(*line.split()).exit_code for line in command_lines} == is_violated
+
+
+def list_public_names() -> set[tuple[str, str]]:
+    return {(module, name) for module in PUBLIC_MODULES for name in import_module(module).__all__}
+
+
+def test_reference_has_every_public_name_and_no_other() -> None:
+    """The site renders their docstrings, in the order of this page."""
+    text = (ROOT / "docs/reference/python.md").read_text("utf-8")
+    assert set(re.findall(r"^::: ([\w.]+)\.(\w+)$", text, re.MULTILINE)) == list_public_names()
+
+
+@pytest.mark.slow
+def test_every_public_name_exists_and_is_known_to_type_checkers() -> None:
+    for module, name in list_public_names():
+        package = import_module(module)
+        assert hasattr(package, name)
+        assert name in {imported for _, imported in list_imports(Path(package.__file__).read_text("utf-8"))}
+
+
+def test_examples_and_models_import_only_public_names() -> None:
+    """A reader copies them, and only public names are promised to keep working."""
+    public = list_public_names()
+    internal = [
+        f"{file.relative_to(ROOT)}: {module}.{name}"
+        for file in [*DOCUMENTS, *PACKAGE.glob("models/[!_]*/*.py"), *ROOT.glob("examples/*.py")]
+        for module, name in list_imports(file.read_text("utf-8"))
+        if (module, name) not in public and not module.startswith("dscheck.models.")
+        if file.parent.name != "design"  # those pages are for maintainers
+    ]
+    assert not internal, "\n".join(internal)
+
+
+NAMED = re.compile(r"`dscheck explore ([a-z_]+) --mutant (\w+)`")
+
+
+def test_mutants_that_are_named_exist() -> None:
+    """Commands in tables are not run here. The catalogue's tests check that each mutant is caught."""
+    named = {pair for path in DOCUMENTS for pair in NAMED.findall(path.read_text("utf-8"))}
+    assert len(named) > 40
+    existing = {(name, mutant.__name__) for name in names() for mutant in model_class(name).mutants}
+    assert named <= existing
+
+
+@pytest.mark.slow
+def test_each_fallacy_causes_a_violation_unless_its_assumption_holds() -> None:
+    text = (ROOT / "docs" / "catalogue" / "by-topic.md").read_text("utf-8")
+    rows = re.findall(r"`dscheck (explore .*)` \| `(--.*)` \|", text)
+    assert len(rows) == 8
+    for command, assumption_flags in rows:
+        assert dscheck(*command.split()).exit_code == 1, command
+        assert dscheck(*command.split(), *assumption_flags.split()).exit_code == 0, command
