@@ -13,7 +13,6 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, nullcontext
 from functools import partial
 from importlib import import_module
-from io import StringIO
 from pathlib import Path
 from typing import Any, Final
 
@@ -23,13 +22,14 @@ from click.shell_completion import CompletionItem
 from dscheck.cli.import_guard import default_sigint
 from dscheck.cli.memory import memory_guard
 from dscheck.cli.output.console import prepare_streams, show, silence, write_stream
+from dscheck.cli.usage import UsageCommand, format_usage_error
 from dscheck.common.errors import DscheckError
 from dscheck.common.fallbacks import reporting_import_warnings
 from dscheck.common.interrupts import preserve_interrupts, sigterm_as_interrupt
 from dscheck.common.option_names import format_flag, qualify_flag, use_formatter
 from dscheck.common.resources import exempt_from_collection
-from dscheck.common.spelling import resolve_name, similar_names, suggest
-from dscheck.common.text import Line, escape_lines, escape_unprintable
+from dscheck.common.spelling import resolve_name, suggest
+from dscheck.common.text import Line, escape_lines
 from dscheck.common.verdict import EXIT_BUG, Verdict
 from dscheck.common.version import version
 
@@ -72,7 +72,7 @@ _COMMANDS_BY_TASK: Final = {
 _COMMANDS: Final = dict(sorted(item for commands in _COMMANDS_BY_TASK.values() for item in commands.items()))
 
 
-class LazyGroup(click.Group):
+class LazyGroup(UsageCommand, click.Group):
     """A command group that imports a command only when it is used, to keep start-up fast."""
 
     _owns_process = False
@@ -185,7 +185,7 @@ def _report_errors(ctx: click.Context) -> Iterator[None]:
     except click.exceptions.Exit:
         raise
     except click.ClickException as error:
-        text = _redact(ctx, _format_usage_error(error)).rstrip("\n")
+        text = _redact(ctx, format_usage_error(error)).rstrip("\n")
         show([Line("plain", line) for line in text.split("\n")], err=True)
         ctx.exit(error.exit_code)
     except DscheckError as error:
@@ -213,22 +213,6 @@ def _redact(ctx: click.Context, text: str) -> str:
     from dscheck.common.redaction import redact
 
     return redact(text, (*ctx.meta.get(_ARGUMENTS, ()), *sys.argv[1:]))
-
-
-def _format_usage_error(error: click.ClickException) -> str:
-    """Return the text of a click error, with better suggestions for an unknown option.
-
-    Its message may quote the input, so it is escaped to a single line, unless it is the help text.
-    """
-    if isinstance(error, click.NoSuchOption):
-        similar = similar_names(error.option_name, error.possibilities or ())
-        error = click.NoSuchOption(error.option_name, possibilities=similar, ctx=error.ctx)
-    buffer = StringIO()
-    error.show(buffer)
-    if isinstance(error, getattr(click.exceptions, "NoArgsIsHelpError", ())):
-        return buffer.getvalue()
-    message = error.format_message()
-    return buffer.getvalue().replace(message, escape_unprintable(message))
 
 
 def _get_colour_setting() -> bool | None:

@@ -1,10 +1,10 @@
 """A log whose outcomes, results or conditions may have been misread gets no verdict."""
 
 import pytest
-from click.testing import CliRunner
 
 from dscheck import Op, verify
 from dscheck.cli.commands.verify import verify as command
+from support.command import CliRunner
 
 
 def check(*calls, **options):

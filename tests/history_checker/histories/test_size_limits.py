@@ -6,7 +6,6 @@ import sys
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -17,7 +16,7 @@ from dscheck.histories.formats.json_names import FieldScanner, scan_fields
 from dscheck.histories.reading import read
 from dscheck.histories.sources import files, size_limits
 from dscheck.histories.sources.size_limits import SizeLimits, SizeMeter
-from support.command import dscheck
+from support.command import CliRunner, dscheck
 
 LINE = b'{"process": 0, "function": "write", "argument": 1, "call": 1, "return": 2}\n'
 TEXTS = {

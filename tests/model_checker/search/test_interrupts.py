@@ -12,7 +12,6 @@ from typing import Any
 
 import click
 import pytest
-from click.testing import CliRunner
 
 from dscheck import Verdict, action, explore, prove, require
 from dscheck.checker.notation.held_objects import Bindings
@@ -29,6 +28,7 @@ from dscheck.histories.history import OK
 from dscheck.specifications.specification import Call, Specification
 from history_checker.linearizability.small import build_history
 from model_checker.ladder_models import Climber, Ladder
+from support.command import CliRunner
 
 
 class Thing:

@@ -16,13 +16,13 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from click.testing import CliRunner
 
 from dscheck import Model, Node, Verdict, action, always, budget, choose, explore, param, prove, require, var
 from dscheck.checker.search import counterexample
 from dscheck.cli import main
 from dscheck.common import limits
 from model_checker.engine.test_limits import measure_resident_bytes
+from support.command import CliRunner
 
 HOUR = 3600
 

@@ -5,12 +5,11 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
 from dscheck.cli import main
 from dscheck.histories.losses import list_losses
 from dscheck.histories.reading import read
-from support.command import dscheck
+from support.command import CliRunner, dscheck
 
 LOG = "# @object atomic-queue\n[1] call enq(1)\n[2] call deq\n[1] return\n[2] return 1\n"
 

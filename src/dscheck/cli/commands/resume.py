@@ -14,10 +14,11 @@ import click
 from dscheck.cli.commands.explore import explore
 from dscheck.cli.options.checkpoints import read_command
 from dscheck.cli.options.common import OppositeFlagsError
+from dscheck.cli.usage import UsageCommand
 from dscheck.common.option_names import qualify_flag
 
 
-@click.command(no_args_is_help=True, context_settings={"ignore_unknown_options": True})
+@click.command(cls=UsageCommand, no_args_is_help=True, context_settings={"ignore_unknown_options": True})
 @click.argument("folder", metavar="DIR", type=click.Path(exists=True, file_okay=False, path_type=Path))
 @click.argument("options", metavar="[EXPLORE_OPTIONS]...", nargs=-1, type=click.UNPROCESSED)
 @click.pass_context

@@ -23,7 +23,7 @@ MODEL: Final = "dscheck.model"
 REFERENCE: Final = "dscheck.reference"
 """The key in `Context.meta` of the model's name or path, as typed."""
 
-Completions = list[CompletionItem[str]]
+Completions = list["CompletionItem[str]"]  # not generic before click 8.4
 
 
 class Outline(NamedTuple):
