@@ -17,7 +17,7 @@ from typing import Any, NoReturn
 import maturin
 
 MANIFEST = tomllib.loads(Path(__file__).with_name("Cargo.toml").read_text("utf-8"))
-MIN_RUST: str = MANIFEST["package"]["rust-version"]
+MIN_RUST: str = MANIFEST["workspace"]["package"]["rust-version"]
 INSTALLER = "puccinialin"
 """The package with which maturin installs Rust."""
 

@@ -10,9 +10,9 @@ from typing import Final
 from benchmarks.process import BenchmarkError
 
 _AREAS: Final = {
-    "engine/src/model/": "model_checker",
-    "engine/src/history/": "history_checker",
-    "engine/src/supervisor/": "faults/simulation",
+    "engine/model/src/": "model_checker",
+    "engine/history/src/": "history_checker",
+    "engine/supervisor/src/": "faults/simulation",
 }
 """The folders of `tests/` that are most likely to catch a fault in a part of the source."""
 

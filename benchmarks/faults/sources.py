@@ -45,8 +45,8 @@ class Sources:
 
     def passes_engine_tests(self, fault: Fault) -> bool:
         with self._engine_with(fault):
-            self._require_cargo("test", "--no-run")
-            return self._run_cargo("test").returncode == 0
+            self._require_cargo("test", "--workspace", "--no-run")
+            return self._run_cargo("test", "--workspace").returncode == 0
 
     @contextmanager
     def _engine_with(self, fault: Fault) -> Iterator[None]:
@@ -59,8 +59,8 @@ class Sources:
                 _write_files(self._folder, originals)
 
     def _build_engine(self, library: Path) -> None:
-        self._require_cargo("build", "--release", "--features=pyo3/extension-module")
-        shutil.copy(self._folder / "engine/target/release/libdscheck_engine.so", library)
+        self._require_cargo("build", "--features=pyo3/extension-module")
+        shutil.copy(self._folder / "engine/target/debug/libdscheck_engine.so", library)
 
     def _require_cargo(self, *arguments: str) -> None:
         if (done := self._run_cargo(*arguments)).returncode:
@@ -69,9 +69,6 @@ class Sources:
     def _run_cargo(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         environment = os.environ | {
             "CARGO_TARGET_DIR": "target",
-            "CARGO_INCREMENTAL": "1",
-            "CARGO_PROFILE_RELEASE_CODEGEN_UNITS": "256",
-            "CARGO_PROFILE_RELEASE_LTO": "off",
             "PYO3_PYTHON": sys.executable,
             "LD_LIBRARY_PATH": sysconfig.get_config_var("LIBDIR"),
         }

@@ -5,25 +5,21 @@
 //! needs a behaviour that it has not cached yet, it calls Python, or interprets a method that Python has
 //! translated. It prints only when an allocation fails.
 //!
+//! Its crates are:
+//!
 //! * `model`: model checking;
 //! * `history`: reading and checking recorded histories;
 //! * `supervisor`: running a user's program in virtual time;
 //! * `util`: data structures, algorithms and resource limits;
-//! * `python`: the bindings, which are the only part that depends on Python.
-#![deny(unsafe_op_in_unsafe_fn)]
-
-mod history;
-mod model;
-mod python;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod supervisor;
-mod util;
+//! * `bindings`: the classes and functions that Python sees. The crates above do not depend on Python.
+//!
+//! This crate only links them. Cargo starts on a shared library once all its dependencies are compiled, so
+//! code in it would not be compiled in parallel with them.
 
 use pyo3::prelude::*;
 
 /// The engine relies on the GIL, so a free-threaded Python enables it on import.
 #[pymodule(gil_used = true)]
 fn _engine(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    util::memory::limit_arenas();
-    python::register(module)
+    dscheck_bindings::register(module)
 }

@@ -1,7 +1,7 @@
 """Type stubs of the Rust engine: footprints, state storage, searches and history checks.
 
 The engine works on integers only. It contains no protocol-specific code and does no formatting or printing.
-The bindings are in engine/src/python/.
+The bindings are in engine/bindings/src/.
 
 For models, the terms are those of `dscheck.checker.rules`, which maps the integers to Python values. A `tree`
 is the number of an instance's decision tree, and `picks` are the alternatives that a run took at its choices.
@@ -1171,7 +1171,7 @@ class MalformedFile(Exception):  # noqa: N818
 def read_foreign(format: str, files: list[bytes]) -> dict[str, Any]:
     """Read a history in another tool's format and return its columns by name.
 
-    See `History` in engine/src/history/reading/foreign.
+    See `History` in engine/history/src/reading/foreign.
     """
 
 # -- linearizability by data type

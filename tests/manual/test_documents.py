@@ -164,7 +164,7 @@ def test_links_lead_to_existing_pages_and_headings() -> None:
 
 @pytest.mark.slow
 def test_pages_that_the_source_names_exist() -> None:
-    files = [*list_files(".py", "src", "benchmarks"), *list_files(".rs", "engine/src")]
+    files = [*list_files(".py", "src", "benchmarks"), *list_files(".rs", "engine")]
     broken = [
         f"{file.relative_to(ROOT)}: {link}"
         for file in files

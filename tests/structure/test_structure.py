@@ -11,6 +11,7 @@ import io
 import pickle
 import re
 import threading
+from collections import Counter
 from functools import cache
 from pathlib import Path
 
@@ -233,16 +234,21 @@ def test_modules_have_docstrings() -> None:
 def test_overviews_list_their_files() -> None:
     """CONTRIBUTING.md lists the top-level packages, and `dscheck models` the catalogue."""
     unlisted = []
-    overviews = [*list_files("__init__.py", "src/dscheck"), *list_files("mod.rs", "engine/src")]
+    overviews = [
+        *list_files("__init__.py", "src/dscheck"),
+        *list_files("mod.rs", "engine"),
+        *list_files("lib.rs", "engine"),
+    ]
     for overview in overviews:
         if overview.parent == PACKAGE or overview.is_relative_to(PACKAGE / "models"):
             continue
         header = re.match(r'""".*?"""|(//![^\n]*\n)*', overview.read_text("utf-8"), re.DOTALL)
         assert header
+        inner_overview = "mod.rs" if overview.suffix == ".rs" else "__init__.py"
         unlisted += [
             format_location(path, 1)
             for path in overview.parent.iterdir()
-            if path != overview and (path.suffix == overview.suffix or (path / overview.name).exists())
+            if path != overview and (path.suffix == overview.suffix or (path / inner_overview).exists())
             if not re.search(rf"\b{path.stem}\b", header[0])
         ]
     assert_no_violations(unlisted)
@@ -300,6 +306,17 @@ def test_no_dead_definitions() -> None:
             if not (elsewhere or registered or special or is_inherited(node.name, owner)):
                 dead.append(f"{format_location(path, node.lineno)} {node.name}")
     assert_no_violations(dead)
+
+
+@pytest.mark.slow
+def test_no_dead_exports_in_the_engine() -> None:
+    """The Rust compiler takes all that a crate exports for used."""
+    tests_and_comments = re.compile(r"#\[cfg\(test\)\]\nmod tests \{.*|//[^\n]*|pub use [^;]*;", re.DOTALL)
+    paths = [path for path in list_files(".rs", "engine") if not path.stem.endswith("tests")]
+    code = "".join(tests_and_comments.sub("", path.read_text("utf-8")) for path in paths)
+    mentions = Counter(re.findall(r"\w+", code))
+    definitions = Counter(re.findall(r"pub (?:const fn|fn|const|static|struct|enum|trait|type) (\w+)", code))
+    assert_no_violations([name for name, count in definitions.items() if mentions[name] == count])
 
 
 def read_words(path: Path) -> list[str]:

@@ -25,7 +25,7 @@ def _since(revision: int) -> Any:
 
 @dataclass(frozen=True, slots=True)
 class Rules:
-    """Each field is true from some revision on. The supervisor gets a copy (`supervisor/rules.rs`)."""
+    """Each field is true from some revision on. The supervisor gets a copy (`supervisor/src/rules.rs`)."""
 
     orders_setup: bool = _since(2)
     """All nodes get `init` before any gets `topology`, and the messages of peers wait for the first setup."""

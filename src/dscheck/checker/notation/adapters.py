@@ -1,7 +1,7 @@
 """Reads and builds the objects whose state is not only in ordinary attributes.
 
-An adapter lists an object's children for the engine (engine/src/python/values/classes.rs), and makes another
-object from them. It runs no code of the user's class:
+An adapter lists an object's children for the engine (engine/bindings/src/values/classes.rs), and makes
+another object from them. It runs no code of the user's class:
 
 >>> class Clock(dict): ...
 >>> adapter = find_adapter(Clock)

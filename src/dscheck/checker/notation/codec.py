@@ -7,7 +7,7 @@ gets built-in objects again:
 >>> packed.thaw(), packed.thaw() is packed.thaw(), pack((1, "a"), "an example")
 ({'b': [1], 'a': {2}}, False, (1, 'a'))
 
-The engine does the work (engine/src/python/values/). This module supplies its callbacks.
+The engine does the work (engine/bindings/src/values/). This module supplies its callbacks.
 """
 
 from __future__ import annotations

@@ -50,7 +50,7 @@ _NO_CACHES: Final = {"PYTHONDONTWRITEBYTECODE": "1"}
 _ABSOLUTE_PATH: Final = re.compile(r"""/[^\s:;,"'\0]+""")
 _SUPERVISOR_ENDED: Final = "its supervisor ended unexpectedly; the system may be out of memory or processes"
 
-# The messages of a turn, as in the engine's `supervisor/turns.rs`. Input or chunks follow the fixed fields.
+# The messages of a turn, as in engine/supervisor/src/turns.rs. Input or chunks follow the fixed fields.
 # The first byte (`x`) is the tag 0, with which no message of `marshal` begins.
 _TURN_TAG: Final = b"\0"
 _TURN_REQUEST: Final = Struct("<x???BBqqq")

@@ -13,7 +13,7 @@ CPython makes that one run. CPython also repeats some compiled runs, and a diffe
     functions.py       the functions that the engine implements, and the pure ones that it calls
     stored_values.py   converts the values of slots
 
-The interpreter is in engine/src/model/compiled/, which defines *atom* and *callout*.
+The interpreter is in engine/model/src/compiled/, which defines *atom* and *callout*.
 """
 
 from typing import Literal

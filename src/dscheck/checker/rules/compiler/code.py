@@ -1,4 +1,4 @@
-"""The syntax that the engine interprets. `Op` in engine/src/model/compiled/code.rs lists the operations."""
+"""The syntax that the engine interprets. `Op` in engine/model/src/compiled/code.rs lists the operations."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Describes a model's variables and slots to the engine's `DirectState`, which runs methods on them.
 
 The engine thaws a cell into built-in objects when a method reads it, and turns what the method leaves in it
-into writes of state slots (engine/src/python/direct/). It calls back for what it has not seen before: a
+into writes of state slots (engine/bindings/src/direct/). It calls back for what it has not seen before: a
 value, a member of a set or dict, or an assigned object of another class.
 """
 

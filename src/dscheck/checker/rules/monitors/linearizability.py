@@ -11,7 +11,7 @@ register that starts with 0:
     c2 gets 0               nothing is possible, so the property is violated
 
 Completed operations are dropped, so the monitor stays finite even if clients never stop. The engine computes
-the configurations (engine/src/model/monitor/). This class translates events to its numbers, and its states
+the configurations (engine/model/src/monitor/). This class translates events to its numbers, and its states
 to text.
 """
 

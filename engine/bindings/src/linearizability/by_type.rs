@@ -1,0 +1,221 @@
+//! Bindings for the near-linear linearizability checks of registers, sets, locks, queues and the like.
+//!
+//! The algorithms know no function names. Python gives each function a `Role` instead: a queue's `enqueue`
+//! puts, its `dequeue` takes, and its `peek` reads.
+
+use std::cell::{Cell, OnceCell};
+use std::time::{Duration, Instant};
+
+use dscheck_history::linearizability::by_type::{
+    CheckOptions, Compounds, DataType, Discipline, HistoryRow, ObjectHistory, ObjectResult, partition_by_key,
+};
+use dscheck_history::linearizability::history::{OPEN, Role};
+use dscheck_history::reading::{FAIL, INFO};
+use pyo3::buffer::PyBuffer;
+use pyo3::exceptions::PyValueError;
+use pyo3::prelude::*;
+
+use crate::interrupts::check_memory;
+
+/// Time between checks for signals.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Rows between memory checks.
+const MEMORY_CHECK_ROWS: usize = 4096;
+/// Estimated size of one result, including its Python copy.
+const RESULT_BYTES: usize = 500;
+
+type ResultTuple = (i64, usize, u8, u8, Vec<u32>, Vec<u32>, bool, u32);
+
+type ColumnBuffers =
+    (PyBuffer<u16>, PyBuffer<u8>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>);
+
+pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    module.add_function(wrap_pyfunction!(near_linear, module)?)
+}
+
+#[pyfunction]
+#[pyo3(signature = (data_type, columns, roles, *, rows=None, initial, true_code, false_code, items, offsets, evidence=true, seconds=None))]
+#[expect(clippy::too_many_arguments)]
+fn near_linear(
+    py: Python<'_>,
+    data_type: &str,
+    columns: ColumnBuffers,
+    roles: Vec<i8>,
+    rows: Option<PyBuffer<i64>>,
+    initial: i64,
+    true_code: i64,
+    false_code: i64,
+    items: PyBuffer<i64>,
+    offsets: PyBuffer<i64>,
+    evidence: bool,
+    seconds: Option<f64>,
+) -> PyResult<Vec<ResultTuple>> {
+    let (items, offsets) = (items.to_vec(py)?, offsets.to_vec(py)?);
+    let roles = roles.into_iter().map(role).collect();
+    let data_type = data_type_of(data_type)?;
+    let options = CheckOptions {
+        data_type,
+        roles,
+        initial,
+        true_code,
+        false_code,
+        compounds: Compounds { items: &items, offsets: &offsets },
+        build_witness: evidence,
+    };
+    let columns = Columns::new(py, &columns)?;
+    let rows = rows.map(|rows| rows.to_vec(py)).transpose()?;
+    if rows
+        .iter()
+        .flatten()
+        .any(|&row_number| usize::try_from(row_number).map_or(true, |row_number| row_number >= columns.len()))
+    {
+        return Err(PyValueError::new_err("a row that the history does not have"));
+    }
+    let deadline = deadline(seconds)?;
+    py.detach(|| {
+        // The exception of a signal handler, such as KeyboardInterrupt. It stops the checks, and is raised at
+        // the end.
+        let interrupted = OnceCell::new();
+        let last_poll = Cell::new(Instant::now());
+        let may_continue = || {
+            let now = Instant::now();
+            if now.duration_since(last_poll.get()) >= POLL_INTERVAL {
+                last_poll.set(now);
+                if let Err(error) = Python::attach(|py| py.check_signals()) {
+                    let _ = interrupted.set(error);
+                }
+            }
+            interrupted.get().is_none() && deadline.is_none_or(|deadline| now < deadline)
+        };
+        let objects = match rows {
+            None => partition_within_memory(
+                (0..columns.len()).filter_map(|row_number| columns.row(row_number)),
+                &options,
+            )?,
+            Some(rows) => partition_within_memory(
+                rows.iter().filter_map(|&row_number| columns.row(row_number as usize)),
+                &options,
+            )?,
+        };
+        check_memory(objects.len() * RESULT_BYTES)?;
+        let results = objects.into_iter().map(|mut object| {
+            result_to_tuple(object.key, object.len(), object.check(&options, &may_continue))
+        });
+        let results = results.collect();
+        interrupted.into_inner().map_or(Ok(results), Err)
+    })
+}
+
+/// Groups rows by key. Raises `MemoryError` if that exceeds the memory limit.
+fn partition_within_memory(
+    rows: impl Iterator<Item = HistoryRow>,
+    options: &CheckOptions,
+) -> PyResult<Vec<ObjectHistory>> {
+    let mut memory_check = Ok(());
+    let rows = rows.enumerate().take_while(|(number, _)| {
+        if number % MEMORY_CHECK_ROWS == 0 {
+            memory_check = check_memory(0);
+        }
+        memory_check.is_ok()
+    });
+    let objects = partition_by_key(rows.map(|(_, row)| row), options);
+    memory_check.map(|()| objects)
+}
+
+fn deadline(seconds: Option<f64>) -> PyResult<Option<Instant>> {
+    let Some(seconds) = seconds else { return Ok(None) };
+    let invalid = |_| PyValueError::new_err("seconds: not a span of time");
+    Ok(Instant::now().checked_add(Duration::try_from_secs_f64(seconds).map_err(invalid)?))
+}
+
+fn data_type_of(name: &str) -> PyResult<DataType> {
+    match name {
+        "register" => Ok(DataType::Register),
+        "set" => Ok(DataType::Set),
+        "lock" => Ok(DataType::Lock),
+        "queue" => Ok(DataType::Collection(Discipline::Queue)),
+        "bag" => Ok(DataType::Collection(Discipline::Bag)),
+        "stack" => Ok(DataType::Collection(Discipline::Stack)),
+        "greatest" => Ok(DataType::Collection(Discipline::MaxPriority)),
+        "least" => Ok(DataType::Collection(Discipline::MinPriority)),
+        _ => Err(PyValueError::new_err(format!("no near-linear check of a {name}"))),
+    }
+}
+
+fn role(number: i8) -> Option<Role> {
+    let roles = [Role::Read, Role::Put, Role::Take, Role::CompareAndSet, Role::Scan];
+    roles.get(usize::try_from(number).ok()?).copied()
+}
+
+fn result_to_tuple(key: i64, count: usize, result: ObjectResult) -> ResultTuple {
+    let (verdict, reason, rows) = match result {
+        ObjectResult::Accepted => (0, 0, Vec::new()),
+        ObjectResult::NotApplicable(obstacle, rows) => (2, obstacle as u8, rows),
+        ObjectResult::Violated(violation) => {
+            let rule = violation.rule as u8;
+            return (
+                key,
+                count,
+                1,
+                rule,
+                violation.rows,
+                violation.subhistory_rows,
+                violation.is_minimal,
+                violation.first_violating_row,
+            );
+        }
+    };
+    (key, count, verdict, reason, rows, Vec::new(), false, OPEN)
+}
+
+/// The columns of a history, all of the same length.
+struct Columns {
+    function: Vec<u16>,
+    outcome: Vec<u8>,
+    key: Vec<i64>,
+    argument: Vec<i64>,
+    result: Vec<i64>,
+    invoked: Vec<i64>,
+    returned: Vec<i64>,
+}
+
+impl Columns {
+    fn new(py: Python<'_>, buffers: &ColumnBuffers) -> PyResult<Columns> {
+        let (function, outcome, key, argument, result, invoked, returned) = buffers;
+        let columns = Columns {
+            function: function.to_vec(py)?,
+            outcome: outcome.to_vec(py)?,
+            key: key.to_vec(py)?,
+            argument: argument.to_vec(py)?,
+            result: result.to_vec(py)?,
+            invoked: invoked.to_vec(py)?,
+            returned: returned.to_vec(py)?,
+        };
+        let lengths = [columns.outcome.len(), columns.key.len(), columns.argument.len()];
+        let others = [columns.result.len(), columns.invoked.len(), columns.returned.len()];
+        if lengths.iter().chain(&others).any(|&length| length != columns.len()) {
+            return Err(PyValueError::new_err("columns of different lengths"));
+        }
+        Ok(columns)
+    }
+
+    fn len(&self) -> usize {
+        self.function.len()
+    }
+
+    /// Returns a row, or `None` if its operation failed.
+    fn row(&self, row_number: usize) -> Option<HistoryRow> {
+        let outcome = self.outcome[row_number];
+        (outcome != FAIL).then(|| HistoryRow {
+            number: row_number as u32,
+            function: self.function[row_number],
+            is_pending: outcome == INFO,
+            key: self.key[row_number],
+            argument: self.argument[row_number],
+            result: self.result[row_number],
+            invoked: self.invoked[row_number],
+            returned: if outcome == INFO { i64::MAX } else { self.returned[row_number] },
+        })
+    }
+}

@@ -1,0 +1,338 @@
+//! Bindings for the general searches for linearizability and sequential consistency.
+//!
+//! The searches work for any data type, because Python evaluates its specification and numbers its states. A
+//! `StepCache` can serve many histories, so each search gets `classes`, which maps the history's classes of
+//! operations to the cache's.
+
+use std::sync::{Mutex, MutexGuard};
+use std::time::Duration;
+
+use dscheck_history::linearizability::search as orders;
+use dscheck_history::linearizability::search::{Projection, SearchStop, SpecCallback, StepOracle};
+use dscheck_util::budget::{Limits, StopReason};
+use pyo3::buffer::{Element, PyBuffer};
+use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError, PyRuntimeError, PyValueError};
+use pyo3::prelude::*;
+use pyo3::types::PyTuple;
+
+pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    module.add_class::<Operations>()?;
+    module.add_class::<StepCache>()?;
+    module.add_class::<LinearizationReport>()?;
+    module.add_class::<SequentialReport>()?;
+    module.add_class::<Prefix>()
+}
+
+/// Copies a column, which must have `count` items.
+fn column<T: Element>(py: Python<'_>, buffer: &PyBuffer<T>, count: usize) -> PyResult<Vec<T>> {
+    if buffer.item_count() != count {
+        return Err(PyValueError::new_err("columns differ in length"));
+    }
+    buffer.to_vec(py)
+}
+
+#[pyclass(frozen, module = "dscheck._engine")]
+pub struct Operations {
+    inner: orders::Operations,
+}
+
+impl Operations {
+    /// Validates the requested object numbers. `None` selects all objects.
+    fn select_objects(&self, objects: Option<Vec<u32>>) -> PyResult<Vec<u32>> {
+        let count = self.inner.len();
+        let objects = objects.unwrap_or_else(|| (0..count as u32).collect());
+        if objects.iter().all(|&object| (object as usize) < count) {
+            return Ok(objects);
+        }
+        Err(PyValueError::new_err("there is no such object"))
+    }
+}
+
+#[pymethods]
+impl Operations {
+    #[new]
+    #[pyo3(signature = (process, function, outcome, key, argument, result, invoked, returned, *, keyed))]
+    #[allow(clippy::too_many_arguments)] // the columns of a history
+    fn new(
+        py: Python<'_>,
+        process: PyBuffer<i64>,
+        function: PyBuffer<u16>,
+        outcome: PyBuffer<u8>,
+        key: PyBuffer<i64>,
+        argument: PyBuffer<i64>,
+        result: PyBuffer<i64>,
+        invoked: PyBuffer<i64>,
+        returned: PyBuffer<i64>,
+        keyed: bool,
+    ) -> PyResult<Operations> {
+        let count = process.item_count();
+        let columns = orders::OperationColumns {
+            process: column(py, &process, count)?,
+            function: column(py, &function, count)?,
+            outcome: column(py, &outcome, count)?,
+            key: column(py, &key, count)?,
+            argument: column(py, &argument, count)?,
+            result: column(py, &result, count)?,
+            invoked: column(py, &invoked, count)?,
+            returned: column(py, &returned, count)?,
+        };
+        if u32::try_from(count).is_err() {
+            return Err(PyValueError::new_err("a history has at most 2**32 - 1 operations"));
+        }
+        Ok(Operations { inner: orders::Operations::new(columns, keyed) })
+    }
+
+    #[getter]
+    fn classes(&self) -> Vec<(u16, i64, i64, bool)> {
+        self.inner.classes.clone()
+    }
+
+    #[getter]
+    fn keys(&self) -> Vec<i64> {
+        self.inner.keys.clone()
+    }
+}
+
+#[pyclass(frozen, get_all, module = "dscheck._engine")]
+pub struct LinearizationReport {
+    stop: &'static str,
+    violated: Vec<(u32, u32)>,
+    undecided: Vec<(u32, u64, u64, Option<u32>)>,
+    step_count: u64,
+    peak: u64,
+}
+
+#[pyclass(frozen, get_all, module = "dscheck._engine")]
+pub struct Prefix {
+    order: Vec<u32>,
+    skipped: u64,
+    states: Vec<u32>,
+    stuck: Option<u32>,
+    open: Vec<u32>,
+}
+
+#[pyclass(frozen, get_all, module = "dscheck._engine")]
+pub struct SequentialReport {
+    stop: &'static str,
+    possible: bool,
+    order: Vec<u32>,
+    stuck: Vec<u32>,
+    states: Vec<(u32, u32)>,
+    step_count: u64,
+}
+
+/// The callback that evaluates the specification. A search calls it so often that it keeps the GIL.
+struct PythonSpec<'a, 'py>(&'a Bound<'py, PyAny>);
+
+/// Converts an exception of the callback. When a time or memory limit is reached in Python code, dscheck
+/// raises a `KeyboardInterrupt` whose attribute `limit` names it. Without that attribute, it is Ctrl-C.
+fn to_search_stop(py: Python<'_>, error: PyErr) -> SearchStop {
+    if error.is_instance_of::<PyKeyboardInterrupt>(py) {
+        let limit = error.value(py).getattr("limit").and_then(|limit| limit.extract::<String>());
+        match limit.as_deref() {
+            Ok("time") => SearchStop::Budget(StopReason::Time),
+            Ok("memory") => SearchStop::Budget(StopReason::Memory),
+            _ => SearchStop::Budget(StopReason::Interrupted),
+        }
+    } else if error.is_instance_of::<PyMemoryError>(py) {
+        SearchStop::Budget(StopReason::Memory)
+    } else {
+        SearchStop::Failed(Box::new(error))
+    }
+}
+
+impl SpecCallback for PythonSpec<'_, '_> {
+    fn compute_successors(&self, state: u32, class: u32) -> Result<Vec<u32>, SearchStop> {
+        let read =
+            |reply: Bound<PyAny>| reply.cast::<PyTuple>()?.iter_borrowed().map(|it| it.extract()).collect();
+        self.0.call1((state, class)).and_then(read).map_err(|error| to_search_stop(self.0.py(), error))
+    }
+
+    fn poll(&self) -> Result<(), SearchStop> {
+        let py = self.0.py();
+        py.detach(|| ()); // lets other threads run
+        py.check_signals().map_err(|error| match to_search_stop(py, error) {
+            SearchStop::Failed(error) => SearchStop::Signalled(error),
+            stop => stop,
+        })
+    }
+}
+
+#[pyclass(frozen, module = "dscheck._engine")]
+pub struct StepCache {
+    learner: Py<PyAny>,
+    cache: Mutex<orders::SpecStepCache>,
+}
+
+/// Returns the name of a stop reason, or the error if the search failed.
+///
+/// "done" is a complete search. "width" means that more operations overlap than the search can represent.
+/// "known" means that one object has a violation, so that the others were left undecided. A limit on the
+/// work is reported like that on the time.
+fn stop_name(stop: Option<SearchStop>) -> PyResult<&'static str> {
+    match stop {
+        None => Ok("done"),
+        Some(SearchStop::Budget(reason)) => Ok(reason.name()),
+        Some(SearchStop::WorkLimit) => Ok("time"),
+        Some(SearchStop::TooManyOpen) => Ok("width"),
+        Some(SearchStop::ViolationFound) => Ok("known"),
+        Some(SearchStop::Failed(error) | SearchStop::Signalled(error)) => {
+            Err(match error.downcast::<PyErr>() {
+                Ok(error) => *error,
+                Err(other) => PyRuntimeError::new_err(other.to_string()),
+            })
+        }
+    }
+}
+
+fn limits(seconds: Option<f64>, memory: Option<u64>) -> PyResult<Limits> {
+    let span = seconds.map(|seconds| Duration::try_from_secs_f64(seconds.max(0.0))).transpose();
+    let span = span.map_err(|error| PyValueError::new_err(error.to_string()))?;
+    Ok(Limits::new(span, memory))
+}
+
+impl StepCache {
+    /// Locks the cache, or fails if a search holds it. Waiting would deadlock if a specification started
+    /// another check from inside one of its steps.
+    fn lock(&self) -> PyResult<MutexGuard<'_, orders::SpecStepCache>> {
+        self.cache.try_lock().map_err(|_| PyRuntimeError::new_err("a search is under way with these steps"))
+    }
+}
+
+/// Checks that there is an entry for each class, and in `weak` for each row unless it is empty.
+fn check_lengths(operations: &Operations, classes: &[u32], effects: &[u8], weak: &[u8]) -> PyResult<()> {
+    let class_count = operations.inner.classes.len();
+    let fits = classes.len() == class_count && effects.len() == class_count;
+    if fits && (weak.is_empty() || weak.len() == operations.inner.row_count()) {
+        return Ok(());
+    }
+    Err(PyValueError::new_err("classes, effects and weak must fit the operations"))
+}
+
+#[pymethods]
+impl StepCache {
+    #[new]
+    fn new(learner: Py<PyAny>) -> StepCache {
+        StepCache { learner, cache: Mutex::default() }
+    }
+
+    fn __len__(&self) -> PyResult<usize> {
+        Ok(self.lock()?.len())
+    }
+
+    #[pyo3(signature = (operations, classes, effects, initial, *, objects = None, weak = None, until = i64::MAX,
+                        seconds = None, memory = None))]
+    #[allow(clippy::too_many_arguments)] // Python keyword arguments
+    fn linearize(
+        &self,
+        py: Python<'_>,
+        operations: &Operations,
+        classes: Vec<u32>,
+        effects: &[u8],
+        initial: u32,
+        objects: Option<Vec<u32>>,
+        weak: Option<&[u8]>,
+        until: i64,
+        seconds: Option<f64>,
+        memory: Option<u64>,
+    ) -> PyResult<LinearizationReport> {
+        let weak = weak.unwrap_or_default();
+        check_lengths(operations, &classes, effects, weak)?;
+        let projection = Projection { classes: &classes, effects, weakening: weak, until };
+        let inner = &operations.inner;
+        let objects = operations.select_objects(objects)?;
+        let limits = limits(seconds, memory)?;
+        let timelines: Vec<_> =
+            objects.iter().map(|&object| inner.timeline(object as usize, &projection)).collect();
+        let (mut cache, specification) = (self.lock()?, PythonSpec(self.learner.bind(py)));
+        let mut oracle = StepOracle::new(&mut cache, &specification, limits);
+        let (results, stop) = orders::check_objects(&timelines, initial, &mut oracle);
+        let stop = stop_name(stop)?;
+        let (mut violated, mut undecided) = (Vec::new(), Vec::new());
+        for ((&object, timeline), result) in objects.iter().zip(&timelines).zip(&results) {
+            if let Some(row) = result.stuck_row {
+                violated.push((object, row));
+            } else if !result.is_decided {
+                let (done, total) = (result.processed_events, timeline.events.len());
+                undecided.push((object, done as u64, total as u64, timeline.find_next_completion(done)));
+            }
+        }
+        let peak = results.iter().map(|result| result.peak as u64).max().unwrap_or(0);
+        Ok(LinearizationReport { stop, violated, undecided, step_count: oracle.step_count, peak })
+    }
+
+    #[pyo3(signature = (operations, classes, effects, initial, *, object, weak = None, until = i64::MAX,
+                        last = 1000, seconds = None, memory = None))]
+    #[allow(clippy::too_many_arguments)] // Python keyword arguments
+    fn longest_prefix(
+        &self,
+        py: Python<'_>,
+        operations: &Operations,
+        classes: Vec<u32>,
+        effects: &[u8],
+        initial: u32,
+        object: u32,
+        weak: Option<&[u8]>,
+        until: i64,
+        last: usize,
+        seconds: Option<f64>,
+        memory: Option<u64>,
+    ) -> PyResult<Option<Prefix>> {
+        let weak = weak.unwrap_or_default();
+        check_lengths(operations, &classes, effects, weak)?;
+        operations.select_objects(Some(vec![object]))?;
+        let projection = Projection { classes: &classes, effects, weakening: weak, until };
+        let limits = limits(seconds, memory)?;
+        let timeline = operations.inner.timeline(object as usize, &projection);
+        let (mut cache, specification) = (self.lock()?, PythonSpec(self.learner.bind(py)));
+        let mut oracle = StepOracle::new(&mut cache, &specification, limits);
+        match orders::explain(&timeline, initial, last, &mut oracle) {
+            Err(stop) => stop_name(Some(stop)).map(|_| None),
+            Ok(results) => Ok(Some(Prefix {
+                order: results.order,
+                skipped: results.skipped as u64,
+                states: results.states,
+                stuck: results.stuck_row,
+                open: results.open_rows,
+            })),
+        }
+    }
+
+    #[pyo3(signature = (operations, classes, effects, initial, *, objects = None, weak = None, seconds = None,
+                        memory = None))]
+    #[allow(clippy::too_many_arguments)] // Python keyword arguments
+    fn in_program_order(
+        &self,
+        py: Python<'_>,
+        operations: &Operations,
+        classes: Vec<u32>,
+        effects: &[u8],
+        initial: u32,
+        objects: Option<Vec<u32>>,
+        weak: Option<&[u8]>,
+        seconds: Option<f64>,
+        memory: Option<u64>,
+    ) -> PyResult<SequentialReport> {
+        let weak = weak.unwrap_or_default();
+        check_lengths(operations, &classes, effects, weak)?;
+        let objects = operations.select_objects(objects)?;
+        let projection = Projection { classes: &classes, effects, weakening: weak, until: i64::MAX };
+        let limits = limits(seconds, memory)?;
+        let rows =
+            objects.iter().map(|&object| operations.inner.object_operations(object as usize, &projection));
+        let processes = orders::ProgramOrders::new(rows.collect());
+        let (mut cache, specification) = (self.lock()?, PythonSpec(self.learner.bind(py)));
+        let mut oracle = StepOracle::new(&mut cache, &specification, limits);
+        let mut search = orders::SequentialSearch::new(&processes, initial);
+        let stop = stop_name(search.run(&mut oracle).err())?;
+        let states = search.best.states.into_iter();
+        Ok(SequentialReport {
+            stop,
+            possible: search.best.is_consistent,
+            order: search.best.order,
+            stuck: search.best.stuck_rows,
+            states: states.map(|(index, state)| (objects[index as usize], state)).collect(),
+            step_count: oracle.step_count,
+        })
+    }
+}

@@ -1,0 +1,182 @@
+//! Bindings for the supervisor.
+//!
+//! Only `simulation/machines/launcher.py` uses them, in a process of its own for each simulated machine. It
+//! calls `start`, and then `serve_turns`. The other methods are called between turns, such as `kill` for a
+//! crash.
+//!
+//! The `OSError` for a failed system call of the supervisor has the attributes `call` and `errno`.
+
+use std::ffi::{CString, NulError, OsString};
+use std::io;
+use std::mem::ManuallyDrop;
+use std::os::fd::{FromRawFd, RawFd};
+use std::os::unix::net::UnixDatagram;
+use std::path::PathBuf;
+
+use dscheck_supervisor::{self as supervisor, FailedCall, Rules, Stall, StallPoint, isolation};
+use pyo3::prelude::*;
+use pyo3::types::PyDict;
+
+#[pyclass(unsendable, module = "dscheck._engine")]
+struct Supervisor(supervisor::Supervisor);
+
+#[pymethods]
+impl Supervisor {
+    /// `folders` are the machine's disk. `is_isolated` says whether this process is in Linux namespaces of
+    /// its own (see `enter_namespaces`).
+    #[new]
+    fn new(folders: Vec<PathBuf>, is_isolated: bool) -> PyResult<Self> {
+        Ok(Supervisor(supervisor::Supervisor::new(folders, is_isolated).map_err(to_error)?))
+    }
+
+    /// Starts a program, and stops it before its first instruction. The seed decides its random bytes and the
+    /// order of its threads. `rules` has the fields of `Rules` in harness/revisions.py.
+    ///
+    /// If its addresses are random, returns the call that failed to fix them, and the `errno`.
+    fn start(
+        &mut self,
+        command: Vec<Vec<u8>>,
+        environment: Vec<Vec<u8>>,
+        seed: u64,
+        rules: &Bound<'_, PyDict>,
+    ) -> PyResult<Option<(&'static str, i32)>> {
+        let read = |name: &str| rules.as_any().get_item(name)?.extract::<bool>();
+        let rules = Rules {
+            journals_names: read("journals_names")?,
+            has_linux_calls: read("has_linux_calls")?,
+            saves_stops: read("saves_stops")?,
+            has_tcp_states: read("has_tcp_states")?,
+            syncs_ranges: read("syncs_ranges")?,
+            hides_host: read("hides_host")?,
+            fixes_host_files: read("fixes_host_files")?,
+        };
+        self.0.start(&to_c_strings(command)?, &to_c_strings(environment)?, seed, rules).map_err(to_error)?;
+        Ok(self.0.layout_failure.map(|failure| (failure.call, failure.errno)))
+    }
+
+    fn add_program(&mut self, command: Vec<Vec<u8>>, environment: Vec<Vec<u8>>) -> PyResult<()> {
+        self.0.add_program(&to_c_strings(command)?, &to_c_strings(environment)?).map_err(to_error)
+    }
+
+    /// Call it before `start`.
+    fn join_network(&mut self, address: [u8; 4]) -> PyResult<()> {
+        self.0.join_network(address.into()).map_err(to_error)
+    }
+
+    /// With `None`, they are those of the supervisor.
+    fn set_user(&mut self, user: Option<(u32, u32)>) {
+        self.0.user = user;
+    }
+
+    /// Shows these contents instead of the host's files. A `name` replaces that of the host, if that is allowed.
+    fn fix_host(&mut self, files: Vec<(PathBuf, Vec<u8>)>, name: Option<&str>) {
+        self.0.host_files.fix(files);
+        _ = name.map(isolation::rename_host);
+    }
+
+    fn take_host_files(&mut self) -> Vec<(i64, OsString)> {
+        std::mem::take(&mut self.0.host_files.used)
+    }
+
+    fn sync_disk(&mut self) -> PyResult<()> {
+        Ok(self.0.sync_disk()?)
+    }
+
+    /// The returned message is empty if the simulator has closed the socket.
+    fn serve_turns(&mut self, descriptor: RawFd) -> PyResult<Vec<u8>> {
+        // SAFETY: the caller keeps the socket open, and it is not closed here.
+        let socket = ManuallyDrop::new(unsafe { UnixDatagram::from_raw_fd(descriptor) });
+        self.0.serve_turns(&socket).map_err(to_error)
+    }
+
+    fn take_caveats<'py>(&mut self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
+        let (caveats, fields) = (std::mem::take(&mut self.0.caveats), PyDict::new(py));
+        fields.set_item("system_calls", caveats.system_calls)?;
+        fields.set_item("syncs", caveats.syncs)?;
+        fields.set_item("outside_files", caveats.outside_files)?;
+        fields.set_item("was_preempted", caveats.was_preempted)?;
+        fields.set_item("denials", caveats.denials)?;
+        fields.set_item("withheld", caveats.withheld)?;
+        fields.set_item("spared_files", caveats.spared_files)?;
+        Ok(fields)
+    }
+
+    fn log_calls(&mut self) {
+        self.0.call_log = Some(Vec::new());
+    }
+
+    fn take_call_log(&mut self) -> Vec<u8> {
+        self.0.call_log.take().unwrap_or_default()
+    }
+
+    /// Sends a signal other than `SIGKILL` and `SIGSTOP` to the first process of each program.
+    fn signal_programs(&mut self, signal: i32) {
+        self.0.signal_programs(signal);
+    }
+
+    /// Requests a `Stall`, and returns its number.
+    fn add_stall(&mut self, is_at_clock: bool, count: u32, deadline: i64, end: i64) -> usize {
+        let point = if is_at_clock { StallPoint::WallClock } else { StallPoint::Write };
+        self.0.stalls.push(Stall { point, remaining: count, deadline, end });
+        self.0.stalls.len() - 1
+    }
+
+    fn has_stalled(&self, number: usize) -> bool {
+        self.0.stalls.get(number).is_some_and(|stall| stall.remaining == 0)
+    }
+
+    fn kill(&mut self) {
+        self.0.kill();
+    }
+
+    /// Returns the number of names and files that this has changed.
+    fn lose_power(&mut self, seed: u64) -> PyResult<usize> {
+        Ok(self.0.lose_power(seed)?)
+    }
+}
+
+fn to_error(error: io::Error) -> PyErr {
+    let (failure, converted) = (FailedCall::find(&error), PyErr::from(error));
+    let Some(FailedCall { call, errno }) = failure else { return converted };
+    Python::attach(|py| {
+        let value = converted.value(py);
+        value.setattr("call", call).and_then(|()| value.setattr("errno", errno))
+    })
+    .err()
+    .unwrap_or(converted)
+}
+
+fn to_c_strings(words: Vec<Vec<u8>>) -> Result<Vec<CString>, NulError> {
+    words.into_iter().map(CString::new).collect()
+}
+
+#[pyfunction]
+fn enter_namespaces() -> PyResult<()> {
+    isolation::enter_namespaces().map_err(to_error)
+}
+
+#[pyfunction]
+fn set_up_namespaces(folders: Vec<PathBuf>, visible: Vec<PathBuf>) -> PyResult<()> {
+    isolation::set_up_namespaces(&folders, &visible).map_err(to_error)
+}
+
+#[pyfunction]
+fn mount_aliases(aliases: Vec<(PathBuf, PathBuf)>) -> PyResult<()> {
+    isolation::mount_aliases(aliases).map_err(to_error)
+}
+
+/// Lets the supervisors that are forked from this process search each program for `rdrand` and for busy
+/// loops only once.
+#[pyfunction]
+fn share_code_searches() -> PyResult<()> {
+    supervisor::share_loops()?;
+    Ok(supervisor::rdrand::share_code_searches()?)
+}
+
+pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    module.add_class::<Supervisor>()?;
+    module.add_function(wrap_pyfunction!(share_code_searches, module)?)?;
+    module.add_function(wrap_pyfunction!(enter_namespaces, module)?)?;
+    module.add_function(wrap_pyfunction!(mount_aliases, module)?)?;
+    module.add_function(wrap_pyfunction!(set_up_namespaces, module)?)
+}

@@ -1,0 +1,111 @@
+//! Reconstructs a real trace from a path of canonical states.
+//!
+//! The search stores the canonical state of each successor, so a stored path need not be a behaviour of the
+//! model. Suppose that two nodes have a counter each, that a step adds 2 to one of them, and that a state is
+//! canonical if it is sorted:
+//!
+//! ```text
+//! the search   [0, 1]  -- node 1 adds 2 -->  [2, 1], stored as [1, 2]
+//! stored path  [0, 1], [1, 2]                no step does that
+//! real trace   [1, 0]  -- node 2 adds 2 -->  [1, 2]
+//! ```
+//!
+//! Every step has such a permuted copy in each state of the orbit. So the last state is kept, and the earlier
+//! ones are permuted, from the end to the start, until every step fits.
+
+use super::images::{Permutation, Symmetry};
+use super::orbit::SymmetryScratch;
+use crate::layout::Layout;
+use crate::rules::{Leaf, RuleSet, TreeKind};
+
+pub struct ConcreteStep {
+    pub tree: u32,
+    pub picks: Vec<u32>,
+    /// The state after the step.
+    pub values: Vec<u32>,
+}
+
+/// Returns the initial state and the steps of a real trace, given a path of canonical states.
+pub fn build_concrete_trace(
+    rules: &RuleSet,
+    layout: &Layout,
+    canonical: &[Vec<u32>],
+) -> (Vec<u32>, Vec<ConcreteStep>) {
+    let Some(symmetry) = &rules.symmetry else { unreachable!("without symmetry every run is real") };
+    let links: Vec<(u32, Permutation)> =
+        canonical.windows(2).map(|pair| find_link(rules, symmetry, layout, &pair[0], &pair[1])).collect();
+    // Compute the permutation to apply to each canonical state. Suppose that a step leads from the stored
+    // state A to B', that the link's permutation p turns B' into the stored state B, and that the trace has
+    // q(B). Permuting both ends of the step by p and then q gives a step from q(p(A)) to q(B). So A gets p
+    // followed by q.
+    //
+    // The last state gets the identity.
+    let mut permutation: Permutation = vec![0; symmetry.classes.len()];
+    let mut permutations = vec![permutation.clone()];
+    for (_, link_permutation) in links.iter().rev() {
+        permutation = symmetry.compose(link_permutation, &permutation);
+        permutations.push(permutation.clone());
+    }
+    permutations.reverse();
+    let states: Vec<Vec<u32>> = canonical
+        .iter()
+        .zip(&permutations)
+        .map(|(values, permutation)| symmetry.permute_state(permutation, values))
+        .collect();
+    let mut steps = Vec::new();
+    for (index, (tree, _)) in links.iter().enumerate() {
+        // The step's arguments are permuted like its state. Its picks are found again, by their successor.
+        let tree = symmetry.permute_tree(&permutations[index], *tree);
+        let (before, after) = (&states[index], &states[index + 1]);
+        let step = successors(rules, tree, before).into_iter().find(|(_, successor)| successor == after);
+        // The search has verified that a permuted step does the same in a permuted state.
+        let (picks, _) = step.expect("the symmetry check covers the whole orbit");
+        steps.push(ConcreteStep { tree, picks, values: after.clone() });
+    }
+    (states[0].clone(), steps)
+}
+
+/// Returns the tree of the step between two canonical states, and the permutation that canonicalises its
+/// successor.
+///
+/// The search does not store these, so every step from `from` is tried until one gives `to`.
+fn find_link(
+    rules: &RuleSet,
+    symmetry: &Symmetry,
+    layout: &Layout,
+    from: &[u32],
+    to: &[u32],
+) -> (u32, Permutation) {
+    let mut scratch = SymmetryScratch::default();
+    let mut words = vec![0; layout.words];
+    let steps = (0..rules.forest.trees.len() as u32)
+        .filter(|&tree| rules.forest.trees[tree as usize].kind == TreeKind::Step);
+    for tree in steps {
+        for (_, after) in successors(rules, tree, from) {
+            layout.encode(&after, &mut words);
+            // `scratch` caches work for the successors of one state, and receives the permutation.
+            scratch.reset_parent();
+            symmetry.canonicalize(layout, &words.clone(), &mut words, &mut scratch);
+            if layout.decode(&words) == to {
+                return (tree, scratch.permutation);
+            }
+        }
+    }
+    unreachable!("every canonical state represents a successor of its parent")
+}
+
+/// Returns the picks and successors of a tree in a state. All footprints that it needs must be known.
+fn successors(rules: &RuleSet, tree: u32, values: &[u32]) -> Vec<(Vec<u32>, Vec<u32>)> {
+    // A leaf without an outcome, as when the method raised, has no successor.
+    let mut observe = |observation| rules.evaluate_observation(values, observation);
+    let branches = rules.enabled_branches(tree, &mut observe).unwrap_or_default();
+    let after = |(picks, leaf)| {
+        let Leaf::Outcome(outcome) = leaf else { return None };
+        let mut after = values.to_vec();
+        for (slot, value) in rules.outcome_change(outcome, &mut observe).ok()? {
+            after[slot as usize] = value;
+        }
+        Some((picks, after))
+    };
+    branches.into_iter().filter_map(after).collect()
+}

@@ -1,0 +1,76 @@
+//! The fault `disk-error`: chooses the writes and syncs that fail.
+//!
+//! A write that fails has no effect. A sync that fails loses the blocks that it had to write; see
+//! `disk/failed_syncs.rs`. Each error ends the turn, whose reply describes it to the simulation.
+
+use std::fs;
+use std::io;
+use std::ops::Range;
+use std::path::Path;
+
+use crate::Supervisor;
+use crate::disk::name_file;
+use crate::thread::Call;
+
+/// A sync fails for lack of space one time in so many, as on a thinly provisioned volume.
+const SYNC_LACKS_SPACE_ONE_IN: usize = 4;
+
+/// The fault's state in the current turn.
+#[derive(Default)]
+pub struct DiskErrors {
+    /// The percentage of the writes that fail.
+    pub write_percentage: u8,
+    pub sync_percentage: u8,
+    /// Describes the error that has ended the turn, such as "fsync of log failed with EIO". Otherwise empty.
+    pub description: String,
+}
+
+impl Supervisor {
+    /// Returns the `errno` of a write that is to fail. Only one that needs new space can lack it.
+    pub(super) fn draw_write_error(&mut self, call: &Call, path: &Path, needs_space: bool) -> Option<i32> {
+        if !self.draw_failure(self.disk_errors.write_percentage, path) {
+            return None;
+        }
+        let errno =
+            if needs_space { self.schedule.random.pick(&[libc::EIO, libc::ENOSPC]) } else { libc::EIO };
+        self.report_disk_error(call, path, errno);
+        Some(errno)
+    }
+
+    /// Perhaps lets the blocks fail that a sync of these bytes is about to write.
+    pub(super) fn draw_sync_error(&mut self, call: &Call, path: &Path, bytes: &Range<u64>) -> io::Result<()> {
+        if !self.draw_failure(self.disk_errors.sync_percentage, path) {
+            return Ok(());
+        }
+        let errno =
+            if self.schedule.random.one_in(SYNC_LACKS_SPACE_ONE_IN) { libc::ENOSPC } else { libc::EIO };
+        if self.disk.fail_blocks(path, bytes, errno)? {
+            self.report_disk_error(call, path, errno);
+            if self.disk.has_writable_mapping(&path.metadata()?) {
+                let reason = "a failed sync loses nothing in a file with a writable mapping";
+                self.caveats.spared_files.insert(name_target(path), reason);
+            }
+        }
+        Ok(())
+    }
+
+    /// Without the fault, this takes no random number, so it does not change the schedule.
+    fn draw_failure(&mut self, percentage: u8, path: &Path) -> bool {
+        percentage > 0
+            && self.disk_errors.description.is_empty()
+            && path.metadata().is_ok_and(|metadata| self.disk.can_fail(&metadata))
+            && self.schedule.random.below(100) < percentage.into()
+    }
+
+    fn report_disk_error(&mut self, call: &Call, path: &Path, errno: i32) {
+        let error = if errno == libc::ENOSPC { "ENOSPC" } else { "EIO" };
+        self.disk_errors.description =
+            format!("{} of {} failed with {error}", call.number.name(), name_target(path));
+        self.streams.must_end_turn = true;
+    }
+}
+
+/// `path` may be a link to a descriptor.
+fn name_target(path: &Path) -> String {
+    name_file(&fs::read_link(path).unwrap_or_else(|_| path.to_owned()))
+}

@@ -1,0 +1,173 @@
+//! System calls that make files durable: `fsync` and its relatives, and synchronous writes.
+//!
+//! The kernel does not sync anything. The simulated `Disk` only notes what a power loss can no longer undo:
+//!
+//! ```text
+//! the thread calls fsync     Disk::begin_sync notes the file's content
+//! it waits up to 5 ms        in virtual time
+//! its wait ends              Disk::end_sync makes that content durable, and the earlier part of the journal
+//! ```
+//!
+//! `msync`, `sync_file_range` and a synchronous write do that only for the blocks of their range.
+
+use std::fs::File;
+use std::io;
+use std::ops::Range;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+
+use syscalls::Sysno;
+
+use super::Action;
+use super::file_writes::get_offset;
+use crate::clock::{MILLISECOND, Time};
+use crate::disk::{ALL_BYTES, PendingSync};
+use crate::maps::Mapping;
+use crate::thread::{Call, Event};
+use crate::{Supervisor, os};
+
+/// A sync takes up to this long. Other threads run meanwhile, and a power loss may come first.
+const MAX_SYNC_DURATION: Time = 5 * MILLISECOND;
+/// Stands for the descriptor of an `msync`, which has none.
+const MAPPING: i32 = -1;
+
+/// Files, each with the bytes that a sync covers.
+type Ranges = Vec<(PathBuf, Range<u64>)>;
+
+impl Supervisor {
+    /// Handles `fsync` and its relatives. The data become durable only when the thread's wait ends.
+    pub(super) fn sync(&mut self, call: &Call) -> io::Result<Action> {
+        let file;
+        // Every sync also commits the journal. An `msync` without `MS_SYNC` does not wait for the disk, and
+        // so guarantees nothing.
+        let sync = match call.number {
+            Sysno::sync | Sysno::syncfs => self.disk.begin_sync_of_all(),
+            Sysno::msync if call.arguments[2] as i32 & libc::MS_SYNC == 0 => return Ok(Action::Execute),
+            Sysno::msync => match self.execute(call)? {
+                0 => self.begin_fallible_sync(call, MAPPING, &self.list_mapped_ranges(call)),
+                _ => return Ok(Action::Done),
+            },
+            _ => {
+                let Ok(duplicate) = self.threads[call.thread].duplicate(call.arguments[0]) else {
+                    return Ok(Action::Execute);
+                };
+                file = duplicate;
+                let ranges = match file.metadata()? {
+                    found if found.is_file() => vec![(os::link_to(&file), ALL_BYTES)],
+                    found if found.is_dir() => Vec::new(), // it commits only the journal
+                    _ => return Ok(Action::Execute),
+                };
+                self.begin_fallible_sync(call, call.arguments[0] as i32, &ranges)
+            }
+        };
+        Ok(self.wait_for_sync(call, sync, 0))
+    }
+
+    /// Syncs the bytes that a write with `O_DSYNC` or `RWF_DSYNC` has just put into the page cache.
+    pub(super) fn sync_write(&mut self, call: &Call, file: &File, bytes: Range<u64>) -> Action {
+        let ranges = [(os::link_to(file), bytes.clone())];
+        let sync = self.begin_fallible_sync(call, call.arguments[0] as i32, &ranges);
+        // If the sync fails, Linux leaves the descriptor's offset where it was.
+        if sync.as_ref().is_ok_and(|sync| sync.error.is_some()) && get_offset(call).is_none() {
+            os::seek(file, bytes.start, libc::SEEK_SET);
+        }
+        self.wait_for_sync(call, sync, (bytes.end - bytes.start) as i64)
+    }
+
+    /// Syncs bytes that a call sends to the disk without flushing the disk's cache, as a direct write does.
+    /// A real disk without a volatile cache may keep them, so the model does, and the report says so.
+    pub(super) fn sync_without_flush(
+        &mut self,
+        call: &Call,
+        file: &File,
+        bytes: Range<u64>,
+        result: i64,
+    ) -> io::Result<Action> {
+        let sync = self.disk.begin_sync(&[(os::link_to(file), bytes)]);
+        let reason = match call.number {
+            Sysno::sync_file_range => "sync_file_range counts as a sync",
+            _ => "a write with O_DIRECT counts as synced",
+        };
+        self.disk.note_unflushed(&file.metadata()?, reason);
+        Ok(self.wait_for_sync(call, sync, result))
+    }
+
+    /// Handles `sync_file_range`. If it waits for no write, it guarantees nothing. PostgreSQL only starts
+    /// writes with it, and RocksDB calls it without flags to see whether it exists.
+    pub(super) fn sync_range(&mut self, call: &Call) -> io::Result<Action> {
+        let [descriptor, offset, length, flags, ..] = call.arguments;
+        if flags as u32 == libc::SYNC_FILE_RANGE_WRITE && self.rules.journals_names {
+            return Ok(Action::Execute);
+        }
+        if !self.rules.syncs_ranges {
+            return Ok(self.allow_unmodelled_sync(call));
+        }
+        if self.execute(call)? < 0 || flags as u32 == 0 {
+            return Ok(Action::Done);
+        }
+        let file = self.threads[call.thread].duplicate(descriptor)?;
+        let end = if length == 0 { u64::MAX } else { offset + length };
+        self.sync_without_flush(call, &file, offset..end, 0)
+    }
+
+    /// Begins a sync that the fault `disk-error` can hit, and that reports the files' earlier errors.
+    fn begin_fallible_sync(
+        &mut self,
+        call: &Call,
+        descriptor: i32,
+        ranges: &[(PathBuf, Range<u64>)],
+    ) -> io::Result<PendingSync> {
+        let (descriptor, mut error) = ((self.threads[call.thread].process.0, descriptor), None);
+        for (path, bytes) in ranges {
+            self.draw_sync_error(call, path, bytes)?;
+            error = error.or(self.disk.find_unreported_error(&path.metadata()?, descriptor));
+        }
+        let mut sync = self.disk.begin_sync(ranges)?;
+        sync.error = error;
+        Ok(sync)
+    }
+
+    /// `result` is what the call returns if the sync succeeds. `sync` is an error if a file was unreadable.
+    fn wait_for_sync(&mut self, call: &Call, sync: io::Result<PendingSync>, result: i64) -> Action {
+        if sync.is_err() {
+            self.allow_unmodelled_sync(call);
+        }
+        let mut sync = sync.unwrap_or_default();
+        sync.result = result;
+        let duration = self.schedule.draw_duration(MAX_SYNC_DURATION);
+        Action::Wait(Event::Sync(sync), self.clock.after(duration))
+    }
+
+    /// Returns the parts of files that have a shared mapping in the range of an `msync`.
+    fn list_mapped_ranges(&self, call: &Call) -> Ranges {
+        let [address, length, ..] = call.arguments;
+        let parse = |line: &str| -> Option<(u64, Range<u64>)> {
+            let Mapping { addresses: Range { start, end }, permissions, offset, inode, .. } =
+                Mapping::parse(line)?;
+            if address + length <= start || end <= address {
+                return None;
+            }
+            let bytes = offset + (address.max(start) - start)..offset + ((address + length).min(end) - start);
+            if !self.rules.syncs_ranges {
+                return Some((inode, ALL_BYTES));
+            }
+            (permissions.ends_with('s') && length > 0).then_some((inode, bytes))
+        };
+        let mappings: Vec<_> = call.thread.read_proc("maps").lines().filter_map(parse).collect();
+        let mut ranges = Ranges::new();
+        for (path, metadata) in self.disk.list_files() {
+            for (_, bytes) in mappings.iter().filter(|(inode, _)| *inode == metadata.ino()) {
+                let is_whole_file = bytes.start == 0 && bytes.end >= metadata.len();
+                ranges.push((path.clone(), if is_whole_file { ALL_BYTES } else { bytes.clone() }));
+            }
+        }
+        ranges
+    }
+
+    /// Executes a call that may make data durable in an unknown way. From now on, a power loss takes nothing.
+    pub(super) fn allow_unmodelled_sync(&mut self, call: &Call) -> Action {
+        self.disk.keeps_everything = true;
+        self.caveats.syncs.insert(call.number.name().to_owned());
+        Action::Execute
+    }
+}

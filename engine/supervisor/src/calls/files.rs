@@ -1,0 +1,186 @@
+//! Opening, mapping and locking files.
+//!
+//! The kernel executes these calls on real files. The supervisor reports each change to the `Disk`, which
+//! keeps what a power loss could undo:
+//!
+//! ```text
+//! open("log", O_CREAT)   Disk::track copies the file, and Disk::record notes its creation
+//! truncate(...)          Disk::note_resize adds the new length to the journal
+//! ```
+
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::time::{Duration, UNIX_EPOCH};
+
+use syscalls::Sysno;
+
+use super::Action;
+use super::file_names::Name;
+use super::file_writes::{BEFORE_RANGES, SYNCHRONOUS};
+use super::time::{TIMESPEC, split_time};
+use crate::clock::MILLISECOND;
+use crate::disk::{Change, identify};
+use crate::streams::ASSERTIONS_FILE;
+use crate::thread::{Call, Event};
+use crate::{Supervisor, os};
+
+impl Supervisor {
+    /// Handles `open`, `openat` and `creat`. Opening a file only for reading needs nothing.
+    pub(super) fn open(&mut self, call: &Call) -> io::Result<Action> {
+        let [first, second, third, ..] = call.arguments;
+        let (name, flags) = match call.number {
+            Sysno::openat => (Name { folder: first, address: second }, third as i32),
+            Sysno::open => (Name::new(first), second as i32),
+            _ => (Name::new(first), libc::O_WRONLY | libc::O_CREAT | libc::O_TRUNC),
+        };
+        if flags & (libc::O_ACCMODE | libc::O_CREAT) == libc::O_RDONLY {
+            return Ok(Action::Execute);
+        }
+        let given_path = name.read(call);
+        let before = given_path.metadata();
+        if flags & libc::O_TRUNC != 0 {
+            self.track_before_truncation(&given_path);
+        }
+        let descriptor = self.execute_with_path(call, name.address)?;
+        let Ok(file) = self.threads[call.thread].duplicate(descriptor as u64) else {
+            return Ok(Action::Done);
+        };
+        let (metadata, link) = (file.metadata()?, os::link_to(&file));
+        let path = fs::read_link(&link)?;
+        if path.ends_with(ASSERTIONS_FILE) {
+            self.streams.assertions = Some(metadata);
+            return Ok(Action::Done);
+        }
+        if metadata.is_file() && self.disk.contains(&path) {
+            let is_new = before.is_err()
+                && given_path.metadata().is_ok_and(|new| identify(&new) == identify(&metadata));
+            // A new file may have the inode of a deleted one, whose saved content must not be applied to it.
+            if is_new || flags & libc::O_TMPFILE == libc::O_TMPFILE {
+                self.disk.forget(&metadata);
+            }
+            self.disk.track(&link, &metadata);
+            if is_new {
+                self.disk.record(Change::Creation(path));
+            } else if flags & libc::O_TRUNC != 0 && !before.is_ok_and(|old| old.len() == 0) {
+                self.disk.note_resize(&link, &metadata);
+            }
+        } else if metadata.is_file() && metadata.nlink() > 0 {
+            // A file without any name, such as a `memfd`, does not outlast the program, and is not reported.
+            self.note_outside_file(&path);
+        }
+        self.disk.note_descriptor(&metadata, (self.threads[call.thread].process.0, descriptor as i32));
+        if flags & SYNCHRONOUS != 0 && !self.rules.syncs_ranges {
+            self.disk.set_write_through(&metadata, BEFORE_RANGES);
+        }
+        if metadata.is_file() && metadata.len() == 0 {
+            self.note_change(&file); // it is new or truncated
+        }
+        Ok(Action::Done)
+    }
+
+    /// Lets the disk copy a file while it still has its content.
+    fn track_before_truncation(&mut self, path: &Path) {
+        if let (Ok(path), Ok(metadata)) = (path.canonicalize(), path.metadata()) {
+            if self.disk.contains(&path) {
+                self.disk.track(&path, &metadata);
+            }
+        }
+    }
+
+    /// Handles a shared `mmap`, after which a file can change without a system call. Even a read-only mapping
+    /// can become writable later.
+    pub(super) fn map_file(&mut self, call: &Call) -> io::Result<Action> {
+        if let Ok(file) = self.threads[call.thread].duplicate(call.arguments[4]) {
+            self.disk.note_mapping(&file.metadata()?, call.arguments[2] as i32 != libc::PROT_READ);
+        }
+        Ok(Action::Execute)
+    }
+
+    pub(super) fn truncate(&mut self, call: &Call) -> io::Result<Action> {
+        let path = Name::new(call.arguments[0]).read(call);
+        self.track_before_truncation(&path);
+        if self.execute(call)? >= 0 {
+            if let Ok(metadata) = path.metadata() {
+                self.disk.note_resize(&path, &metadata);
+            }
+            self.note_crash_point();
+        }
+        Ok(Action::Done)
+    }
+
+    /// Notes a change of a file. The simulation may end the turn there, to crash the node between two
+    /// changes.
+    pub(super) fn note_crash_point(&mut self) {
+        self.has_changed_file = true;
+        self.streams.must_end_turn |= self.stop_at_file_change;
+    }
+
+    /// Notes a change of a file's content, and gives the file the virtual time as its modification time.
+    pub(super) fn note_change(&mut self, file: &File) {
+        self.note_crash_point();
+        if self.rules.hides_host {
+            self.inodes.refresh(file, self.read_timestamp());
+            return;
+        }
+        // With the kernel's real time, a new file would look years old to the program. An isolated node can
+        // write only files of its own. Any other node may write the user's files, whose times must stay real.
+        if self.is_isolated || fs::read_link(os::link_to(file)).is_ok_and(|path| self.disk.contains(&path)) {
+            _ = file.set_modified(
+                UNIX_EPOCH + Duration::from_nanos(self.clock.read(libc::CLOCK_REALTIME) as u64),
+            );
+        }
+    }
+
+    /// Handles `utimensat`, in which a null pointer means the current time.
+    pub(super) fn touch(&mut self, call: &Call) -> io::Result<Action> {
+        if call.arguments[2] != 0 {
+            return Ok(Action::Execute);
+        }
+        // The virtual time is passed instead, in unused memory on the thread's stack, for both access and
+        // modification.
+        let now = split_time(self.clock.read(libc::CLOCK_REALTIME), TIMESPEC);
+        call.thread.write_words(call.scratch_address(), [now, now].as_flattened());
+        self.execute(&call.with_argument(2, call.scratch_address())).map(Action::Return)
+    }
+
+    /// Executes a call that writes to the path at this address. For an isolated node, everything outside its
+    /// own folders is read-only, so `EROFS` shows an attempt to write there.
+    pub(super) fn execute_with_path(&mut self, call: &Call, path: u64) -> io::Result<i64> {
+        let result = self.execute(call)?;
+        if result == -i64::from(libc::EROFS) {
+            self.note_outside_file(&call.thread.read_path(path));
+        }
+        Ok(result)
+    }
+
+    fn note_outside_file(&mut self, path: &Path) {
+        let name = path.to_string_lossy();
+        // Python's bytecode cache and the JVM's counters hold none of the program's state.
+        let is_cache = ["__pycache__", "hsperfdata_"].iter().any(|part| name.contains(part));
+        if !(path.starts_with("/proc") || is_cache) {
+            self.caveats.outside_files.insert(name.into_owned());
+        }
+    }
+
+    /// Handles `flock` and `fcntl`.
+    ///
+    /// Only one thread runs at a time, so a thread that waited for a lock in the kernel would keep the holder
+    /// from releasing it. A waiting request is therefore replaced by its non-blocking form. If the lock is
+    /// taken, the thread repeats the original call after a millisecond of virtual time.
+    pub(super) fn lock(&mut self, call: &Call) -> io::Result<Action> {
+        let without_waiting = match (call.number, call.arguments[1] as i32) {
+            (Sysno::flock, request @ (libc::LOCK_SH | libc::LOCK_EX)) => request | libc::LOCK_NB,
+            (Sysno::fcntl, libc::F_SETLKW) => libc::F_SETLK,
+            (Sysno::fcntl, libc::F_OFD_SETLKW) => libc::F_OFD_SETLK,
+            _ => return Ok(Action::Execute),
+        };
+        let result = self.execute(&call.with_argument(1, without_waiting as u64))?;
+        if result != -i64::from(libc::EAGAIN) {
+            return Ok(Action::Return(result));
+        }
+        call.rewind();
+        Ok(Action::Wait(Event::Retry, self.clock.after(MILLISECOND)))
+    }
+}

@@ -1,0 +1,343 @@
+//! What would survive a power loss. See docs/design/supervisor.md.
+//!
+//! Suppose that a program writes `state.new` and renames it to `state`, without a sync. After a power loss,
+//! `state` may be the old file, the new one, or the new one without its content.
+//!
+//! The program works on real files, and `Disk` keeps enough to take its changes back:
+//!
+//! * Creations, renames and changes of length wait in one ordered journal. A sync commits all entries that
+//!   came before it.
+//! * For each file that is written, it has a copy of the durable content.
+//!
+//! `lose_power` keeps a prefix of the journal, and undoes the rest. It keeps unsynced data only if it keeps
+//! the whole journal. Where the model is not exact, it keeps more than ext4 or XFS might, and never less, so
+//! it can miss a bug but does not invent one.
+//!
+//! For the example, the handlers of system calls do this:
+//!
+//! ```text
+//! system call        methods of Disk
+//! open(state.new)    track copies the file; record adds a Creation to the journal
+//! write              note_write notes the changed blocks
+//! rename             prepare_rename, before the call, saves the old `state`; record, after it, adds a Rename
+//! fsync, if any      begin_sync takes snapshots; end_sync, some simulated time later, commits them
+//! ```
+//!
+//! * `versions`: the durable content of one file, and the snapshots of its syncs.
+//! * `content`: a copy of a file's blocks, and torn writes.
+//! * `power_loss`: takes changes back.
+//! * `failed_syncs`: the effects of the fault `disk-error`.
+//!
+//! A file is *followed* if it is in `Disk::files`, and *write-through* if it loses no data because the model
+//! cannot follow its changes.
+
+mod content;
+mod failed_syncs;
+mod power_loss;
+mod versions;
+
+use std::collections::{HashMap, HashSet, VecDeque};
+use std::fs::{self, File, Metadata};
+use std::io;
+use std::ops::Range;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use dscheck_util::sorting::SharedSort;
+
+use super::Rules;
+use content::{BLOCK, SECTOR};
+use failed_syncs::{ErrorReport, SyncError};
+pub use power_loss::SparedFiles;
+pub use versions::ALL_BYTES;
+use versions::{Scope, SharedVersions, Snapshot, Versions};
+
+/// Older changes are committed without a sync, as a real journal's are after some seconds.
+const MAX_JOURNAL_LENGTH: usize = 100;
+const UNREADABLE: &str = "the supervisor cannot read the file";
+
+/// The device and the inode.
+type FileId = (u64, u64);
+
+pub fn identify(metadata: &Metadata) -> FileId {
+    (metadata.dev(), metadata.ino())
+}
+
+/// Returns a file's name for a report: relative to the node's working directory, if it is in there.
+pub fn name_file(path: &Path) -> String {
+    let folder = std::env::current_dir().unwrap_or_default();
+    path.strip_prefix(folder).unwrap_or(path).to_string_lossy().into_owned()
+}
+
+/// An entry of the journal. Its paths are absolute, and lead through no symbolic link.
+pub enum Change {
+    Creation(PathBuf),
+    Rename {
+        from: PathBuf,
+        to: PathBuf,
+        replaced: Option<Box<ReplacedFile>>,
+    },
+    /// A change of a file's length or allocated space, with the content that is durable once it is committed.
+    Resize(Snapshot),
+}
+
+/// The file that a rename has overwritten, which comes back if the rename is undone.
+pub struct ReplacedFile {
+    versions: SharedVersions,
+    metadata: Metadata,
+}
+
+/// What becomes durable when a sync ends.
+#[derive(Default)]
+pub struct PendingSync {
+    /// The journal is committed up to this sequence number.
+    sequence: u64,
+    snapshots: Vec<Snapshot>,
+    /// What the call returns, unless there is an `error`.
+    pub result: i64,
+    pub error: Option<ErrorReport>,
+}
+
+#[derive(Default)]
+pub struct Disk {
+    /// The node's own folders. Files elsewhere are not affected.
+    folders: Vec<PathBuf>,
+    /// The files that the program has opened for writing since the last power loss. All others are durable.
+    files: HashMap<FileId, SharedVersions>,
+    /// The files that lose nothing. Without the rule `syncs_ranges`, any synchronous descriptor causes that.
+    write_through: HashSet<FileId>,
+    /// Why the model keeps data of a file that a real power loss might take.
+    spared: HashMap<FileId, &'static str>,
+    /// The files whose syncs have failed since the program's start.
+    sync_errors: HashMap<FileId, SyncError>,
+    /// The changes that are not durable yet, with their sequence numbers.
+    journal: VecDeque<(u64, Change)>,
+    /// The last sequence number that was given out. Entries of the journal and snapshots share this counter.
+    last_sequence: u64,
+    /// Without `journals_names`, there is no journal, no unsynced data is kept, and any file may be mapped.
+    pub rules: Rules,
+    /// Whether the program has synced in a way that is not modelled. A power loss then discards nothing.
+    pub keeps_everything: bool,
+}
+
+impl Disk {
+    pub fn new(folders: Vec<PathBuf>) -> Disk {
+        Disk { folders, ..Disk::default() }
+    }
+
+    pub fn contains(&self, path: &Path) -> bool {
+        self.folders.iter().any(|folder| path.starts_with(folder))
+    }
+
+    /// Begins to follow a regular file that is about to change. If it cannot be read, it loses nothing.
+    pub fn track(&mut self, path: &Path, metadata: &Metadata) {
+        if metadata.is_file() && !self.files.contains_key(&identify(metadata)) {
+            match File::open(path).and_then(|file| Versions::new(&file, !self.rules.journals_names)) {
+                Ok(versions) => _ = self.files.insert(identify(metadata), versions),
+                Err(_) => self.set_write_through(metadata, UNREADABLE),
+            }
+        }
+    }
+
+    /// Stops following a file, because a new file may get its inode.
+    pub fn forget(&mut self, metadata: &Metadata) {
+        let id = identify(metadata);
+        self.files.remove(&id);
+        self.sync_errors.remove(&id);
+        if self.rules.syncs_ranges {
+            self.write_through.remove(&id);
+            self.spared.remove(&id);
+        }
+    }
+
+    /// Notes that a file loses nothing. Its name must then be durable too, so this commits the journal.
+    pub fn set_write_through(&mut self, metadata: &Metadata, reason: &'static str) {
+        self.write_through.insert(identify(metadata));
+        self.spared.insert(identify(metadata), reason);
+        self.commit_journal();
+    }
+
+    /// Notes that some of a file's data counts as durable, although only its next full sync guarantees that.
+    pub fn note_unflushed(&mut self, metadata: &Metadata, reason: &'static str) {
+        self.spared.entry(identify(metadata)).or_insert(reason);
+    }
+
+    /// Notes a shared `mmap`, through which the file can change without a system call.
+    pub fn note_mapping(&mut self, metadata: &Metadata, is_writable: bool) {
+        if let Some(versions) = self.files.get(&identify(metadata)) {
+            let mut versions = versions.borrow_mut();
+            versions.may_be_mapped = true;
+            if is_writable {
+                versions.has_writable_mapping = true;
+                versions.failed.clear();
+            }
+        }
+    }
+
+    /// Notes a write to these bytes, or to unknown ones if `bytes` is `None`.
+    pub fn note_write(&mut self, metadata: &Metadata, bytes: Option<&Range<u64>>) {
+        self.note_change(metadata, |versions| match bytes {
+            Some(bytes) => versions.note_write(bytes),
+            None => {
+                versions.has_unknown_change = true;
+                versions.failed.clear();
+            }
+        });
+    }
+
+    /// Notes a write whose own sync follows, so that it leaves no data at risk.
+    pub fn note_synchronous_write(&mut self, metadata: &Metadata, bytes: &Range<u64>) {
+        if let Some(versions) = self.files.get(&identify(metadata)) {
+            versions.borrow_mut().note_write(bytes);
+        }
+    }
+
+    /// A change of a write-through file is also a sync, and so commits the journal.
+    fn note_change(&mut self, metadata: &Metadata, change: impl FnOnce(&mut Versions)) {
+        if let Some(versions) = self.files.get(&identify(metadata)) {
+            versions.borrow_mut().write_sequence = Some(self.last_sequence);
+            change(&mut versions.borrow_mut());
+        }
+        if self.write_through.contains(&identify(metadata)) {
+            self.commit_journal();
+        }
+    }
+
+    /// Returns whether a power loss could keep only a part of these bytes, which were just written.
+    pub fn can_tear(&self, metadata: &Metadata, bytes: &Range<u64>) -> bool {
+        let id = identify(metadata);
+        let is_append = bytes.end == metadata.len();
+        let atomic_size = if is_append { BLOCK } else { SECTOR as u64 };
+        let has_inner_boundary = (bytes.start + 1).next_multiple_of(atomic_size) < bytes.end;
+        has_inner_boundary && self.files.contains_key(&id) && !self.write_through.contains(&id)
+    }
+
+    /// Returns whether a power loss could take back some change. Changes through a mapping are not noticed.
+    pub fn has_unsynced_change(&self) -> bool {
+        let mut files = self.files.iter().filter(|(id, _)| !self.write_through.contains(id));
+        !self.journal.is_empty() || files.any(|(_, versions)| versions.borrow().has_unsynced_write())
+    }
+
+    pub fn note_resize(&mut self, path: &Path, metadata: &Metadata) {
+        let scope = if self.rules.syncs_ranges { Scope::Length } else { Scope::Layout };
+        self.record_resize(path, metadata, scope);
+    }
+
+    /// Adds a change that may remove or move a file's blocks to the journal.
+    pub fn note_new_layout(&mut self, path: &Path, metadata: &Metadata) {
+        self.record_resize(path, metadata, Scope::Layout);
+    }
+
+    fn record_resize(&mut self, path: &Path, metadata: &Metadata, scope: Scope) {
+        self.note_change(metadata, |versions| versions.has_unknown_change = true);
+        if !self.rules.journals_names || self.write_through.contains(&identify(metadata)) {
+            return;
+        }
+        match self.take_snapshot(path, scope) {
+            Ok(Some(snapshot)) => self.record(Change::Resize(snapshot)),
+            Ok(None) => {}
+            Err(_) => self.set_write_through(metadata, UNREADABLE),
+        }
+    }
+
+    /// Describes a rename that is about to happen. Returns `None` if it could not be undone.
+    ///
+    /// To undo a rename that overwrites a file, `undo_rename` recreates that file from its durable
+    /// content. That is faithful only for a readable regular file with no other hard link.
+    pub fn prepare_rename(&mut self, from: PathBuf, to: PathBuf) -> Option<Change> {
+        let replaced = match to.symlink_metadata() {
+            Err(_) => None,
+            Ok(metadata) if metadata.nlink() == 1 && self.rules.journals_names => {
+                self.track(&to, &metadata);
+                let versions = self.files.get(&identify(&metadata))?.clone();
+                // All of a write-through file is durable, but its saved copy may be outdated.
+                if self.write_through.contains(&identify(&metadata)) {
+                    self.take_snapshot(&to, Scope::Sync(ALL_BYTES)).ok()??.commit();
+                }
+                Some(Box::new(ReplacedFile { versions, metadata }))
+            }
+            Ok(_) => return None,
+        };
+        Some(Change::Rename { from, to, replaced })
+    }
+
+    pub fn record(&mut self, change: Change) {
+        if !self.rules.journals_names {
+            return self.commit_journal();
+        }
+        self.last_sequence += 1;
+        self.journal.push_back((self.last_sequence, change));
+        self.commit_oldest(self.journal.len().saturating_sub(MAX_JOURNAL_LENGTH));
+    }
+
+    /// Notes a change that cannot be undone, such as a deletion. It is durable at once. Changes become
+    /// durable in order, so the whole journal is committed with it.
+    pub fn record_irreversible(&mut self) {
+        self.commit_journal();
+    }
+
+    fn commit_journal(&mut self) {
+        self.commit_oldest(self.journal.len());
+    }
+
+    fn commit_oldest(&mut self, count: usize) {
+        for (_, change) in self.journal.drain(..count) {
+            if let Change::Resize(snapshot) = change {
+                snapshot.commit();
+            }
+        }
+    }
+
+    /// Returns `None` for a file that is not followed.
+    fn take_snapshot(&mut self, path: &Path, scope: Scope) -> io::Result<Option<Snapshot>> {
+        let Some(versions) = self.files.get(&identify(&path.metadata()?)) else { return Ok(None) };
+        self.last_sequence += 1;
+        Snapshot::take(versions, &File::open(path)?, scope, self.last_sequence).map(Some)
+    }
+
+    /// Notes the present content of these parts of files. Later changes do not become durable with the sync.
+    pub fn begin_sync(&mut self, ranges: &[(PathBuf, Range<u64>)]) -> io::Result<PendingSync> {
+        let mut snapshots = Vec::new();
+        for (path, bytes) in ranges {
+            snapshots.extend(self.take_snapshot(path, Scope::Sync(bytes.clone()))?);
+            if *bytes == ALL_BYTES && !self.spared.is_empty() {
+                let id = identify(&path.metadata()?);
+                if !self.write_through.contains(&id) {
+                    self.spared.remove(&id);
+                }
+            }
+        }
+        Ok(PendingSync { snapshots, sequence: self.last_sequence, ..PendingSync::default() })
+    }
+
+    pub fn begin_sync_of_all(&mut self) -> io::Result<PendingSync> {
+        let ranges: Vec<_> = self.list_files().into_iter().map(|(path, _)| (path, ALL_BYTES)).collect();
+        self.begin_sync(&ranges)
+    }
+
+    /// Returns the result of the call, which is a negative `errno` if the sync has failed.
+    pub fn end_sync(&mut self, sync: PendingSync) -> i64 {
+        self.commit_oldest(self.journal.partition_point(|(sequence, _)| *sequence <= sync.sequence));
+        sync.snapshots.into_iter().for_each(Snapshot::commit);
+        let Some(error) = sync.error else { return sync.result };
+        self.note_reported(&error);
+        -i64::from(error.errno)
+    }
+
+    /// Returns the regular files in order. It follows no symbolic link, and enters no other file system.
+    pub fn list_files(&self) -> Vec<(PathBuf, Metadata)> {
+        let (mut files, mut folders) = (Vec::new(), self.folders.clone());
+        while let Some(folder) = folders.pop() {
+            let (Ok(parent), Ok(entries)) = (folder.metadata(), fs::read_dir(&folder)) else { continue };
+            for entry in entries.flatten() {
+                match entry.metadata() {
+                    Ok(found) if found.dev() == parent.dev() && found.is_dir() => folders.push(entry.path()),
+                    Ok(found) if found.is_file() => files.push((entry.path(), found)),
+                    _ => {}
+                }
+            }
+        }
+        files.sort_short_by(|(one, _), (other, _)| one.cmp(other));
+        files
+    }
+}

@@ -1,0 +1,60 @@
+//! Hints to the operating system and the allocator about large tables. They affect only speed and memory use,
+//! and do nothing outside Linux.
+
+/// Requests huge pages for the slice: lookups are random, and with small pages the page tables exceed the CPU
+/// caches.
+#[cfg(target_os = "linux")]
+pub fn advise_huge_pages<T>(items: &[T]) {
+    let (start, len) = whole_pages(items);
+    // SAFETY: the pages lie within the slice, and the advice does not change them. Failure is harmless.
+    unsafe { libc::madvise(start, len, libc::MADV_HUGEPAGE) };
+}
+
+#[cfg(not(target_os = "linux"))]
+pub fn advise_huge_pages<T>(_: &[T]) {}
+
+/// The size from which a table gets huge pages. It holds at least one, however it is aligned.
+const LARGE_BYTES: usize = 4 << 20;
+
+/// Returns a table of default values, in huge pages if it is large.
+pub fn allocate_table<T: Clone + Default>(len: usize) -> Vec<T> {
+    let mut table = Vec::with_capacity(len);
+    if len * size_of::<T>() >= LARGE_BYTES {
+        advise_huge_pages(table.spare_capacity_mut());
+    }
+    table.resize(len, T::default());
+    table
+}
+
+/// Frees a table, and returns its pages to the system, which the allocator might not do.
+pub fn free_table<T: Copy>(table: &mut Vec<T>) {
+    #[cfg(target_os = "linux")]
+    if size_of_val(&table[..]) >= LARGE_BYTES / 16 {
+        let (start, len) = whole_pages(table);
+        // SAFETY: the pages lie within the table, which is not read again.
+        unsafe { libc::madvise(start, len, libc::MADV_DONTNEED) };
+    }
+    *table = Vec::new();
+}
+
+/// Returns the address and the size of the pages that lie within a slice.
+#[cfg(target_os = "linux")]
+fn whole_pages<T>(items: &[T]) -> (*mut libc::c_void, usize) {
+    let page = crate::memory::page_bytes();
+    let start = (items.as_ptr() as usize).next_multiple_of(page);
+    let end = (items.as_ptr() as usize + size_of_val(items)) & !(page - 1);
+    (start as *mut libc::c_void, end.saturating_sub(start))
+}
+
+/// Makes glibc return freed blocks of 1 MiB or more to the system. By default it adapts to keep blocks of up
+/// to 32 MB, so spilling states to disk would not reduce resident memory.
+pub fn lower_mmap_threshold() {
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    {
+        unsafe extern "C" {
+            safe fn mallopt(parameter: i32, value: i32) -> i32;
+        }
+        const MMAP_THRESHOLD: i32 = -3;
+        mallopt(MMAP_THRESHOLD, 1 << 20);
+    }
+}

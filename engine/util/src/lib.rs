@@ -1,0 +1,23 @@
+//! Data structures, algorithms and resource limits that depend on neither models nor histories.
+//!
+//! * Containers and encodings: `bit_set`, `csr` (lists of rows), `varint`, `records` (an append-only file).
+//! * A hash table that numbers its keys: `interner`, `buckets`.
+//! * Graphs: `digraph` (orders, cycles and paths), `components` (strongly connected ones).
+//! * Other algorithms: `hashing`, `random`, `sorting`, `minimization` (of a violating input).
+//! * Resources: `budget` (time, memory and Ctrl-C), `memory` (what the process uses), `large_pages`.
+
+pub mod bit_set;
+pub mod buckets;
+pub mod budget;
+pub mod components;
+pub mod csr;
+pub mod digraph;
+pub mod hashing;
+pub mod interner;
+pub mod large_pages;
+pub mod memory;
+pub mod minimization;
+pub mod random;
+pub mod records;
+pub mod sorting;
+pub mod varint;
