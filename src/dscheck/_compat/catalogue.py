@@ -129,12 +129,16 @@ def get_restored(cls: type) -> Mapping[str, str]:
 
 
 def iter_own_members(base: type, cls: type) -> Iterator[tuple[str, Any]]:
-    """Yield what `base` defines, without aliases, and under the names that its subclass `cls` uses."""
-    restored = get_restored(cls) if is_in_catalogue(base) else {}
+    """Iterate over what `base` defines, without aliases, and under the names that its subclass `cls` uses."""
+    restored = get_restored(cls) if RESTORED in vars(cls) and is_in_catalogue(base) else {}
     aliases = vars(base).get(ALIASES, {})
-    for name, member in vars(base).items():
-        if name not in aliases or defines(base, name):
-            yield restored.get(name, name), member
+    if not restored and not aliases:
+        return iter(vars(base).items())
+    return (
+        (restored.get(name, name), member)
+        for name, member in vars(base).items()
+        if name not in aliases or defines(base, name)
+    )
 
 
 def with_former_name(name: str, renamed: Mapping[str, str]) -> str:

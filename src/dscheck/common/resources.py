@@ -35,7 +35,13 @@ def default_memory() -> int | None:
     left. A share of the latter alone could be less than the process already has.
     """
     left = address_space_left()
-    return _compute_share(None if left is None else left + (resident_bytes() or 0))
+    return _memory_to_search(None if left is None else left + (resident_bytes() or 0), int(time.monotonic()))
+
+
+@lru_cache(maxsize=1)
+def _memory_to_search(allowed_by_ulimit: int | None, _second: int) -> int | None:
+    """Measure at most once a second, as `_memory_to_check` does."""
+    return _compute_share(allowed_by_ulimit)
 
 
 def default_memory_to_check() -> int | None:

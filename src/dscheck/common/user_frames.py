@@ -23,6 +23,7 @@ def library_folders() -> tuple[str, ...]:
     return tuple({get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib")})
 
 
+@cache
 def is_dscheck(file: str) -> bool:
     """Whether a file is part of dscheck.
 
@@ -33,6 +34,7 @@ def is_dscheck(file: str) -> bool:
     return PACKAGE in parents and PACKAGE / "models" not in parents
 
 
+@cache
 def is_user_code(file: str) -> bool:
     parents = Path(file).resolve().parents
     if PACKAGE in parents:

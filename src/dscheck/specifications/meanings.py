@@ -15,7 +15,7 @@ The parameter `model` is a specification, or the name of a built-in one, perhaps
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from functools import cache
+from functools import cache, lru_cache
 from typing import Final
 
 from dscheck.specifications.catalogue import DETECTION_ORDER, SPECIFICATIONS, canonical, is_own
@@ -69,9 +69,15 @@ def meanings(names: Iterable[str], model: str | Specification | None = None) -> 
     meaning in `model`, or else in the built-in type that has most of the names, or else in the next best.
     """
     distinct = list(dict.fromkeys(names))
-    known = [name for name in distinct if simplify_name(name) in _list_known_names()]
-    matches = sorted((match_functions(known, datatype) for datatype in _TYPES), key=_rank, reverse=True)
-    chosen = {} if model is None else match_functions(distinct, model)
+    known = tuple(name for name in distinct if simplify_name(name) in _list_known_names())
+    in_model = {} if model is None else match_functions(distinct, model)
+    return {**_match_in_best_types(known), **in_model}
+
+
+@lru_cache(maxsize=256)
+def _match_in_best_types(names: tuple[str, ...]) -> Mapping[str, Function]:
+    matches = sorted((match_functions(names, datatype) for datatype in _TYPES), key=_rank, reverse=True)
+    chosen: dict[str, Function] = {}
     for match in matches:
         chosen = match | chosen  # a name keeps its first meaning
     return chosen

@@ -20,6 +20,7 @@ def machine(monkeypatch: pytest.MonkeyPatch) -> Callable[[Files], None]:
         monkeypatch.setattr(limits, "_read", lambda path: files.get(str(path), ""))
         monkeypatch.setattr(limits, "address_space_left", lambda: None)
         monkeypatch.setattr(limits, "_usable_cores", lambda: 16)
+        monkeypatch.setattr(limits, "_memory_to_search", limits._memory_to_search.__wrapped__)  # no cache
 
     return simulate
 

@@ -208,13 +208,20 @@ def may_need_builtin_classes(code: CodeType) -> bool:
     """
     if not is_bytecode_known():
         return True
+    if any(_iter_having(code, "IMPORT_NAME")):
+        return True
+    classes = ("list", "dict", "set", "deque")
     return any(
-        step.opname == "IMPORT_NAME"
-        or (step.opname == "LOAD_GLOBAL" and step.argval == "vars")
-        or (step.argval in ("list", "dict", "set", "deque") and after.opname in ("LOAD_ATTR", "LOAD_METHOD"))
+        (step.opname == "LOAD_GLOBAL" and step.argval == "vars")
+        or (step.argval in classes and after.opname in ("LOAD_ATTR", "LOAD_METHOD"))
         for nested in nested_codes(code)
+        if _has_any_name(nested, {"vars", *classes})  # decoding is slow
         for step, after in pairwise(_list_instructions(nested))
     )
+
+
+def _has_any_name(code: CodeType, names: set[str]) -> bool:
+    return not names.isdisjoint(code.co_names + code.co_varnames + code.co_cellvars + code.co_freevars)
 
 
 def may_catch(code: CodeType, errors: frozenset[str]) -> bool:

@@ -16,7 +16,7 @@ current values, and the run fails if a snapshot might have had other values (`ch
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from contextvars import ContextVar
 from copy import deepcopy
 from functools import cache, partial
@@ -108,19 +108,16 @@ def _is_requested_by_model() -> bool:
     # Find the outermost call in the module `copy`. Its first argument is the whole object to copy.
     frame = sys._getframe(3)  # above `copy_node` and the node's special method
     if frame.f_globals.get("__name__") not in _COPYING_MODULES:  # a direct call, or one from C
-        return _is_user_file(frame.f_code.co_filename)
+        return is_user_code(frame.f_code.co_filename)
     while frame.f_back is not None and frame.f_back.f_globals.get("__name__") in _COPYING_MODULES:
         frame = frame.f_back
-    if frame.f_back is None or not _is_user_file(frame.f_back.f_code.co_filename):
+    if frame.f_back is None or not is_user_code(frame.f_back.f_code.co_filename):
         return False
     whole = frame.f_locals[frame.f_code.co_varnames[0]]
     if isinstance(whole, dict):  # below, `Ranked` is the base class of nodes
         return all(isinstance(node, Ranked) and not isinstance(name, Ranked) for name, node in whole.items())
     parts = whole if isinstance(whole, list) or type(whole) is tuple else [whole]
     return all(isinstance(part, Ranked) for part in parts)
-
-
-_is_user_file: Callable[[str], bool] = cache(is_user_code)
 
 
 @cache

@@ -11,7 +11,7 @@ import gc
 import sys
 from collections import deque
 from collections.abc import Iterator, Mapping
-from functools import cache, cached_property, lru_cache
+from functools import cached_property, lru_cache
 from itertools import chain
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
@@ -37,8 +37,6 @@ _LOOKUPS: Final = frozenset(("getattr", "attrgetter", "vars", "__dict__"))
 """Code that uses one of these can reach an attribute without naming it."""
 _MAX_OBJECTS: Final = 1_000
 """The most objects of one global that are searched for functions."""
-
-_is_user_file = cache(is_user_code)
 
 
 class Binding(NamedTuple):
@@ -168,13 +166,13 @@ class NamedObjects:
         """Return whether a module is from an installed package, other than dscheck and that of the model."""
         package, file = find_package(module), getattr(sys.modules.get(module), "__file__", None)
         is_known = package in (*sys.stdlib_module_names, "dscheck", *map(find_package, self._modules))
-        return not is_known and isinstance(file, str) and not _is_user_file(file)
+        return not is_known and isinstance(file, str) and not is_user_code(file)
 
     def _is_users(self, module: Any) -> bool:
         if not isinstance(module, str) or module in self._modules or find_package(module) in self.packages:
             return isinstance(module, str)
         file = getattr(sys.modules.get(module), "__file__", None)
-        return isinstance(file, str) and _is_user_file(file)
+        return isinstance(file, str) and is_user_code(file)
 
     def _walk(self) -> None:
         while self._pending:

@@ -39,7 +39,6 @@ from dscheck.checker.notation.source import (
     SourceFile,
     first_line,
     format_line,
-    iter_used_names,
     list_files,
     list_functions,
     read_source,
@@ -179,12 +178,10 @@ def _find_in_file(
     `classes` are the user's classes among the model and its bases, the most derived first. `namespace` is the
     file's globals.
     """
-    for node, scope in source.definitions.items():
-        if isinstance(node, ast.ClassDef) or isinstance(scope, ast.ClassDef):  # a class or a method
-            continue
+    for node, scope in source.decorated_functions:
         kinds = (_find_kind(decorator, namespace) for decorator in node.decorator_list)
         kind = next(filter(None, kinds), "")
-        if not kind or node.name in iter_used_names(scope, attributes=False):
+        if not kind or node.name in source.find_names_in(scope):
             continue
         model_classes = {source.find_class(cls): cls for cls in classes if source.name in list_files(cls)}
         model_classes.pop(None, None)  # a class whose definition was not found
@@ -226,7 +223,7 @@ def _has_shared_marks(source: SourceFile, namespace: dict[str, Any]) -> bool:
     Such a module defines marked functions outside of classes on purpose. So its unused ones may be meant for
     the modules that import it.
     """
-    return any(mark_of(namespace.get(name)) for name in iter_used_names(source.tree, attributes=False))
+    return any(mark_of(namespace.get(name)) for name in source.find_names_in(source.tree))
 
 
 def _find_kind(decorator: ast.expr, namespace: dict[str, Any]) -> str:

@@ -17,7 +17,7 @@ import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from dataclasses import dataclass
 from linecache import getline
-from types import FrameType
+from types import FrameType, FunctionType
 from typing import Any, Final, TypeVar
 
 from dscheck._compat.catalogue import list_renamed_methods, with_former_name
@@ -203,7 +203,7 @@ class _ClassBody(list[Any]):
 
 
 def mark_of(value: object) -> Mark | None:
-    return getattr(value, _MARK, None) if inspect.isfunction(value) else None
+    return getattr(value, _MARK, None) if isinstance(value, FunctionType) else None
 
 
 def declared_in(cls: type) -> list[Declared]:

@@ -27,7 +27,7 @@ catalogue model hides the later members with it."""
 def list_members(cls: type) -> list[tuple[type, str, Any]]:
     """Return (defining class, name, value) for each definition, inherited ones first, overridden too."""
     members: list[tuple[type, str, Any]] = []
-    for base in reversed(cls.__mro__):
+    for base in reversed(cls.__mro__[:-1]):  # without `object`
         for name, value in iter_own_members(base, cls):
             if value is ABSENT:
                 members = [member for member in members if member[1] != name]

@@ -33,6 +33,7 @@ class SourceFile:
             for node in self.definitions
             if isinstance(node, ast.FunctionDef)
         }
+        self._names: dict[Scope, frozenset[str]] = {}
 
     def find_function(self, code: CodeType) -> ast.FunctionDef | None:
         """Return the definition of a function of this file; None for a lambda, or if it has moved."""
@@ -60,6 +61,23 @@ class SourceFile:
             return node.name
         separator = "." if isinstance(scope, ast.ClassDef) else ".<locals>."
         return self._qualify(scope) + separator + node.name
+
+    @cached_property
+    def decorated_functions(self) -> list[tuple[ast.FunctionDef, ast.Module | ast.FunctionDef]]:
+        """The functions that have a decorator and are no methods, each with its scope."""
+        return [
+            (node, scope)
+            for node, scope in self.definitions.items()
+            if isinstance(node, ast.FunctionDef)
+            and node.decorator_list
+            and not isinstance(scope, ast.ClassDef)
+        ]
+
+    def find_names_in(self, scope: Scope) -> frozenset[str]:
+        """Return the names that a scope refers to, and its strings, but no attributes."""
+        if scope not in self._names:
+            self._names[scope] = frozenset(iter_used_names(scope, attributes=False))
+        return self._names[scope]
 
     @cached_property
     def used_names(self) -> frozenset[str]:

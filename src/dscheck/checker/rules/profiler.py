@@ -15,7 +15,6 @@ import sys
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import cache
 from inspect import unwrap
 from math import log2
 from time import perf_counter
@@ -114,7 +113,7 @@ class Profiler:
     def tally_of(self, instance: Instance) -> Tally:
         if instance.name not in self.tallies:
             code = getattr(unwrap(instance.source), "__code__", None)
-            if code is not None and not _is_dscheck(code.co_filename):
+            if code is not None and not is_dscheck(code.co_filename):
                 self.tallies[instance.name].definition = code.co_filename, code.co_firstlineno
         return self.tallies[instance.name]
 
@@ -155,15 +154,12 @@ def list_costs(profilers: Iterable[tuple[str, Profiler]]) -> tuple[MethodCost, .
     return tuple(sorted(costs, key=lambda cost: -cost.seconds))
 
 
-_is_dscheck, _is_user_code = cache(is_dscheck), cache(is_user_code)
-
-
 def _find_model_line(frame: FrameType | None, model_file: str) -> _Line | None:
     """Return the innermost line of the model's code in the running method; None if dscheck itself reads."""
     # `compiled_model` calls the method, so the frames from there outwards are not part of the run.
     while frame is not None and frame.f_globals.get("__name__") != "dscheck.checker.rules.compiled_model":
         file = frame.f_code.co_filename
-        if file == model_file or _is_user_code(file):  # the model may be installed among the libraries
+        if file == model_file or is_user_code(file):  # the model may be installed among the libraries
             return file, frame.f_lineno
         frame = frame.f_back
     return None

@@ -12,7 +12,7 @@ import linecache
 import warnings
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from functools import cache, lru_cache
+from functools import lru_cache
 from types import CodeType, FrameType, ModuleType
 from typing import Any
 
@@ -24,7 +24,6 @@ from dscheck.checker.traces.effects import has_effects, list_changing_helpers
 from dscheck.common.user_frames import is_user_code, nested_codes
 
 _FILE = "<explanation>"
-_is_user_code = cache(is_user_code)
 _has_effects = lru_cache(maxsize=1024)(has_effects)
 
 
@@ -134,7 +133,7 @@ class Scope:
 
     def _is_own(self, code: CodeType) -> bool:
         is_beside = self.code is not None and code.co_filename == self.code.co_filename
-        return is_beside or (code.co_filename != _FILE and _is_user_code(code.co_filename))
+        return is_beside or (code.co_filename != _FILE and is_user_code(code.co_filename))
 
     def _run(self, node: ast.expr) -> Any:
         # Compiling the text, and not the node, leaves synthetic nodes without positions, as `format` expects.
@@ -159,7 +158,7 @@ def capture_return(code: CodeType, call: Callable[[], object], *, is_read_only: 
 def _may_be_changed(value: object) -> bool:
     """Return whether a call could change a variable's object, or the variables that a closure captures."""
     if inspect.isfunction(value):
-        return bool(value.__closure__) and _is_user_code(value.__code__.co_filename)
+        return bool(value.__closure__) and is_user_code(value.__code__.co_filename)
     if isinstance(value, type | Model | ModuleType):
         return False
     try:

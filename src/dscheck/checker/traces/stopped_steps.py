@@ -10,7 +10,6 @@ import linecache
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from functools import cache
 from types import FrameType, TracebackType
 from typing import TYPE_CHECKING, Final, TypeVar
 
@@ -31,7 +30,6 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
 
 T = TypeVar("T")
-_is_dscheck = cache(is_dscheck)
 
 MAX_CHOICES: Final = 16
 """The number of combinations of one step's choices that are explained."""
@@ -111,7 +109,7 @@ def _rerun(
 
 def _describe(instance: Instance, run: TrackedRun, raised: BaseException) -> DisabledStep | None:
     """Return None for a handler without a message."""
-    own = [entry for entry in _walk(raised) if not _is_dscheck(entry.tb_frame.f_code.co_filename)]
+    own = [entry for entry in _walk(raised) if not is_dscheck(entry.tb_frame.f_code.co_filename)]
     label = instance.label(run.delivered)
     if run.chosen and instance.kind == "action":
         label += f" with {', '.join(map(format_value, run.chosen))} chosen"

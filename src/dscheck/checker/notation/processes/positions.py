@@ -12,7 +12,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
-from functools import lru_cache
 from inspect import isgeneratorfunction
 from types import NoneType
 from typing import Any, Final, NamedTuple
@@ -142,7 +141,7 @@ def _list_values(function: Any, site: Site, frame: Frame, *, is_process: bool) -
         elif name in find_translation(function, is_process).generators and value[0] is not None:
             inner = find_function(value[0])
             inner_site = _find_site(inner, value[1], is_process=False)
-            if not _is_of_dscheck(inner.__code__.co_filename):
+            if not is_dscheck(inner.__code__.co_filename):
                 yield name, Local(f"{inner.__name__}.line", inner_site.line, is_users=False)
             inner_site = inner_site._replace(helper=None)  # so that its own helper is listed too
             for key, local in _list_values(inner, inner_site, value[1], is_process=False):
@@ -150,6 +149,3 @@ def _list_values(function: Any, site: Site, frame: Frame, *, is_process: bool) -
         else:
             is_manager = name in find_translation(function, is_process).generators
             yield name, Local("pending", value[1] if is_manager else value, is_users=False)
-
-
-_is_of_dscheck: Final = lru_cache(maxsize=64)(is_dscheck)

@@ -36,7 +36,6 @@ _REDUCTIONS: Final = ("any", "all", "sum", "len", "min", "max", "sorted", "set",
 """With one argument, these give the same result for any order of it."""
 _COMPREHENSIONS: Final = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 _UNCHANGED: Final = (ast.Name, ast.Constant, ast.expr_context, ast.pattern)
-_is_user_code: Final = lru_cache(maxsize=256)(is_user_code)
 _WRAPPERS: Final[dict[type, tuple[str, ...]]] = {
     MethodType: ("__func__", "__self__"),
     property: ("fget", "fset"),
@@ -132,7 +131,7 @@ def is_model_code(module: object) -> bool:
     if package not in sys.stdlib_module_names:
         return True
     file = getattr(sys.modules.get(package), "__file__", None)  # a user's file may have such a name
-    return file is not None and _is_user_code(file)
+    return file is not None and is_user_code(file)
 
 
 @lru_cache(maxsize=1024)

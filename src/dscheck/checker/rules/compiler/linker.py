@@ -15,7 +15,7 @@ import inspect
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from enum import Enum
-from functools import cached_property
+from functools import cache, cached_property
 from itertools import zip_longest
 from operator import sub
 from pathlib import Path
@@ -318,6 +318,7 @@ def _is_translated(function: FunctionType) -> bool:
     return is_listed or not _is_of_library(function.__code__.co_filename)
 
 
+@cache
 def _is_of_library(file: str) -> bool:
     """Return whether a file is of dscheck or the standard library, whose globals nothing watches."""
     parents = Path(file).resolve().parents

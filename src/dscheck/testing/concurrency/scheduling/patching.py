@@ -75,6 +75,8 @@ class Patcher:
         self._undo.callback(self._restore_new_modules, set(sys.modules))
         namespaces = list(_iter_namespaces(sys.modules))
         for names in namespaces:
+            if self._replacements.keys().isdisjoint(map(id, list(names.values()))):  # true of most, and fast
+                continue
             for name in [name for name, value in list(names.items()) if id(value) in self._replacements]:
                 self._assign(names.__setitem__, name, names[name], self._replacements[id(names[name])])
         for names in namespaces:
