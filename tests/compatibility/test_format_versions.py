@@ -123,13 +123,9 @@ def test_other_schemas_are_refused(schema):
 
 @contextmanager
 def installed_as(number):
-    version.cache_clear()
-    try:
-        with patch("importlib.metadata.version", return_value=number):
-            assert version() == number
-            yield
-    finally:
-        version.cache_clear()
+    with patch("dscheck.common.version._VERSION", number):
+        assert version() == number
+        yield
 
 
 @pytest.mark.slow

@@ -58,13 +58,26 @@ def list_modules() -> dict[str, Path]:
 
 
 def iter_imports(path: Path, *, for_types: bool) -> Iterator[str]:
-    """Yield the dscheck modules that a file imports; with `for_types`, also those under TYPE_CHECKING."""
+    """Yield the dscheck modules that a file imports; with `for_types`, also those under TYPE_CHECKING.
+
+    Lazy modules and the entries of lazy registries count as imports.
+    """
+    yield from (reference.partition(":")[0] for reference in list_lazy_references(path))
     todo: list[ast.AST] = [parse_file(path)]
     while todo:
         node = todo.pop()
         yield from iter_imported_modules(path, node)
         if for_types or not is_for_types(node):
             todo += (child for child in ast.iter_child_nodes(node) if not isinstance(child, ast.expr))
+
+
+@cache
+def list_lazy_references(path: Path) -> list[str]:
+    """Return the `module` or `module:name` of each lazy module, and of each entry of a lazy registry."""
+    if "from dscheck.common.lazy import" not in path.read_text("utf-8"):
+        return []
+    constants = (str(node.value) for node in ast.walk(parse_file(path)) if isinstance(node, ast.Constant))
+    return [text for text in constants if re.fullmatch(r"dscheck(\.\w+)+(:\w+)?", text)]
 
 
 def is_for_types(node: ast.AST) -> bool:

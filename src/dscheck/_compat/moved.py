@@ -13,6 +13,7 @@ import sys
 from collections.abc import Sequence
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from itertools import accumulate
 from types import ModuleType
 from typing import Final
 
@@ -80,9 +81,9 @@ MOVED: Final[dict[str, str]] = {
 
 
 def current_path(name: str) -> str:
-    for former, current in MOVED.items():
-        if f"{name}.".startswith(f"{former}."):
-            return current_path(current + name.removeprefix(former))
+    for former in accumulate(name.split("."), "{}.{}".format):  # its packages, and then the module
+        if former in MOVED:
+            return current_path(MOVED[former] + name.removeprefix(former))
     return name
 
 

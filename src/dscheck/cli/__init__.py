@@ -17,7 +17,7 @@ A command parses its options, calls the Python function that does the work, and 
 
 A *model reference* is the text that names a model: `raft`, `./mine.py` or `./mine.py:Mine`.
 
-Start-up time matters, so what few runs need is imported in the function that uses it.
+Start-up time matters, so what few runs need is imported at its first use: see common/lazy.py.
 """
 
 from dscheck.cli.import_guard import default_sigint

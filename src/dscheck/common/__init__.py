@@ -31,10 +31,11 @@
     cluster/             work on other machines
     minimization.py      minimises a failing set
     exports.py           lazy imports of public names
+    lazy.py              lazy imports of modules, and of the entries of registries
     syntax.py            the source of running code
     generated_code.py    compiles syntax trees that stand in for a user's function
     interpreter.py       whether the bytecode of the running Python is known
-    version.py           the installed version
+    version.py           the version of the package
 
 Terms:
 

@@ -50,6 +50,8 @@ _ON_DEMAND: Final = (
     "numbers pickle queue select selectors shutil socket string struct subprocess tempfile zlib"
 )
 """Standard modules that dscheck may first import after a user's file, to keep start-up fast."""
+_ON_DEMAND_FOR_HISTORIES: Final = "http pyexpat sqlite3 xml"
+"""Those that only the readers of histories need. Beside a model, the user's own files keep these names."""
 
 
 class _Imported(NamedTuple):
@@ -113,7 +115,10 @@ def import_shadowed_modules(folder: Path) -> None:
     Once the folder is on `sys.path`, a first `import queue` in dscheck would get the user's file. If the
     standard module is imported before, later imports find it in `sys.modules`.
     """
-    for name in _ON_DEMAND.split():
+    names = _ON_DEMAND.split()
+    if "dscheck.histories.reading" in sys.modules:
+        names += _ON_DEMAND_FOR_HISTORIES.split()
+    for name in names:
         if os.path.exists(folder / f"{name}.py") or os.path.exists(folder / name):
             with suppress(ImportError):  # Python can be built without the compression libraries
                 import_module(name)

@@ -1,16 +1,12 @@
-"""The version of the installed package."""
+"""The version of the package."""
 
 from __future__ import annotations
 
-from functools import cache
+from typing import Final
+
+_VERSION: Final = "0.7.0"
+"""As in pyproject.toml. Reading it with `importlib.metadata` would take a tenth of a small check's time."""
 
 
-@cache  # each lookup scans the folders of sys.path
 def version() -> str:
-    """Return the installed version, or `unknown` in a checkout that is not installed."""
-    from importlib import metadata  # slow to import, and seldom needed
-
-    try:
-        return metadata.version("dscheck")
-    except metadata.PackageNotFoundError:
-        return "unknown"
+    return _VERSION

@@ -11,31 +11,27 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural, with_article
+from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, LimitReached, enforce_limits
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.bank import BANK_LEVELS
 from dscheck.consistency.data_types.registry import get_data_type
+from dscheck.consistency.definitions import delivery_levels, session_levels, timestamped_levels
 from dscheck.consistency.definitions.auxiliary_functions import select_acks, select_settlements
 from dscheck.consistency.definitions.implications import Implications, propagate_verdicts
-from dscheck.consistency.definitions.isolation_levels import LEVELS
-from dscheck.consistency.deliveries import check as deliveries
-from dscheck.consistency.deliveries.queues import DUPLICATE
+from dscheck.consistency.definitions.isolation_levels import BANK_LEVELS, LEVELS
 from dscheck.consistency.doubts.clock_resolution import needs_real_time
 from dscheck.consistency.doubts.ignored_operations import check_with_ignored, mark_left_out
 from dscheck.consistency.doubts.tested_writes import list_unread_keys
-from dscheck.consistency.durability.check import check_durable_level
 from dscheck.consistency.family_checks import FamilyChecks
 from dscheck.consistency.interpretation.passes import Interpretation
-from dscheck.consistency.isolation import bank, timestamps
-from dscheck.consistency.isolation import check as isolation
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     INTERRUPT_REASON,
@@ -55,10 +51,21 @@ from dscheck.consistency.levels import (
     select_weakest,
 )
 from dscheck.consistency.operation_formatting import format_value
-from dscheck.consistency.sessions.registers import check as sessions
 from dscheck.histories.capture.watched_calls import MEMBERSHIP
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.meanings import PUTS_AND_TAKES
+
+if TYPE_CHECKING:
+    from dscheck.consistency.deliveries import queues
+    from dscheck.consistency.durability import check as durability
+    from dscheck.consistency.isolation import bank, timestamps
+    from dscheck.consistency.isolation import check as isolation
+else:
+    bank = LazyModule("dscheck.consistency.isolation.bank")
+    isolation = LazyModule("dscheck.consistency.isolation.check")
+    timestamps = LazyModule("dscheck.consistency.isolation.timestamps")
+    queues = LazyModule("dscheck.consistency.deliveries.queues")
+    durability = LazyModule("dscheck.consistency.durability.check")
 
 _MAX_UNREQUESTED_OPERATIONS: Final = 20_000
 """In a longer history, merely preparing the session levels takes longer than refuting linearizability."""
@@ -108,11 +115,11 @@ class HistoryChecks:
         violated = [
             result
             for result in results
-            if result.verdict is Verdict.VIOLATED and result.level != deliveries.DURABLE_ACKS
+            if result.verdict is Verdict.VIOLATED and result.level != delivery_levels.DURABLE_ACKS
         ]
         if self._redelivers:
             violated = [
-                result for result in violated if any(one.name != DUPLICATE for one in result.anomalies)
+                result for result in violated if any(one.name != queues.DUPLICATE for one in result.anomalies)
             ]
         names = [result.level for result in violated]
         return (default,) if default in names else (default, *select_weakest(names))
@@ -160,26 +167,26 @@ class HistoryChecks:
             return results + self._check_weaker_sessions(is_settled=results[0].verdict is Verdict.VIOLATED)
         except DscheckError as error:  # the values do not fit, such as strings that are appended to
             return results + [
-                mark_unchecked(name, f"not applicable: {error}") for name in sessions.DEFAULT_LEVELS
+                mark_unchecked(name, f"not applicable: {error}") for name in session_levels.DEFAULT_LEVELS
             ]
 
     def _check_weaker_sessions(self, *, is_settled: bool) -> list[LevelResult]:
         if not is_settled or self._abort_reason:
-            return self._check_or_abort(Family.SESSIONS, sessions.DEFAULT_LEVELS)
+            return self._check_or_abort(Family.SESSIONS, session_levels.DEFAULT_LEVELS)
         if len(self.history) > _MAX_UNREQUESTED_OPERATIONS:
             size, option = plural(_MAX_UNREQUESTED_OPERATIONS, "operation"), format_option("consistency")
             reason = f"above {size}, it is checked only if you request it with {option}"
-            return [mark_unchecked(name, reason) for name in sessions.DEFAULT_LEVELS]
+            return [mark_unchecked(name, reason) for name in session_levels.DEFAULT_LEVELS]
         with self._budget.shortened(max(UNREQUESTED_SECONDS, self._budget.elapsed() - self._start)):
-            results = self._check_or_abort(Family.SESSIONS, sessions.DEFAULT_LEVELS)
+            results = self._check_or_abort(Family.SESSIONS, session_levels.DEFAULT_LEVELS)
         if self._abort_reason != INTERRUPT_REASON:
             self._abort_reason = self._budget.exhausted_reason
         return results
 
     def _check_deliveries(self) -> list[LevelResult]:
-        names = [name for name in deliveries.LEVELS if name in self._data_type.guarantees]
+        names = [name for name in delivery_levels.LEVELS if name in self._data_type.guarantees]
         if not select_acks(self.history.functions) and "commit" not in self.history.functions:
-            names = [name for name in names if name != deliveries.DURABLE_ACKS]
+            names = [name for name in names if name != delivery_levels.DURABLE_ACKS]
         return self._check_or_abort(Family.DELIVERIES, names) if names else []
 
     def _refute_drained_queue(self) -> list[LevelResult]:
@@ -216,14 +223,14 @@ class HistoryChecks:
         if self.history.micro is None:
             return [*BANK_LEVELS, *LEVELS] if bank.is_bank(self.history) else list(LEVELS)
         timed = self.history.ordered_in_time
-        claimed = timestamps.LEVELS if isolation.has_usable_timestamps(self.history) else ()
+        claimed = timestamped_levels.LEVELS if isolation.has_usable_timestamps(self.history) else ()
         names = [*LEVELS, *claimed]
         return [name for name in names if timed or not needs_real_time(name)]
 
     def _check_levels(self, requested: Sequence[tuple[str, Family]]) -> list[LevelResult]:
         """Check these levels, one family after another. Raises DscheckError if one does not apply."""
         # A log has transactions too, but its own checker decides their isolation levels.
-        own_isolation = set(deliveries.ISOLATION).intersection(self._data_type.guarantees)
+        own_isolation = set(delivery_levels.ISOLATION).intersection(self._data_type.guarantees)
         requested = [
             (name, Family.DELIVERIES if name in own_isolation else family) for name, family in requested
         ]
@@ -237,7 +244,7 @@ class HistoryChecks:
         results: list[LevelResult] = []
         if (durable := resolve(DURABLE)) in requested:  # it does not use its family's checker
             requested.remove(durable)
-            results.append(check_durable_level(self._interpretation))
+            results.append(durability.check_durable_level(self._interpretation))
         for family in Family:
             names = [name for name, level_family in requested if level_family is family]
             if family is Family.OBJECTS:  # its checker takes one level at a time

@@ -8,34 +8,47 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import with_article
+from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, Limits
 from dscheck.consistency.data_types.registry import get_data_type, list_data_types
+from dscheck.consistency.definitions import replication_levels
 from dscheck.consistency.definitions.register_functions import CAS, READS, WRITES
 from dscheck.consistency.doubts.ignored_operations import mark_with_steps
 from dscheck.consistency.doubts.tested_writes import explain_unread_writes
-from dscheck.consistency.doubts.time_unit import undecided_if_unit_looks_wrong
 from dscheck.consistency.interpretation import final_reads
 from dscheck.consistency.interpretation.delete_results import report_unused_results
 from dscheck.consistency.interpretation.passes import Interpretation
-from dscheck.consistency.isolation import bank
-from dscheck.consistency.isolation import check as isolation
 from dscheck.consistency.level_result import LevelResult, mark_untested
 from dscheck.consistency.levels import IMPLICATIONS, NAMES, Family
-from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.linearizability.recording_mistakes import add_initial_value_advice
-from dscheck.consistency.replication import availability
-from dscheck.consistency.replication import check as replication
-from dscheck.consistency.sessions.registers import check as sessions
-from dscheck.consistency.sessions.sets import check as sets
-from dscheck.consistency.unknown_initial import search as unknown_initial
 from dscheck.histories.history import History
 from dscheck.specifications.catalogue import SPECIFICATIONS
+
+if TYPE_CHECKING:
+    from dscheck.consistency.doubts import time_unit
+    from dscheck.consistency.isolation import bank
+    from dscheck.consistency.isolation import check as isolation
+    from dscheck.consistency.linearizability import check as linearizability
+    from dscheck.consistency.replication import check as replication
+    from dscheck.consistency.sessions.registers import check as sessions
+    from dscheck.consistency.sessions.sets import check as sets
+    from dscheck.consistency.unknown_initial import search as unknown_initial
+else:
+    bank = LazyModule("dscheck.consistency.isolation.bank")
+    isolation = LazyModule("dscheck.consistency.isolation.check")
+    replication = LazyModule("dscheck.consistency.replication.check")
+    sessions = LazyModule("dscheck.consistency.sessions.registers.check")
+    sets = LazyModule("dscheck.consistency.sessions.sets.check")
+    unknown_initial = LazyModule("dscheck.consistency.unknown_initial.search")
+    time_unit = LazyModule("dscheck.consistency.doubts.time_unit")
+    linearizability = LazyModule("dscheck.consistency.linearizability.check")
 
 
 class FamilyChecks:
@@ -78,7 +91,7 @@ class FamilyChecks:
         # Unknown initial values need a search, except for two checkers: that of linearizability handles
         # them itself, and availability does not depend on them.
         handles_unknown_initial = names[0] == "linearizable" and history.micro is None
-        ignores_initial = all(name.startswith(availability.LEVEL) for name in names)
+        ignores_initial = all(name.startswith(replication_levels.AVAILABLE) for name in names)
         if (
             not self._interpretation.decisions.is_initial_unknown
             or handles_unknown_initial
@@ -120,7 +133,7 @@ class FamilyChecks:
                 return self._check_guarantees(family, history, names)
 
     def _check_guarantees(self, family: Family, history: History, names: Sequence[str]) -> list[LevelResult]:
-        availability_levels = [name for name in names if name.startswith(availability.LEVEL)]
+        availability_levels = [name for name in names if name.startswith(replication_levels.AVAILABLE)]
         own_levels = [name for name in names if name not in availability_levels]
         for name in own_levels:
             self._require_guarantee(family, history, name)
@@ -160,6 +173,8 @@ class FamilyChecks:
         # A bound on staleness depends on the unit of the times, so a doubtful unit can make it undecided.
         warnings = self._interpretation.warnings
         return [
-            undecided_if_unit_looks_wrong(history, replace(result, warnings=(*warnings, *result.warnings)))
+            time_unit.undecided_if_unit_looks_wrong(
+                history, replace(result, warnings=(*warnings, *result.warnings))
+            )
             for result in results
         ]

@@ -5,7 +5,8 @@
 >>> select_strongest(["read-committed", "serializable", "snapshot-isolation"])
 ('serializable',)
 
-Each checker declares its own levels and what they imply. This module joins those declarations.
+`definitions` declares the levels and what they imply, so that naming a level does not import its checker.
+This module joins those declarations.
 
 A level may have *bounds*, which are parameters after a colon. `bounded-staleness:k=2` allows a read to return
 either of the two newest versions, and `k=1` allows only the newest.
@@ -20,14 +21,17 @@ from typing import Final
 
 from dscheck.common import spelling
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.data_types.bank import BANK_LEVELS
-from dscheck.consistency.definitions import databases, isolation_levels
+from dscheck.consistency.definitions import (
+    databases,
+    delivery_levels,
+    isolation_levels,
+    object_levels,
+    replication_levels,
+    session_levels,
+    timestamped_levels,
+)
 from dscheck.consistency.definitions.implications import Implications, collect_implied, implies
-from dscheck.consistency.deliveries import check as deliveries
-from dscheck.consistency.isolation import timestamps
-from dscheck.consistency.linearizability import check as linearizability
-from dscheck.consistency.replication import check as replication
-from dscheck.consistency.sessions.registers import check as sessions
+from dscheck.consistency.definitions.isolation_levels import BANK_LEVELS
 
 
 class Family(Enum):
@@ -69,30 +73,30 @@ ALIASES: Final = {
 }
 
 NAMES: Final[Mapping[Family, tuple[str, ...]]] = {
-    Family.OBJECTS: linearizability.LEVELS,
-    Family.TRANSACTIONS: (*isolation_levels.LEVELS, *timestamps.LEVELS, *BANK_LEVELS),
-    Family.SESSIONS: tuple(sessions.LEVELS),
-    Family.DELIVERIES: deliveries.LEVELS,
-    Family.REPLICATION: (*replication.LEVELS, DURABLE),
+    Family.OBJECTS: object_levels.LEVELS,
+    Family.TRANSACTIONS: (*isolation_levels.LEVELS, *timestamped_levels.LEVELS, *BANK_LEVELS),
+    Family.SESSIONS: tuple(session_levels.LEVELS),
+    Family.DELIVERIES: delivery_levels.LEVELS,
+    Family.REPLICATION: (*replication_levels.LEVELS, DURABLE),
 }
 """The levels of each family, without bounds."""
 MEASURING_LEVELS: Final = ("bounded-staleness",)
 """Levels that every history satisfies if no bound is given: they only measure."""
 IMPLICATIONS: Final[Mapping[str, tuple[str, ...]]] = {
     **isolation_levels.IMPLICATIONS,
-    **timestamps.IMPLICATIONS,
-    **sessions.IMPLICATIONS,
-    **deliveries.IMPLICATIONS,
-    # These two entries replace those of `sessions.IMPLICATIONS`, so they repeat them.
+    **timestamped_levels.IMPLICATIONS,
+    **session_levels.IMPLICATIONS,
+    **delivery_levels.IMPLICATIONS,
+    # These two entries replace those of `session_levels.IMPLICATIONS`, so they repeat them.
     "linearizable": (
         "sequentially-consistent",
         "strict-serializable",
-        *sessions.IMPLICATIONS["linearizable"],
+        *session_levels.IMPLICATIONS["linearizable"],
     ),
     "sequentially-consistent": (
         "coherent",
         "strong-session-serializable",
-        *sessions.IMPLICATIONS["sequentially-consistent"],
+        *session_levels.IMPLICATIONS["sequentially-consistent"],
     ),
 }
 """The levels that each level directly implies."""
@@ -112,18 +116,18 @@ def resolve(name: str) -> tuple[str, Family]:
     """
     plain = (databases.translate(name) or name).strip().lower().replace("_", "-").replace(" ", "-")
     plain = ALIASES.get(plain, plain)
-    if plain in linearizability.LEVELS:
+    if plain in object_levels.LEVELS:
         return plain, Family.OBJECTS
-    if plain in deliveries.LEVELS:
+    if plain in delivery_levels.LEVELS:
         return plain, Family.DELIVERIES
-    if plain == DURABLE or replication.is_supported(plain):
+    if plain == DURABLE or replication_levels.is_supported(plain):
         return plain, Family.REPLICATION
     if (level := isolation_levels.canonicalize(plain)) in isolation_levels.LEVELS:
         return level, Family.TRANSACTIONS
-    if plain in (*timestamps.LEVELS, *BANK_LEVELS):
+    if plain in (*timestamped_levels.LEVELS, *BANK_LEVELS):
         return plain, Family.TRANSACTIONS
-    if sessions.is_supported(plain):
-        return sessions.canonicalize(plain), Family.SESSIONS
+    if session_levels.is_supported(plain):
+        return session_levels.canonicalize(plain), Family.SESSIONS
     all_names = [level for family_names in NAMES.values() for level in family_names]
     similar = spelling.similar_names(plain, [*all_names, *ALIASES, *databases.list_names()])
     raise DscheckError(f"unknown consistency level {name!r}. {spelling.suggest(plain, similar or all_names)}")

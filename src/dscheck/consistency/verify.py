@@ -18,12 +18,13 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from threading import current_thread, main_thread
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.common.account import Account
 from dscheck.common.cluster import Cluster
 from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import interruptible, reraise_interrupt
+from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.option_names import format_option
 from dscheck.common.options import from_arguments
@@ -43,7 +44,6 @@ from dscheck.consistency.definitions.implications import propagate_verdicts
 from dscheck.consistency.doubts.clock_resolution import qualify_by_resolution
 from dscheck.consistency.doubts.guesses import iter_readings
 from dscheck.consistency.doubts.vacuity import build_account
-from dscheck.consistency.durability.check import include_durability
 from dscheck.consistency.interpretation.initial_values import UNKNOWN_INITIAL
 from dscheck.consistency.interpretation.passes import Interpretation, has_undeclared_functions, interpret
 from dscheck.consistency.level_result import (
@@ -59,7 +59,6 @@ from dscheck.consistency.levels import (
     select_weakest,
     split_levels,
 )
-from dscheck.consistency.out_of_core.verify import verify_out_of_core
 from dscheck.consistency.readings import check_readings
 from dscheck.consistency.request import Request
 from dscheck.consistency.unknown_initial.advice import add_advice
@@ -71,6 +70,13 @@ from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.vocabulary import use_own_functions
 from dscheck.specifications.catalogue import SPECIFICATIONS, by_name, canonical, is_own
 from dscheck.specifications.specification import Specification
+
+if TYPE_CHECKING:
+    from dscheck.consistency.durability import check as durability
+    from dscheck.consistency.out_of_core import verify as out_of_core
+else:
+    out_of_core = LazyModule("dscheck.consistency.out_of_core.verify")
+    durability = LazyModule("dscheck.consistency.durability.check")
 
 _SMALL_HISTORY_OPERATIONS: Final = 5_000
 """A shorter history is checked without a thread that watches the memory: see `_enforce_limits`."""
@@ -194,7 +200,7 @@ def _check_in_partitions(
 
     def check(attempt: Request) -> Verification:
         is_second_attempt = attempt.keeps_acknowledgements
-        return verify_out_of_core(paths, attempt, _ignore if is_second_attempt else on_read)
+        return out_of_core.verify_out_of_core(paths, attempt, _ignore if is_second_attempt else on_read)
 
     return check_with_needed_results(check, request)
 
@@ -271,7 +277,10 @@ def _check(history: History, request: Request, clock: Budget, *, all_arguments: 
     account = build_account(
         interpretation.recorded, interpretation.decisions, checks.check_without, checks.left_out
     )
-    return include_durability(interpretation, _build_result(interpretation, checks, results, account))
+    result = _build_result(interpretation, checks, results, account)
+    if interpretation.history.metadata.has_whole_final_reads:
+        return durability.include_durability(interpretation, result)
+    return result
 
 
 def _build_result(

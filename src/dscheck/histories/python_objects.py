@@ -17,16 +17,24 @@ from copy import deepcopy
 from dataclasses import fields, is_dataclass, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from dscheck.common.mappings import MappingSource
+from dscheck.common.lazy import LazyModule
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats import native
 from dscheck.histories.formats.encoding import format_json
 from dscheck.histories.history import History
 from dscheck.histories.reading import Source, finish_reading, read
-from dscheck.histories.sources.records import ReadOptions
 from dscheck.histories.vocabulary import use_vocabulary
+
+if TYPE_CHECKING:
+    from dscheck.common.mappings import MappingSource
+    from dscheck.histories.formats import native
+    from dscheck.histories.mappings import reading as mapped_reading
+    from dscheck.histories.sources import records as log_records
+else:
+    log_records = LazyModule("dscheck.histories.sources.records")
+    native = LazyModule("dscheck.histories.formats.native")
+    mapped_reading = LazyModule("dscheck.histories.mappings.reading")
 
 _NAME: Final = "the history"
 _FIELDS: Final = ("process", "f", "argument", "result", "call", "return")
@@ -68,11 +76,11 @@ def to_history(source: History | Source | Iterable[Any], **options: Any) -> Hist
 
 
 def _read_records(records: list[Any], mapping: MappingSource, options: Mapping[str, Any]) -> History:
-    from dscheck.histories.mappings.reading import read_mapped  # slow to import
-
     sources = {Path(_NAME): deepcopy(records)}  # a mapping may change them, as with `fields_of`
     return _with_options(
-        lambda: read_mapped(mapping, sources, ReadOptions()), options, ("functions", "outcomes", "ignore")
+        lambda: mapped_reading.read_mapped(mapping, sources, log_records.ReadOptions()),
+        options,
+        ("functions", "outcomes", "ignore"),
     )
 
 

@@ -8,9 +8,9 @@ r"""Read a history from files. `read` is the entry point, and the first stage of
 `read` takes these steps:
 
 1. It copies pipes, extracts archives, and selects the files of the history from a folder.
-2. Unless the user names the format, every module in `FORMATS` scores the start of the file, and the highest
-   score wins.
-3. That module reads the file. The bytes reach it through a `Stage`, which has converted them to UTF-8 and
+2. Unless the user names the format, every entry of `FORMATS_BY_NAME` scores the start of the file, and the
+   highest score wins.
+3. Its module reads the file. The bytes reach it through a `Stage`, which has converted them to UTF-8 and
    removed log prefixes.
 4. The history is validated. All that was guessed or skipped on the way is listed in its `account`.
 
@@ -26,15 +26,15 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
-from importlib import import_module
 from pathlib import Path
 from types import ModuleType
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from dscheck.common.mappings import MappingSource
+from dscheck.common.lazy import LazyModule, load_module
 from dscheck.histories.absent_words import apply_declared_words
 from dscheck.histories.accounting import with_account
 from dscheck.histories.errors import HistoryError, WrongOption, advise_draft, advise_draft_instead
+from dscheck.histories.formats import detection
 from dscheck.histories.formats.columns.inference.questions import OpenQuestions
 from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.engine_columns import Parse
@@ -54,11 +54,23 @@ from dscheck.histories.normalize.text import check_encoding
 from dscheck.histories.simultaneous_calls import doubt_order_of_instants
 from dscheck.histories.sources.files import read_head
 from dscheck.histories.sources.raw_input import is_stream
-from dscheck.histories.sources.records import ReadOptions
 from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.sources.streams import as_regular_files, open_stream
 from dscheck.histories.validation import validate
 from dscheck.histories.vocabulary import Names, Pairs, Vocabulary, has_own_functions, use_vocabulary
+
+if TYPE_CHECKING:
+    from dscheck.common import mappings
+    from dscheck.histories.formats.columns import reading as table_reading
+    from dscheck.histories.formats.etcd import reading as etcd
+    from dscheck.histories.mappings import reading as mapped_reading
+    from dscheck.histories.sources import records as log_records
+else:
+    log_records = LazyModule("dscheck.histories.sources.records")
+    mappings = LazyModule("dscheck.common.mappings")
+    mapped_reading = LazyModule("dscheck.histories.mappings.reading")
+    etcd = LazyModule("dscheck.histories.formats.etcd.reading")
+    table_reading = LazyModule("dscheck.histories.formats.columns.reading")
 
 Source = str | os.PathLike[str]
 """The path of a file or folder, or "-" for standard input."""
@@ -67,32 +79,36 @@ _SAMPLE_LINES: Final = 20
 _PYTHON_DICT: Final = re.compile(rb"\A[^{]*+\{'\w++': ")
 """Matches a line such as `{'op': 'get'}`, which is what `print` makes of a dict."""
 
-FORMATS: Final[tuple[str, ...]] = (
-    "dscheck.histories.formats.native",
-    "dscheck.histories.formats.jepsen.edn",
-    "dscheck.histories.formats.jepsen.json",
-    "dscheck.histories.formats.jepsen.log",
-    "dscheck.histories.formats.etcd.reading",
-    "dscheck.histories.formats.academic.dbcop",
-    "dscheck.histories.formats.academic.cobra",
-    "dscheck.histories.formats.academic.plume",
-    "dscheck.histories.formats.academic.awdit",
-    "dscheck.histories.formats.academic.limo",
-    "dscheck.histories.formats.academic.polylin",
-    "dscheck.histories.formats.academic.timekiller",
-    "dscheck.histories.formats.columns.readers.comma_separated",
-    "dscheck.histories.formats.columns.readers.json_rows",
-    "dscheck.histories.formats.columns.readers.spans",
-    "dscheck.histories.formats.columns.readers.workbook",
-    "dscheck.histories.formats.columns.readers.parquet",
-    "dscheck.histories.formats.columns.readers.sqlite",
-    "dscheck.histories.formats.columns.readers.duckdb",
-)
-"""The format modules, which are imported on demand. Each defines:
+
+class _Entry(NamedTuple):
+    module: str
+    score: Callable[[bytes, Path], int]
+
+
+FORMATS_BY_NAME: Final = {
+    "jsonl": _Entry("dscheck.histories.formats.native", detection.score_native),
+    "jepsen-edn": _Entry("dscheck.histories.formats.jepsen.edn", detection.score_jepsen_edn),
+    "jepsen-json": _Entry("dscheck.histories.formats.jepsen.json", detection.score_jepsen_json),
+    "jepsen-log": _Entry("dscheck.histories.formats.jepsen.log", detection.score_jepsen_log),
+    "etcd": _Entry("dscheck.histories.formats.etcd.reading", detection.score_etcd),
+    "dbcop": _Entry("dscheck.histories.formats.academic.dbcop", detection.score_dbcop),
+    "cobra": _Entry("dscheck.histories.formats.academic.cobra", detection.score_cobra),
+    "plume": _Entry("dscheck.histories.formats.academic.plume", detection.score_plume),
+    "awdit": _Entry("dscheck.histories.formats.academic.awdit", detection.score_awdit),
+    "limo": _Entry("dscheck.histories.formats.academic.limo", detection.score_limo),
+    "polylin": _Entry("dscheck.histories.formats.academic.polylin", detection.score_polylin),
+    "timekiller": _Entry("dscheck.histories.formats.academic.timekiller", detection.score_timekiller),
+    "csv": _Entry("dscheck.histories.formats.columns.readers.comma_separated", detection.score_csv),
+    "json": _Entry("dscheck.histories.formats.columns.readers.json_rows", detection.score_json_rows),
+    "otel": _Entry("dscheck.histories.formats.columns.readers.spans", detection.score_spans),
+    "xlsx": _Entry("dscheck.histories.formats.columns.readers.workbook", detection.score_workbook),
+    "parquet": _Entry("dscheck.histories.formats.columns.readers.parquet", detection.score_parquet),
+    "sqlite": _Entry("dscheck.histories.formats.columns.readers.sqlite", detection.score_sqlite),
+    "duckdb": _Entry("dscheck.histories.formats.columns.readers.duckdb", detection.score_duckdb),
+}
+"""The formats by name. A module is imported only when its format is used, and defines:
 
 - `NAME` and `SUMMARY`.
-- `recognises(head: bytes, path: Path) -> int`: a confidence score from the first 64 KiB. 0 is no match, 1 a
-  table whose columns the user would have to name, and 100 a certain match.
 - `read(path: Path, **options) -> History`. If it takes a second argument, `parse`, it supports `--disk`:
   the caller then passes a parser that stores the operations on disk.
 - Optionally `read_many(paths: Sequence[Path], **options) -> History`, for a history in several files.
@@ -100,6 +116,8 @@ FORMATS: Final[tuple[str, ...]] = (
 - Optionally `write(history: History, file: IO[str]) -> None`, and `BINARY = True` if it writes bytes.
 - Optionally `CHECKED = True`, if the reader enforces the rules of `validation` itself.
 """
+FORMATS: Final = tuple(entry.module for entry in FORMATS_BY_NAME.values())
+"""The registry as earlier releases had it."""
 
 _TABLES: Final = ("csv", "json", "xlsx", "parquet", "sqlite", "duckdb", "otel")
 """The formats whose rows may have been sorted, so that their order says nothing about the calls."""
@@ -118,26 +136,25 @@ class Format(NamedTuple):
 
 
 def formats() -> list[Format]:
-    """Return the formats that dscheck can read."""
+    """Return the formats that dscheck can read. This imports all of them."""
     return [
         Format(module.NAME, module.SUMMARY, hasattr(module, "write"), _reads_several(module))
-        for module in map(import_module, FORMATS)
+        for module in map(format_module, FORMATS_BY_NAME)
     ]
 
 
 def format_module(name: str) -> ModuleType:
     """Return the module of the named format. Raises WrongOption if there is none."""
-    modules = {module.NAME: module for module in map(import_module, FORMATS)}
-    if name not in modules:
-        raise WrongOption(f"there is no format {name!r}", fix=f"the formats are {', '.join(modules)}")
-    return modules[name]
+    if name not in FORMATS_BY_NAME:
+        raise WrongOption(f"there is no format {name!r}", fix=f"the formats are {', '.join(FORMATS_BY_NAME)}")
+    return load_module(FORMATS_BY_NAME[name].module)
 
 
 def read(
     source: Source | Sequence[Source],
     format: str | None = None,
     *,
-    mapping: MappingSource | None = None,
+    mapping: mappings.MappingSource | None = None,
     max_line: int | None = None,
     max_size: int | None = None,
     functions: Pairs = None,
@@ -184,11 +201,9 @@ def read(
         extract_archives(regular) as sources,
     ):
         if mapping is not None:
-            from dscheck.histories.mappings.reading import read_mapped  # slow to import
-
             files = {path: path for path in list_files(sources)}
             read_options = build_read_options(encoding, ignore_lines, format=format, **options)
-            history = read_mapped(mapping, files, read_options)
+            history = mapped_reading.read_mapped(mapping, files, read_options)
             return finish_reading(doubt_order_of_instants(history, may_be_reordered=True), vocabulary)
         with stage.activate():
             paths, others = _select_files(sources)
@@ -220,13 +235,13 @@ def build_read_options(
     truncated: bool | None = None,
     table: str | None = None,
     **others: Any,
-) -> ReadOptions:
+) -> log_records.ReadOptions:
     """Return the options for reading the records of a mapping. Raises WrongOption for any other option."""
     if unused := [name for name, value in others.items() if value is not None]:
         raise WrongOption("a mapping says how its records are read", fix=f"omit {{{unused[0]}=}}")
     if encoding is not None:
         check_encoding(encoding)
-    return ReadOptions(encoding, compile_ignore_lines(ignore_lines), bool(truncated), table=table)
+    return log_records.ReadOptions(encoding, compile_ignore_lines(ignore_lines), bool(truncated), table=table)
 
 
 @contextmanager
@@ -290,9 +305,7 @@ def _select_files(sources: Sequence[Path]) -> tuple[Sequence[Path], Sequence[Pat
     files = list_files(sources)
     if not any(map(os.path.isdir, sources)):
         return files, []
-    from dscheck.histories.formats.etcd.reading import select_report_files  # slow to import
-
-    if report := select_report_files(files):
+    if report := etcd.select_report_files(files):
         return report, [path for path in files if path not in report]
     return split_history_files(files, _score_file)
 
@@ -329,8 +342,6 @@ def _suggest_mapping(error: HistoryError, module: ModuleType, *, is_detected: bo
 
 
 def _read_tables(paths: Sequence[Path], format: str | None, options: dict[str, Any]) -> History:
-    from dscheck.histories.formats.columns.reading import read_rows  # slow to import
-
     modules = [_select_format(path, format, options, is_split=True) for path in paths]
     parts = []
     for path, module in zip(paths, modules, strict=True):
@@ -341,7 +352,7 @@ def _read_tables(paths: Sequence[Path], format: str | None, options: dict[str, A
             parts.append(module.load_rows(path, **options))
         except HistoryError as error:
             raise error.with_file(path) from error.__cause__
-    return read_rows(parts, modules[0].NAME, options.get("columns"))
+    return table_reading.read_rows(parts, modules[0].NAME, options.get("columns"))
 
 
 def only_file(source: Source | Sequence[Source]) -> Path:
@@ -405,9 +416,9 @@ def _score_file(path: Path) -> int:
     return max(_score_formats(path).values())
 
 
-def _score_formats(path: Path) -> dict[ModuleType, int]:
+def _score_formats(path: Path) -> dict[str, int]:
     start = read_head(path)
-    return {module: module.recognises(start, path) for module in map(import_module, FORMATS)}
+    return {name: entry.score(start, path) for name, entry in FORMATS_BY_NAME.items()}
 
 
 def _detect_format(path: Path, *, is_table: bool) -> ModuleType:
@@ -415,20 +426,22 @@ def _detect_format(path: Path, *, is_table: bool) -> ModuleType:
     if not read_head(path).strip():
         raise HistoryError("the file is empty: a history has at least one line", file=path)
     scores = _score_formats(path)
-    tables = [module for module in scores if scores[module] and "columns" in _list_options(module)]
-    modules = tables if is_table and tables else list(scores)
-    top_score = max(scores[module] for module in modules)
-    best = [module for module in modules if scores[module] == top_score]
+    candidates = list(scores)
+    if is_table:
+        tables = [name for name in scores if scores[name] and "columns" in _list_options(format_module(name))]
+        candidates = tables or candidates
+    top_score = max(scores[name] for name in candidates)
+    best = [name for name in candidates if scores[name] == top_score]
     # A table whose headers are not recognised is enough only if the user has named its columns.
     if top_score <= (0 if is_table else _UNMAPPED_TABLE_SCORE):
-        raise _explain_unknown_format(path, modules)
+        raise _explain_unknown_format(path, candidates)
     if len(best) > 1:
-        names = " or ".join(module.NAME for module in best)
+        names = " or ".join(best)
         raise HistoryError(f"the format is ambiguous: {names}", file=path, fix="choose one with {format=}")
-    return best[0]
+    return format_module(best[0])
 
 
-def _explain_unknown_format(path: Path, candidates: Sequence[ModuleType]) -> HistoryError:
+def _explain_unknown_format(path: Path, candidates: Sequence[str]) -> HistoryError:
     head = read_head(path)
     # With no more NUL bytes than lines, the file is more likely damaged text than binary.
     if 0 < head.count(b"\0") <= head.count(b"\n"):
@@ -442,7 +455,7 @@ def _explain_unknown_format(path: Path, candidates: Sequence[ModuleType]) -> His
         fix = f"{advise_draft()}, or name them with {{columns=process=...,function=...}}"
         problem = f"the lines are logfmt, but the roles of {listed} are not recognised"
         return HistoryError(problem, file=path, fix=fix)
-    names = ", ".join(module.NAME for module in candidates)
+    names = ", ".join(candidates)
     fix = (
         f"{advise_draft()}, name a table's columns with {{columns=process=...,function=...}}, "
         f"or set {{format=}}: {names}"

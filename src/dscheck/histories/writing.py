@@ -28,7 +28,7 @@ from dscheck.histories.not_found import (
     with_raised_reading,
     without_not_found,
 )
-from dscheck.histories.reading import format_module, formats
+from dscheck.histories.reading import FORMATS_BY_NAME, format_module, formats
 from dscheck.histories.remedies import ColumnRemedy
 
 _FORMAT_BY_SUFFIX: Final = {
@@ -104,7 +104,7 @@ def choose_output_format(path: Path, format: str | None) -> str:
 
 def _infer_format(path: Path) -> str:
     name = _FORMAT_BY_SUFFIX.get(path.suffix.lower())
-    if name is None or name not in {entry.name for entry in formats()}:
+    if name is None or name not in FORMATS_BY_NAME:
         raise WrongOption(
             f"cannot infer a format from the name {path.name}", fix="specify one with {format=}"
         )

@@ -13,8 +13,8 @@ from tempfile import NamedTemporaryFile
 from typing import Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.consistency.definitions import replication_levels
 from dscheck.consistency.levels import DURABLE, resolve, split_levels
-from dscheck.consistency.replication import availability
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
 from dscheck.histories.formats import native
@@ -45,7 +45,7 @@ def choose_levels(workload_factory: WorkloadFactory, consistency: Sequence[str])
     """The requested levels replace the workload's, unless they only concern availability."""
     levels = _parse_levels([consistency] if isinstance(consistency, str) else consistency)
     # This is also true if no level is requested.
-    if all(level.startswith(availability.LEVEL) for level in levels):
+    if all(level.startswith(replication_levels.AVAILABLE) for level in levels):
         levels = [*_parse_levels([workload_factory.workload_class.verify_level]), *levels]
     if "eventual" in levels and not workload_factory.needs_settling:
         raise DscheckError(

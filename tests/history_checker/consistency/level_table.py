@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from dscheck.consistency.definitions.isolation_levels import LEVELS as ISOLATION_LEVELS
 from dscheck.consistency.definitions.isolation_levels import Order
-from dscheck.consistency.isolation.timestamps import LEVELS as TIMESTAMPED_LEVELS
+from dscheck.consistency.definitions.timestamped_levels import LEVELS as TIMESTAMPED_LEVELS
 
 BOUNDED = {
     "bounded-staleness": ("bounded-staleness:k=2", "bounded-staleness:t=15ms"),

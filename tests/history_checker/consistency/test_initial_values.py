@@ -10,7 +10,7 @@ import pytest
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.sessions.registers import check as sessions
+from dscheck.consistency.definitions import session_levels
 from dscheck.consistency.verify import verify
 from dscheck.histories.building import Builder
 from dscheck.histories.history import History
@@ -126,7 +126,7 @@ def test_session_verdicts_do_not_depend_on_the_initial_value(name: str) -> None:
 
 def collect_verdicts(history: History, model: str | Specification) -> dict[str, Verdict]:
     results = verify(
-        history, model=model, consistency=[*sessions.DEFAULT_LEVELS, "bounded-staleness:k=1"]
+        history, model=model, consistency=[*session_levels.DEFAULT_LEVELS, "bounded-staleness:k=1"]
     ).level_results
     return {result.level: result.verdict for result in results}
 

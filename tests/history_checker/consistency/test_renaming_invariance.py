@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from dscheck import verify
-from dscheck.consistency.sessions.registers.check import DEFAULT_LEVELS
+from dscheck.consistency.definitions.session_levels import DEFAULT_LEVELS
 from dscheck.histories.building import Builder
 from dscheck.histories.history import NEVER, OUTCOMES, History
 from dscheck.specifications.catalogue import by_name

@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from dscheck import DscheckError, Verdict, verify
-from dscheck.consistency.deliveries.check import QUEUE_LEVELS
+from dscheck.consistency.definitions.delivery_levels import QUEUE_LEVELS
 from dscheck.histories.building import Builder
 from dscheck.histories.history import OK, History
 from dscheck.specifications.catalogue import by_name

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.reading import read
+from dscheck.histories.reading import FORMATS_BY_NAME, read
 from dscheck.histories.sources.raw_input import CHUNK_BYTES
 
 LONG = "a" * 70_000
@@ -91,7 +91,7 @@ def test_truncated_first_line_is_reported_as_line_1(tmp_path: Path) -> None:
 
 
 def test_ambiguous_format_error_names_both(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("dscheck.histories.formats.academic.limo.recognises", lambda *_: 90)
+    monkeypatch.setitem(FORMATS_BY_NAME, "limo", FORMATS_BY_NAME["limo"]._replace(score=lambda *_: 90))
     with pytest.raises(HistoryError, match="the format is ambiguous: jsonl or limo; choose one with format"):
         detect_format(tmp_path, WRITE)
 

@@ -13,7 +13,8 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import preserve_interrupts
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.linearizability.check import LEVELS, check
+from dscheck.consistency.definitions.object_levels import LEVELS
+from dscheck.consistency.linearizability.check import check
 from dscheck.histories.building import Builder
 from dscheck.histories.history import FAIL, INFO, NEVER, OK, History
 from dscheck.specifications.catalogue import by_name

@@ -8,7 +8,8 @@ import pytest
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.linearizability.check import LEVELS, check
+from dscheck.consistency.definitions.object_levels import LEVELS
+from dscheck.consistency.linearizability.check import check
 from dscheck.consistency.linearizability.near_linear.dispatch import check_keys
 from dscheck.histories.history import INFO, OK
 from dscheck.specifications.catalogue import by_name

@@ -10,7 +10,8 @@ import numpy as np
 import pytest
 
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.linearizability.check import LEVELS, check
+from dscheck.consistency.definitions.object_levels import LEVELS
+from dscheck.consistency.linearizability.check import check
 from dscheck.consistency.verify import verify
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.specifications.catalogue import by_name

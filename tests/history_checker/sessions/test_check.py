@@ -8,15 +8,10 @@ from hypothesis import strategies as st
 
 from dscheck import DscheckError, Verdict
 from dscheck.common.limits import Limits
+from dscheck.consistency.definitions.session_levels import IMPLICATIONS, LEVELS, canonicalize, is_supported
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.levels import list_implied
-from dscheck.consistency.sessions.registers.check import (
-    IMPLICATIONS,
-    LEVELS,
-    canonicalize,
-    check,
-    is_supported,
-)
+from dscheck.consistency.sessions.registers.check import check
 from dscheck.consistency.verify import verify
 from dscheck.histories.building import Builder
 from dscheck.histories.history import FAIL, INFO, History

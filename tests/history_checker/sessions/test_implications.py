@@ -15,9 +15,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from dscheck import Verdict
+from dscheck.consistency.definitions.session_levels import LEVELS
 from dscheck.consistency.levels import list_implied
 from dscheck.consistency.linearizability.check import check as check_order
-from dscheck.consistency.sessions.registers.check import LEVELS, check
+from dscheck.consistency.sessions.registers.check import check
 from dscheck.consistency.sessions.registers.uncertain_reads import PossibleWorlds
 from dscheck.histories.building import Builder
 from dscheck.histories.history import FAIL, INFO, OK, History

@@ -7,7 +7,8 @@ from random import Random
 import pytest
 
 from dscheck import Verdict
-from dscheck.consistency.sessions.registers.check import LEVELS, check
+from dscheck.consistency.definitions.session_levels import LEVELS
+from dscheck.consistency.sessions.registers.check import check
 from dscheck.histories.building import Builder, Micro
 from dscheck.histories.history import History
 

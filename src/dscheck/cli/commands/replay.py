@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -35,14 +35,19 @@ from dscheck.cli.output.console import show
 from dscheck.cli.output.files import STDOUT, write_text
 from dscheck.cli.output.formats import DIAGRAMS, Outputs
 from dscheck.common.errors import DscheckError
+from dscheck.common.lazy import LazyModule
 from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
 from dscheck.common.shared_options import ALL_STEPS, CONSISTENCY, INTO, VERBOSE, WORKLOAD
 from dscheck.common.stored import RECORDING_PLAN
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
-from dscheck.harness.plan import PLAN_FILE
-from dscheck.harness.relocation import keep_class_name
+
+if TYPE_CHECKING:
+    from dscheck.harness import plan, relocation
+else:
+    plan = LazyModule("dscheck.harness.plan")
+    relocation = LazyModule("dscheck.harness.relocation")
 
 _outputs: Final = Outputs(*DIAGRAMS)
 _KEYS: Final = {
@@ -157,7 +162,7 @@ def _is_recorded(folder: Path) -> bool:
     with suppress(OSError):
         if (folder / "run.json").exists():
             return True
-        start_of_plan = (folder / PLAN_FILE).read_bytes()[:100]  # the schema is its first field
+        start_of_plan = (folder / plan.PLAN_FILE).read_bytes()[:100]  # the schema is its first field
         return RECORDING_PLAN.name.encode() in start_of_plan
     return False
 
@@ -177,7 +182,7 @@ def _record_again(
     from dscheck.recording.plan_file import read_plan
 
     saved = read_plan(folder)
-    system = keep_class_name(command[0], saved.system) if command else saved.system
+    system = relocation.keep_class_name(command[0], saved.system) if command else saved.system
     arguments = ["URL" if saved.has_url else system, "--plan", str(folder), "--verify"]
     arguments += ["--workload", workload] if workload else []
     arguments += [word for level in levels for word in ("--consistency", level)]

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from dataclasses import fields, replace
 from itertools import chain
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 from click.shell_completion import CompletionItem
@@ -24,6 +24,7 @@ from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, VERIFICATION_JUNIT, Output, Outputs
 from dscheck.common import shared_options
 from dscheck.common.errors import DscheckError
+from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.options import from_arguments
 from dscheck.common.packages import expand_dotted_name
@@ -38,7 +39,6 @@ from dscheck.consistency.interpretation.datatypes import TRANSACTIONS
 from dscheck.consistency.interpretation.initial_values import UNKNOWN_INITIAL
 from dscheck.consistency.level_result import MEMORY_LIMIT_REASON
 from dscheck.consistency.levels import NAMES, split_levels
-from dscheck.consistency.out_of_core.plan import LEVEL
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import run
@@ -47,6 +47,11 @@ from dscheck.histories.formats.encoding import from_json, parse_fraction
 from dscheck.histories.history import History
 from dscheck.histories.remedies import StatusRemedy
 from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name
+
+if TYPE_CHECKING:
+    from dscheck.consistency.out_of_core import plan as out_of_core
+else:
+    out_of_core = LazyModule("dscheck.consistency.out_of_core.plan")
 
 _NEXT_STEP: Final = "  next: add --html FILE to draw the violation"
 _outputs: Final = Outputs(
@@ -177,9 +182,10 @@ def _may_succeed_out_of_core(result: Verification) -> bool:
     is_out_of_memory = result.abort_cause == MEMORY_LIMIT_REASON or any(
         level.out_of_memory for level in result.filter_by_verdict(Verdict.UNDECIDED)
     )
+    if result.verdict is not Verdict.UNDECIDED or not is_out_of_memory:
+        return False
     # Only linearizability can be checked in partitions, and only without transactions.
-    can_be_partitioned = set(result.requested_levels) <= {LEVEL} and result.history.micro is None
-    return can_be_partitioned and result.verdict is Verdict.UNDECIDED and is_out_of_memory
+    return set(result.requested_levels) <= {out_of_core.LEVEL} and result.history.micro is None
 
 
 def _build_request(options: dict[str, Any]) -> Request:

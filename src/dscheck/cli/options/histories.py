@@ -28,7 +28,7 @@ from dscheck.cli.output.console import show
 from dscheck.cli.output.files import check_output_path, is_stdout, write_text
 from dscheck.common import option_names
 from dscheck.common.formatting import plural
-from dscheck.common.mappings import load_mapping
+from dscheck.common.lazy import LazyModule
 from dscheck.common.report.text import format_facts
 from dscheck.common.report.tree import Fact
 from dscheck.common.shared_options import FORMAT, MAPPING
@@ -36,12 +36,15 @@ from dscheck.common.text import Line
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.errors import WrongOption, use_draft_command
 from dscheck.histories.history import History
-from dscheck.histories.reading import build_read_options, formats, open_files, read
+from dscheck.histories.reading import FORMATS_BY_NAME, build_read_options, open_files, read
 from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.vocabulary import DECIMALS, use_vocabulary
 
 if TYPE_CHECKING:
+    from dscheck.common import mappings
     from dscheck.histories.mappings.draft.drafting import Draft
+else:
+    mappings = LazyModule("dscheck.common.mappings")
 
 _SECTION: Final = "Input"
 _DRAFT_FLAG: Final = "--draft-mapping"
@@ -65,9 +68,7 @@ _UNUSED_BY_DRAFT: Final = (
 def reading_options(command: Callable[..., Any]) -> Any:
     """Add the options of `read_history`, and `--draft-mapping`, which runs instead of the command."""
     add_options = stack(
-        derive_option(
-            "format", FORMAT.adapt(choices=tuple(sorted(format.name for format in formats())), metavar="NAME")
-        ),
+        derive_option("format", FORMAT.adapt(choices=tuple(sorted(FORMATS_BY_NAME)), metavar="NAME")),
         derive_option("mapping", MAPPING.adapt("It returns operations."), callback=_load_mapping),
         option(
             _SECTION,
@@ -166,7 +167,7 @@ def _load_mapping(_: click.Context, __: click.Parameter, reference: str | None) 
 
     Its file then counts as an input by the time that `check_output_path` refuses to overwrite the inputs.
     """
-    return None if reference is None else load_mapping(reference)
+    return None if reference is None else mappings.load_mapping(reference)
 
 
 def _parse_columns(_: click.Context, __: click.Parameter, text: str | None) -> dict[str, str] | None:

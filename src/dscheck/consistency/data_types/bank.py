@@ -2,18 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import numpy as np
 
 from dscheck.consistency.data_types.data_type import DataType
+from dscheck.consistency.definitions.isolation_levels import BANK_LEVELS
 from dscheck.consistency.groups import Rows
 from dscheck.histories.history import History
 from dscheck.histories.values import Codes
 from dscheck.specifications.bank import Bank
-
-BANK_LEVELS: Final = ("constant-total", "non-negative-balances")
-"""The invariants of a bank: every read has the same total, and no balance is below 0."""
 
 
 class BankType(DataType):

@@ -16,6 +16,7 @@ import numpy as np
 from dscheck.common.limits import Limits
 from dscheck.common.resources import collect_garbage_rarely
 from dscheck.consistency.data_types.data_type import DataType, MinimalTest, PartitionObstacle
+from dscheck.consistency.definitions import delivery_levels, replication_levels
 from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.deliveries.logs import LogChecker
 from dscheck.consistency.deliveries.records import are_steps, mark_log_operations
@@ -33,7 +34,7 @@ class LogType(DataType):
     specification = Log
     limiting_updates = ("send", "commit")
     default_level = "exactly-once"
-    guarantees = (*deliveries.LEVELS, *deliveries.ISOLATION, "lossless", "session-ordered")
+    guarantees = (*delivery_levels.LEVELS, *delivery_levels.ISOLATION, "lossless", "session-ordered")
     final_read_level = "at-least-once"
     places_final_reads = False
     minimal_test = MinimalTest.READ_AFTER_WRITE
@@ -42,7 +43,7 @@ class LogType(DataType):
     def check_guarantees(self, history: History, levels: Sequence[str], limits: Limits) -> list[LevelResult]:
         """The levels all have the same checker, so the first one selects it."""
         with collect_garbage_rarely():  # each record is an object, and none is in a cycle
-            if levels[0] in replication.LEVELS:
+            if levels[0] in replication_levels.LEVELS:
                 return replication.check_logs(history, levels)
             return deliveries.check(history, LogChecker, levels)
 

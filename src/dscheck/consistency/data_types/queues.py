@@ -15,6 +15,7 @@ import numpy as np
 
 from dscheck.common.limits import Limits
 from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle
+from dscheck.consistency.definitions import delivery_levels
 from dscheck.consistency.definitions.auxiliary_functions import select_settlements
 from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.deliveries.queues import QueueChecker
@@ -47,7 +48,7 @@ class QueueType(DataType):
 
     specification: type[Specification]
     returns_written_values = True
-    guarantees = deliveries.QUEUE_LEVELS
+    guarantees = delivery_levels.QUEUE_LEVELS
     final_read_level = "at-least-once"
     places_final_reads = False
     is_drained = False

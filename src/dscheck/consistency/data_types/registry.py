@@ -5,47 +5,37 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from dscheck.consistency.data_types import (
-    bank,
-    counter,
-    ids,
-    locks,
-    log,
-    payments,
-    queues,
-    registers,
-    sets,
-    transactions,
-    versioned_kv,
-)
+from dscheck.common.lazy import LazyInstances
 from dscheck.consistency.data_types.data_type import DataType
 from dscheck.specifications.specification import Specification
 
-DATA_TYPES: Final[dict[str, DataType]] = {
-    "register": registers.RegisterType(),
-    "cas-register": registers.CasRegisterType(),
-    "kv": registers.KeyValueType(),
-    "counter": counter.CounterType(),
-    "set": sets.SetType(),
-    "queue": queues.FifoQueueType(),
-    "unordered-queue": queues.UnorderedQueueType(),
-    "total-queue": queues.TotalQueueType(),
-    "priority-queue": queues.PriorityQueueType(),
-    "stack": queues.StackType(),
-    "log": log.LogType(),
-    "mutex": locks.MutexType(),
-    "lock": locks.LockType(),
-    "owned-lock": locks.OwnedLockType(),
-    "reentrant-lock": locks.ReentrantLockType(),
-    "bank": bank.BankType(),
-    "payments": payments.PaymentsType(),
-    "unique-ids": ids.UniqueIdsType(),
-    "sequence": ids.SequenceType(),
-    "versioned-kv": versioned_kv.VersionedKeyValueType(),
-    "multi-register": registers.MultiRegisterType(),
-    "list-append": transactions.TransactionsType(),
-    "rw-register": transactions.TransactionsType(),
-}
+DATA_TYPES: Final[LazyInstances[DataType]] = LazyInstances(
+    {
+        "register": "dscheck.consistency.data_types.registers:RegisterType",
+        "cas-register": "dscheck.consistency.data_types.registers:CasRegisterType",
+        "kv": "dscheck.consistency.data_types.registers:KeyValueType",
+        "counter": "dscheck.consistency.data_types.counter:CounterType",
+        "set": "dscheck.consistency.data_types.sets:SetType",
+        "queue": "dscheck.consistency.data_types.queues:FifoQueueType",
+        "unordered-queue": "dscheck.consistency.data_types.queues:UnorderedQueueType",
+        "total-queue": "dscheck.consistency.data_types.queues:TotalQueueType",
+        "priority-queue": "dscheck.consistency.data_types.queues:PriorityQueueType",
+        "stack": "dscheck.consistency.data_types.queues:StackType",
+        "log": "dscheck.consistency.data_types.log:LogType",
+        "mutex": "dscheck.consistency.data_types.locks:MutexType",
+        "lock": "dscheck.consistency.data_types.locks:LockType",
+        "owned-lock": "dscheck.consistency.data_types.locks:OwnedLockType",
+        "reentrant-lock": "dscheck.consistency.data_types.locks:ReentrantLockType",
+        "bank": "dscheck.consistency.data_types.bank:BankType",
+        "payments": "dscheck.consistency.data_types.payments:PaymentsType",
+        "unique-ids": "dscheck.consistency.data_types.ids:UniqueIdsType",
+        "sequence": "dscheck.consistency.data_types.ids:SequenceType",
+        "versioned-kv": "dscheck.consistency.data_types.versioned_kv:VersionedKeyValueType",
+        "multi-register": "dscheck.consistency.data_types.registers:MultiRegisterType",
+        "list-append": "dscheck.consistency.data_types.transactions:TransactionsType",
+        "rw-register": "dscheck.consistency.data_types.transactions:TransactionsType",
+    }
+)
 """By name, in the order in which messages list them."""
 _DEFAULT: Final = DataType()
 
@@ -64,4 +54,5 @@ def get_exact_type(specification: Specification) -> DataType:
 
 
 def list_data_types(condition: Callable[[DataType], bool]) -> list[str]:
+    """This imports every type, so it is only for messages."""
     return [name for name, data_type in DATA_TYPES.items() if condition(data_type)]

@@ -246,3 +246,5 @@ def _build_levels() -> list[Level]:
 LEVELS: Final[Mapping[str, Level]] = {level.name: level for level in _build_levels()}
 """All levels by name, the `strong-` variants first."""
 IMPLICATIONS: Final = {name: level.weaker for name, level in LEVELS.items()}
+BANK_LEVELS: Final = ("constant-total", "non-negative-balances")
+"""The invariants of a bank: every read has the same total, and no balance is below 0."""

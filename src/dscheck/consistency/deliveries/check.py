@@ -14,9 +14,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from time import perf_counter
-from typing import Final
 
 from dscheck.common.account import Account
+from dscheck.consistency.definitions.delivery_levels import DURABLE_ACKS, ISOLATION
 from dscheck.consistency.deliveries.logs import LogChecker
 from dscheck.consistency.deliveries.queues import QueueChecker
 from dscheck.consistency.deliveries.records import mark_polls
@@ -29,19 +29,6 @@ from dscheck.consistency.level_result import (
     with_remark,
 )
 from dscheck.histories.history import FAIL, OK, History
-
-IMPLICATIONS: Final = {"exactly-once": ("at-least-once", "at-most-once")}
-DURABLE_ACKS: Final = "durable-acks"
-"""It implies no other level, and none implies it: a log can be exactly-once although a group rewinds.
-
-Many clients get no confirmation of an ack, so it determines the verdict only if it is requested.
-"""
-QUEUE_LEVELS: Final = ("exactly-once", "at-least-once", "at-most-once", DURABLE_ACKS)
-"""The levels of queues. They lack `in-order`, because linearizability checks the order of a queue."""
-LEVELS: Final = (*QUEUE_LEVELS, "in-order")
-"""Strongest first."""
-ISOLATION: Final = ("read-committed", "read-uncommitted")
-"""Levels of logs that Kafka does not offer, so they are checked only on request."""
 
 
 def check(

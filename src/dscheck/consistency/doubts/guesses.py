@@ -17,11 +17,13 @@ from __future__ import annotations
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from dscheck.common.account import Omission
 from dscheck.common.formatting import with_article
+from dscheck.common.lazy import LazyModule
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.checked_results import iter_echo_readings
@@ -31,7 +33,6 @@ from dscheck.consistency.interpretation.acknowledgements import list_result_kind
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.readings import AlternativeReading
-from dscheck.consistency.unknown_initial.missing_writes import MISSING_WRITES
 from dscheck.consistency.versioned_kv.readings import iter_version_readings
 from dscheck.histories.absent_words import guess_absent_words
 from dscheck.histories.alternatives import Change
@@ -41,6 +42,11 @@ from dscheck.histories.values import COMPOUND, NIL
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.functions import ResultKind
 from dscheck.specifications.versioned_kv import VersionedKeyValue
+
+if TYPE_CHECKING:
+    from dscheck.consistency.unknown_initial import missing_writes
+else:
+    missing_writes = LazyModule("dscheck.consistency.unknown_initial.missing_writes")
 
 
 def iter_readings(
@@ -66,7 +72,7 @@ def iter_readings(
         yield from iter_version_readings(interpretation, results)
     yield from _iter_count_readings(interpretation)
     if interpretation.decisions.is_initial_unknown and has_beginning:
-        yield MISSING_WRITES
+        yield missing_writes.MISSING_WRITES
     yield from _iter_keyless_readings(interpretation)
     yield from _iter_key_readings(interpretation, results)
 

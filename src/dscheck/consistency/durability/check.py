@@ -102,7 +102,8 @@ class Durability(NamedTuple):
 
 
 def include_durability(interpretation: Interpretation, result: Verification) -> Verification:
-    if not interpretation.history.metadata.has_whole_final_reads or DURABLE in result.requested_levels:
+    """Add the findings on a history that has the hint `whole_final_reads`."""
+    if DURABLE in result.requested_levels:
         return result
     # Without real time, this level compares the final reads with the writes.
     substitute = get_data_type(result.datatype).final_read_level

@@ -17,14 +17,14 @@ import inspect
 from collections.abc import Collection, Iterable, Iterator, Set
 from decimal import Decimal
 from fractions import Fraction
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.lazy import LazyModule
 from dscheck.common.option_names import format_option
 from dscheck.consistency.definitions.auxiliary_functions import is_auxiliary
-from dscheck.consistency.deliveries.records import has_transactions
 from dscheck.consistency.interpretation.initial_values import apply_initial_value
 from dscheck.consistency.interpretation.locks import has_tokens
 from dscheck.histories.accounting import list_other_warnings
@@ -35,6 +35,11 @@ from dscheck.specifications.catalogue import ALIASES, DETECTION_ORDER, SPECIFICA
 from dscheck.specifications.meanings import PUTS_AND_TAKES, match_functions
 from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import Specification
+
+if TYPE_CHECKING:
+    from dscheck.consistency.deliveries import records as log_records
+else:
+    log_records = LazyModule("dscheck.consistency.deliveries.records")
 
 TRANSACTIONS: Final = {"list-append", "rw-register", "mixed-objects"}
 """The transactional data types, to which isolation levels apply.
@@ -214,7 +219,7 @@ def _disambiguate(history: History, name: str, used: set[str]) -> str:
         return "lock" if has_tokens(history) else "mutex"
     if name == "multi-register" and is_versioned_kv(history, used):
         return "versioned-kv"
-    if name == "multi-register" and has_transactions(history):
+    if name == "multi-register" and log_records.has_transactions(history):
         return "log"
     return name
 

@@ -22,16 +22,16 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from decimal import Decimal
 from fractions import Fraction
-from typing import Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import numpy as np
 
 from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import plural
+from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.bank import BANK_LEVELS
-from dscheck.consistency.definitions.isolation_levels import LEVELS
+from dscheck.consistency.definitions.isolation_levels import BANK_LEVELS, LEVELS
 from dscheck.consistency.level_result import (
     Anomaly,
     LevelResult,
@@ -41,12 +41,16 @@ from dscheck.consistency.level_result import (
     undecided_if_violated,
     with_undecided_reasons,
 )
-from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.bank import Bank, account_name, list_nil_balances, parse_balances, parse_transfer
+
+if TYPE_CHECKING:
+    from dscheck.consistency.linearizability import check as linearizability
+else:
+    linearizability = LazyModule("dscheck.consistency.linearizability.check")
 
 _BASES_WITH_CONSTANT_TOTAL: Final = (
     "serializable",

@@ -24,9 +24,10 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.bank import BANK_LEVELS
+from dscheck.consistency.definitions import timestamped_levels
 from dscheck.consistency.definitions.implications import implies
 from dscheck.consistency.definitions.isolation_levels import (
+    BANK_LEVELS,
     IMPLICATIONS,
     ITEM_BASES,
     LEVEL_PREFIXES,
@@ -102,12 +103,12 @@ def _check_levels(
     if is_lists:
         validate_list_reads(history)
         history, lost_initial = initial_elements.strip_initial_elements(history)
-    timestamped_levels = [name for name in requested if name in timestamps.LEVELS]
+    timestamped = [name for name in requested if name in timestamped_levels.LEVELS]
     other_levels = [name for name in requested if name in LEVELS]
     results: dict[str, LevelResult] = {}
     abort_reason = ""
     try:
-        for result in _check_timestamped(history, timestamped_levels, budget, lost_initial):
+        for result in _check_timestamped(history, timestamped, budget, lost_initial):
             results[result.level] = result
         if other_levels:
             if is_lists:
@@ -143,7 +144,7 @@ def _resolve_levels(history: History, levels: Sequence[str] | None, *, is_bank: 
     if is_bank:
         supported += BANK_LEVELS
     elif levels or has_usable_timestamps(history):
-        supported += timestamps.LEVELS
+        supported += timestamped_levels.LEVELS
     if levels is None:
         return supported
     names = [name if name in supported else canonicalize(name) for name in levels]
@@ -155,8 +156,8 @@ def _resolve_levels(history: History, levels: Sequence[str] | None, *, is_bank: 
 
 
 def _check_mixed(history: History, levels: Sequence[str], budget: Budget) -> list[LevelResult]:
-    timestamped_levels = [name for name in levels if name in timestamps.LEVELS]
-    results = {result.level: result for result in _check_timestamped(history, timestamped_levels, budget, ())}
+    timestamped = [name for name in levels if name in timestamped_levels.LEVELS]
+    results = {result.level: result for result in _check_timestamped(history, timestamped, budget, ())}
     results |= mixed_objects.check_levels(
         history, [name for name in levels if name in LEVELS], budget, _check_levels
     )
@@ -305,7 +306,7 @@ def check_unordered(transactions: TransactionFacts, name: str, limits: Limits) -
     if (
         level.base in unordered.SEARCHED
         and has_usable_timestamps(transactions.history)
-        and timestamped_level in timestamps.LEVELS
+        and timestamped_level in timestamped_levels.LEVELS
     ):
         (result,) = timestamps.check_levels(transactions.history, [timestamped_level], limits)
         if result.verdict is Verdict.HOLDS:

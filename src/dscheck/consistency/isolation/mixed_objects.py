@@ -18,10 +18,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.implications import collect_implied, propagate_verdicts
@@ -33,12 +34,16 @@ from dscheck.consistency.isolation.transactions import (
     require_micro_operations,
 )
 from dscheck.consistency.level_result import Anomaly, LevelResult, with_undecided_reasons
-from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.linearizability.transactions import find_obstacle
 from dscheck.consistency.operation_formatting import cite, format_size
 from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import ADD, APPEND, DELETE, READ, SCAN, WRITE, History
 from dscheck.specifications.register import MultiRegister
+
+if TYPE_CHECKING:
+    from dscheck.consistency.linearizability import check as linearizability
+else:
+    linearizability = LazyModule("dscheck.consistency.linearizability.check")
 
 _UNIFORM_KINDS: Final = (LIST_KINDS, REGISTER_KINDS | {SCAN, DELETE}, frozenset({READ, ADD}))
 """The micro-operations of only lists, only registers, or only sets. Each has its own algorithm."""

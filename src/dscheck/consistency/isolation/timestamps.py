@@ -33,28 +33,12 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.timestamped_levels import LEVELS
 from dscheck.consistency.level_result import Anomaly, Edge, LevelResult, Witness, choose_verdict
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import APPEND, FAIL, MICRO_KINDS, NEVER, READ, WRITE, History
 from dscheck.histories.values import Codes
-
-IMPLICATIONS: Final = {
-    "strong-timestamped-serializable": ("strict-serializable", "strong-session-timestamped-serializable"),
-    "strong-session-timestamped-serializable": ("strong-session-serializable", "timestamped-serializable"),
-    "timestamped-serializable": ("serializable",),
-    "strong-timestamped-snapshot-isolation": (
-        "strong-snapshot-isolation",
-        "strong-session-timestamped-snapshot-isolation",
-    ),
-    "strong-session-timestamped-snapshot-isolation": (
-        "strong-session-snapshot-isolation",
-        "timestamped-snapshot-isolation",
-    ),
-    "timestamped-snapshot-isolation": ("snapshot-isolation",),
-}
-LEVELS: Final = tuple(IMPLICATIONS)
-"""The timestamped levels, strongest variant first."""
 
 _ALGORITHM = "execution in the order of the database's timestamps (Chronos, arXiv 2504.01477)"
 _ANOMALY_NAMES: Final = {

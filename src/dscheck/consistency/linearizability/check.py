@@ -22,12 +22,14 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_exact_type
+from dscheck.consistency.definitions.object_levels import LEVELS
 from dscheck.consistency.doubts.tested_writes import explain_unread_writes
 from dscheck.consistency.interpretation.acknowledgements import treat_true_as_acknowledgement
 from dscheck.consistency.interpretation.datatypes import build_specification
@@ -38,7 +40,7 @@ from dscheck.consistency.level_result import (
     mark_untested,
     undecided_if_violated,
 )
-from dscheck.consistency.linearizability import positions, prelude, realtime, sequential
+from dscheck.consistency.linearizability import positions, prelude, realtime
 from dscheck.consistency.linearizability.falsifiability import NO_OBSERVATION, explain_unfalsifiable
 from dscheck.consistency.linearizability.transactions import convert_to_operations
 from dscheck.consistency.linearizability.transition_table import TransitionTable
@@ -47,8 +49,11 @@ from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.specification import Specification
 from dscheck.specifications.versioned_kv import VersionedKeyValue
 
-LEVELS: Final = ("linearizable", "sequentially-consistent", "coherent")
-"""Strongest first."""
+if TYPE_CHECKING:
+    from dscheck.consistency.linearizability import sequential
+else:
+    sequential = LazyModule("dscheck.consistency.linearizability.sequential")
+
 
 _MAX_CACHED_TABLES: Final = 16
 _MAX_CACHED_TRANSITIONS: Final = 1_000_000

@@ -16,6 +16,7 @@ import numpy.typing as npt
 
 from dscheck.common.formatting import join_with_and, with_article
 from dscheck.consistency.data_types.registry import get_data_type
+from dscheck.consistency.definitions import replication_levels
 from dscheck.consistency.doubts.guesses import has_keyless_functions
 from dscheck.consistency.interpretation import datatypes
 from dscheck.consistency.interpretation.acknowledgements import OtherPartitionResults
@@ -138,7 +139,10 @@ def _check_levels(sample: History, levels: Sequence[str]) -> None:
     others = [level for level in levels if level != LEVEL]
     # Availability requires that each function succeeds at least once. The sample has each function with each
     # of its outcomes, so if the sample is available, the whole history is.
-    if others == [availability.LEVEL] and not availability.check_availability(sample, others[0]).anomalies:
+    if (
+        others == [replication_levels.AVAILABLE]
+        and not availability.check_availability(sample, others[0]).anomalies
+    ):
         return
     if others:
         raise refuse(sample, f"its workload must be {join_with_and(levels)}", WORKLOAD_FIX)

@@ -24,7 +24,7 @@ from dscheck.common.limits import Budget, Limits, enforce_limits
 from dscheck.common.option_names import current_formatter
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.definitions import databases
+from dscheck.consistency.definitions import databases, replication_levels
 from dscheck.consistency.doubts.activity import Activity
 from dscheck.consistency.doubts.clock_resolution import Resolution
 from dscheck.consistency.doubts.vacuity import build_account
@@ -41,7 +41,6 @@ from dscheck.consistency.linearizability.falsifiability import NO_OBSERVATION
 from dscheck.consistency.out_of_core.plan import IN_MEMORY_FIX, LEVEL, PartitionPlan
 from dscheck.consistency.out_of_core.worker import PartitionResult, PartitionTask, check_partition
 from dscheck.consistency.reasons import reword
-from dscheck.consistency.replication import availability
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification, build_unread
 from dscheck.histories.errors import HistoryError, WrongOption
@@ -205,11 +204,14 @@ class _Aggregator:
 
     def _report_availability(self) -> Iterator[LevelResult]:
         """This needs no check: the plan has refused the history unless the sample satisfies the level."""
-        if availability.LEVEL in self.plan.decisions.levels:
+        if replication_levels.AVAILABLE in self.plan.decisions.levels:
             covered = plural(self.partitioned.operations, "operation")
             algorithm = "counting of successful operations"
             yield LevelResult(
-                level=availability.LEVEL, verdict=Verdict.HOLDS, covered=covered, algorithm=algorithm
+                level=replication_levels.AVAILABLE,
+                verdict=Verdict.HOLDS,
+                covered=covered,
+                algorithm=algorithm,
             )
 
     def _merge_accounts(self) -> Account:

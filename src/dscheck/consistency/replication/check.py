@@ -35,21 +35,12 @@ from dscheck.consistency.replication import availability, counters, sets
 from dscheck.histories.history import History
 from dscheck.specifications.counter import Counter
 
-LEVELS: Final = ("convergent", "lossless", "prefix-closed", "session-ordered", availability.LEVEL)
 _ALGORITHMS: Final = {
     "convergent": "comparison of the final reads with the updates",
     "lossless": "comparison of the last read or the polls with the updates (Jepsen's set-full, kafka)",
     "prefix-closed": "comparison of each read with the real-time order of adds (Jepsen's causal-reverse)",
     "session-ordered": "comparison of successive offsets (Jepsen's kafka workload)",
 }
-
-
-def is_supported(level: str) -> bool:
-    """Raises DscheckError for an invalid share of `available`."""
-    if level.startswith(f"{availability.LEVEL}:"):
-        availability.parse_share(level)
-        return True
-    return level in LEVELS
 
 
 def check_availability(history: History, levels: Sequence[str]) -> list[LevelResult]:

@@ -7,19 +7,25 @@ before the log. So `add_advice` adds a sentence with the option to that witness.
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 import numpy as np
 
+from dscheck.common.lazy import LazyModule
 from dscheck.common.option_names import format_option
 from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.initial_values import supports_unknown_initial
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult, with_detail
 from dscheck.consistency.linearizability import prelude
-from dscheck.consistency.unknown_initial.lists import Lists
-from dscheck.consistency.unknown_initial.registers import Registers, list_observed
 from dscheck.histories.history import APPEND, History, select_rows
 from dscheck.histories.values import NIL
+
+if TYPE_CHECKING:
+    from dscheck.consistency.unknown_initial import lists, registers
+else:
+    lists = LazyModule("dscheck.consistency.unknown_initial.lists")
+    registers = LazyModule("dscheck.consistency.unknown_initial.registers")
 
 
 def add_advice(interpretation: Interpretation, results: list[LevelResult]) -> list[LevelResult]:
@@ -65,9 +71,9 @@ def _find_readers(history: History) -> set[int]:
 
     NIL is no such evidence, since it is the default initial value.
     """
-    seen = list_observed(history)
+    seen = registers.list_observed(history)
     if history.micro is not None and APPEND in history.micro.kinds:
-        return set(seen.row[np.isin(seen.key, list(Lists(history).likely))].tolist())
-    unwritten = Registers(history).forced
+        return set(seen.row[np.isin(seen.key, list(lists.Lists(history).likely))].tolist())
+    unwritten = registers.Registers(history).forced
     keys = [key for key, value in unwritten.items() if value != NIL]
     return set(seen.row[np.isin(seen.key, keys)].tolist())

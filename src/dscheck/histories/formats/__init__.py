@@ -1,5 +1,6 @@
-"""History formats: a reader for each, and a writer for some. `reading.FORMATS` describes their interface.
+"""History formats: a reader for each, and a writer for some. `reading.FORMATS_BY_NAME` has their interface.
 
+    detection        recognises the format of a file
     native/          dscheck's own format
     jepsen/          Jepsen's EDN, JSON and text logs
     etcd/            the reports of etcd's robustness tests

@@ -29,9 +29,7 @@ from typing import Final
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import with_account
 from dscheck.histories.errors import HistoryError, WrongOption
-from dscheck.histories.formats.academic import awdit, limo, plume, polylin
-from dscheck.histories.formats.jepsen import edn as jepsen_edn
-from dscheck.histories.formats.jepsen import log as jepsen_log
+from dscheck.histories.formats import detection
 from dscheck.histories.history import History
 from dscheck.histories.normalize.docker import is_docker_log, unwrap_docker_log
 from dscheck.histories.normalize.lines import drop_matching
@@ -45,8 +43,13 @@ from dscheck.histories.sources.table_header import find_header, is_header
 
 _HEAD_BYTES: Final = 1 << 16
 _SAMPLE_LINES: Final = 1000
-_OWN_SYNTAX: Final = (plume, awdit, limo, polylin)
-"""The text formats whose lines must reach their readers unchanged."""
+_OWN_SYNTAX: Final = (
+    detection.score_plume,
+    detection.score_awdit,
+    detection.score_limo,
+    detection.score_polylin,
+)
+"""These recognise the text formats whose lines must reach their readers unchanged."""
 _JSON_START: Final = re.compile(rb'\s*+(\[\s*+)?+\{\s*+["}]')
 _OBJECT_LINES: Final = re.compile(rb"\s*+(?:[{#].*\}[ \t\r]*+(?:\n\s*+|\Z)){1,3}+(?=[{#]|\Z)")
 """Matches if the first lines, up to three, are each a whole object, and another object or the end follows."""
@@ -162,7 +165,7 @@ def _detect_form(head: bytes, path: Path, user_roles: Mapping[str, str]) -> Form
     """Return the form of a file from its first bytes. The cheap and certain tests come first."""
     if len(head) >= _HEAD_BYTES and b"\n" not in head.strip():  # one line may be the whole file
         return Form.UNCHANGED
-    is_edn = bool(jepsen_edn.recognises(head, path))
+    is_edn = bool(detection.score_jepsen_edn(head, path))
     if is_edn or _JSON_START.match(head):
         first = head.lstrip().partition(b"\n")[0].rstrip()
         if first.startswith((b"[", b"(", b";")) or not first.endswith(b"}"):
@@ -175,9 +178,9 @@ def _detect_form(head: bytes, path: Path, user_roles: Mapping[str, str]) -> Form
     texts = [line.decode(errors="replace") for line in lines]
     if (header := find_header(texts, user_roles)) and header.is_certain:  # a table with a history's columns
         return Form.UNCHANGED
-    if any(module.recognises(head, path) for module in _OWN_SYNTAX):
+    if any(score(head, path) for score in _OWN_SYNTAX):
         return Form.UNCHANGED
-    if not _JSON_START.match(head) and jepsen_log.recognises(head, path):
+    if not _JSON_START.match(head) and detection.score_jepsen_log(head, path):
         return Form.JEPSEN_LOG
     return _detect_record_lines(lines, texts, user_roles)
 

@@ -5,6 +5,7 @@ Bytes:
     raw_input        opens and decompresses a file, within the `size_limits`
     files            normalises its content, and yields chunks, lines or text
     streams          copies pipes, which can be read only once
+    magic_numbers    identify the binary files that hold tables
     locations        line numbers in a history of several files
 
 Columns, for the reader of tables:

@@ -33,15 +33,6 @@ _TIMESTAMP_TYPE_PREFIX: Final = "TIMESTAMP"
 """Such columns are read with `epoch_ns`, because DuckDB's client truncates them to microseconds."""
 
 
-def is_sqlite(head: bytes) -> bool:
-    return head.startswith(b"SQLite format 3\0")
-
-
-def is_duckdb(head: bytes) -> bool:
-    """A DuckDB file begins with a checksum, and then the magic number."""
-    return head[8:12] == b"DUCK"
-
-
 def load_sqlite(path: Path, user_roles: Mapping[str, str], table: str | None) -> Rows:
     """Return the named table, or else the only one that looks like a history. Raises HistoryError."""
     try:

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import DECODER
+from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.sources.files import read_text
 
 Object = dict[str, Any]
@@ -22,6 +22,37 @@ Object = dict[str, Any]
 _SURROGATE_ESCAPE: Final = re.compile(r"\\u[dD]")
 """The start of an escape that may be half of a UTF-16 surrogate pair. A lone half is not valid in UTF-8."""
 _SEPARATORS: Final = re.compile(r"[\s,]*")
+_MAX_INTEGER_DIGITS: Final = 4000
+"""Python refuses to convert integers of more than 4,300 digits to and from text."""
+
+
+def _reject_constant(name: str) -> None:
+    raise ValueError(f"the number {name} is not supported")
+
+
+def _build_dict(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    entries = dict(pairs)
+    if len(entries) < len(pairs):
+        raise ValueError("a JSON object has a duplicate key")
+    return entries
+
+
+def _parse_int(digits: str) -> int:
+    if len(digits) > _MAX_INTEGER_DIGITS:
+        raise ValueError(f"an integer has {len(digits):,} digits; the limit is {_MAX_INTEGER_DIGITS:,}")
+    return int(digits)
+
+
+DECODER: Final = json.JSONDecoder(
+    parse_constant=_reject_constant,
+    parse_float=parse_fraction,
+    parse_int=_parse_int,
+    object_pairs_hook=_build_dict,
+)
+"""A strict JSON decoder.
+
+It keeps numbers exact, and raises ValueError for NaN, infinities and duplicate keys.
+"""
 
 
 class Objects(NamedTuple):

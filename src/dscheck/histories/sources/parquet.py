@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.normalize.report import Report
@@ -11,8 +11,6 @@ from dscheck.histories.sources.column import Column
 from dscheck.histories.sources.libraries import BATCH_ROWS, import_optional
 from dscheck.histories.sources.rows import Rows
 from dscheck.histories.sources.size_limits import current_limits
-
-PARQUET_MAGIC: Final = b"PAR1"
 
 
 def load_parquet(path: Path) -> Rows:

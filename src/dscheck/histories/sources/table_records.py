@@ -22,8 +22,9 @@ from dscheck.common.formatting import plural
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.normalize.archives import ZIP_MAGIC, is_workbook
 from dscheck.histories.normalize.report import NO_RECORD, REPEATED_HEADER, Report
-from dscheck.histories.sources.databases import is_duckdb, is_sqlite, load_duckdb, load_sqlite
-from dscheck.histories.sources.parquet import PARQUET_MAGIC, load_parquet
+from dscheck.histories.sources.databases import load_duckdb, load_sqlite
+from dscheck.histories.sources.magic_numbers import PARQUET_MAGIC, is_duckdb, is_sqlite
+from dscheck.histories.sources.parquet import load_parquet
 from dscheck.histories.sources.rows import Rows, split_rows
 from dscheck.histories.sources.table_header import Header, find_header
 from dscheck.histories.sources.table_lines import is_decoration

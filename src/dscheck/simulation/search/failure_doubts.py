@@ -11,7 +11,7 @@ from dscheck.common.account import Doubt
 from dscheck.common.formatting import join_first
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.replication import availability
+from dscheck.consistency.definitions import replication_levels
 from dscheck.simulation.checking import RunCheck
 from dscheck.simulation.envelopes import SETUP_CLIENT, is_client
 from dscheck.simulation.machines.machine import Caveats, Host
@@ -68,7 +68,7 @@ def _is_in_home(path: str) -> bool:
 def _is_only_unavailable(check: RunCheck) -> bool:
     """Whether the only violated levels are those that require calls to succeed."""
     violated = check.verification.filter_by_verdict(Verdict.VIOLATED) if check.verification else ()
-    return all(result.level.startswith(availability.LEVEL) for result in violated)
+    return all(result.level.startswith(replication_levels.AVAILABLE) for result in violated)
 
 
 def _seems_overloaded(run: Run) -> bool:

@@ -33,7 +33,7 @@ from dscheck.common.shared_options import (
     WORKERS,
 )
 from dscheck.common.spelling import suggest
-from dscheck.consistency.replication.availability import LEVEL as AVAILABLE
+from dscheck.consistency.definitions.replication_levels import AVAILABLE
 from dscheck.harness.plan import MILLISECOND, SECOND, get_fault_kind
 from dscheck.simulation.settings import (
     DEFAULT_CLIENTS_PER_NODE,

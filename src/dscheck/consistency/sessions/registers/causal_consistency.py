@@ -34,7 +34,6 @@ from dscheck.consistency.definitions.bounds import BoundedLevel
 from dscheck.consistency.level_result import Anomaly, Edge, Finding
 from dscheck.consistency.sessions.explanations import AccessExplainer
 
-CAUSAL_LEVELS: Final = ("causal-memory", "causal-convergence", "causal-consistency", "pram")
 _PATTERNS: Final = "bad patterns (Bouajjani, Enea, Guerraoui, Hamza, POPL 2017)"
 ALGORITHMS: Final = {
     "causal-memory": f"{_PATTERNS}: saturation of each session's view, O(k n) if few steps repeat, "

@@ -7,7 +7,7 @@ The cheapest algorithms run first, and all share one `PossibleWorlds`.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from dscheck.common.errors import DscheckError
@@ -15,6 +15,15 @@ from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions import bounds
 from dscheck.consistency.definitions.bounds import BoundedLevel
+from dscheck.consistency.definitions.session_levels import (
+    CAUSAL_LEVELS,
+    COSMOS,
+    DEFAULT_LEVELS,
+    GUARANTEES,
+    IMPLICATIONS,
+    LEVELS,
+    STALENESS_LEVELS,
+)
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     TIME_LIMIT_REASON,
@@ -31,36 +40,16 @@ from dscheck.consistency.sessions.registers import (
     guarantees,
     presets,
 )
-from dscheck.consistency.sessions.registers.presets import COSMOS, expand_preset
+from dscheck.consistency.sessions.registers.presets import expand_preset
 from dscheck.consistency.sessions.registers.tied_times import check_with_tied_times
 from dscheck.consistency.sessions.registers.uncertain_reads import PossibleWorlds
 from dscheck.consistency.sessions.registers.world_checks import Checker, check_in_worlds
 from dscheck.histories.history import History
 
-_REPLICATION_LEVELS: Final = ("bounded-staleness", "consistent-prefix", "eventual")
-LEVELS: Final = (*causal_consistency.CAUSAL_LEVELS, *guarantees.GUARANTEES, *_REPLICATION_LEVELS, *COSMOS)
-"""Bounded staleness, eventual consistency and their presets take bounds."""
-
-DEFAULT_LEVELS: Final = tuple(level for level in LEVELS if level not in COSMOS)
-IMPLICATIONS: Final[Mapping[str, tuple[str, ...]]] = {
-    "linearizable": ("cosmos-strong",),
-    "sequentially-consistent": ("causal-memory", "causal-convergence", "cosmos-session"),
-    "causal-memory": ("pram", "causal-consistency", "writes-follow-reads"),
-    "causal-convergence": ("causal-consistency", *guarantees.GUARANTEES),
-    "pram": ("read-your-writes", "monotonic-reads", "monotonic-writes"),
-    "cosmos-strong": ("bounded-staleness:k=1",),
-    "bounded-staleness:k=1": ("bounded-staleness:t=0ns",),
-    "bounded-staleness:t=0ns": ("bounded-staleness:k=1",),
-    "consistent-prefix": ("cosmos-consistent-prefix",),
-    "cosmos-session": (*guarantees.GUARANTEES, "cosmos-consistent-prefix"),
-    "cosmos-consistent-prefix": ("consistent-prefix",),
-}
-"""The levels that each level implies directly, for single-register operations."""
-
 _CHEAP_FIRST: Final = (
-    *guarantees.GUARANTEES,
-    *_REPLICATION_LEVELS,
-    *reversed(causal_consistency.CAUSAL_LEVELS),
+    *GUARANTEES,
+    *STALENESS_LEVELS,
+    *reversed(CAUSAL_LEVELS),
     *COSMOS,
 )
 
@@ -106,15 +95,6 @@ def check(
     ]
 
 
-def is_supported(name: str) -> bool:
-    return bounds.parse_name(name) in LEVELS
-
-
-def canonicalize(name: str) -> str:
-    """Return the name that a level has in results. Raise DscheckError for invalid bounds."""
-    return str(bounds.parse(name))
-
-
 def _list_required_checks(level: BoundedLevel) -> tuple[BoundedLevel, ...]:
     """Return the checks that a level needs. A preset's levels are checked alone, and then together."""
     if level.name not in COSMOS:
@@ -130,9 +110,9 @@ def _select_checker(level: BoundedLevel) -> Checker:
         raise DscheckError(f"unknown consistency level: {name}. Supported levels: {', '.join(LEVELS)}")
     if (level.versions is not None or level.time is not None) and not takes_bounds:
         raise DscheckError(f"{name} takes no bounds: {level}")
-    if name in guarantees.GUARANTEES:
+    if name in GUARANTEES:
         return Checker(guarantees.ALGORITHM, guarantees.check_level, forbids_thin_air=False)
-    if name in causal_consistency.CAUSAL_LEVELS:
+    if name in CAUSAL_LEVELS:
         return Checker(causal_consistency.ALGORITHMS[name], causal_consistency.check_level)
     if name == "bounded-staleness":
         return Checker(bounded_staleness.ALGORITHM, bounded_staleness.check_level)

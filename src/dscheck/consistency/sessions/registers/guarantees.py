@@ -33,7 +33,6 @@ from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions.accesses import Sources
 from dscheck.consistency.sessions.explanations import AccessExplainer
 
-GUARANTEES: Final = ("read-your-writes", "monotonic-reads", "monotonic-writes", "writes-follow-reads")
 ALGORITHM: Final = (
     "one pass over each session with the known version orders (Terry et al. 1994; Viotti and Vukolic 2016); "
     "near-linear, but linear in a key's writes for each session if its version order is partly known"

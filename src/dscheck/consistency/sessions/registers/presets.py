@@ -28,21 +28,13 @@ from dscheck import _engine
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Limits
 from dscheck.consistency.definitions.bounds import BoundedLevel
+from dscheck.consistency.definitions.session_levels import GUARANTEES
 from dscheck.consistency.level_result import Anomaly, Edge, Finding
 from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions.accesses import NOT_A_READ, Sources
 from dscheck.consistency.sessions.explanations import AccessExplainer
-from dscheck.consistency.sessions.registers.guarantees import GUARANTEES
 from dscheck.consistency.sessions.session_order import NO_ACCESS
 
-COSMOS: Final = (
-    "cosmos-strong",
-    "cosmos-bounded-staleness",
-    "cosmos-session",
-    "cosmos-consistent-prefix",
-    "cosmos-eventual",
-)
-"""Strongest first."""
 ALGORITHM: Final = (
     "one write order for all levels: acyclicity, O(n log n); transactions as in consistent-prefix"
 )

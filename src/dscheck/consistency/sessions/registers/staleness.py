@@ -22,15 +22,17 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
 from dscheck import _engine
 from dscheck.common.formatting import plural
 from dscheck.consistency.definitions.bounds import format_span
-from dscheck.consistency.sessions.accesses import IntArray, SessionAccesses
 from dscheck.histories.history import NEVER
+
+if TYPE_CHECKING:
+    from dscheck.consistency.sessions.accesses import IntArray, SessionAccesses
 
 QUANTILES: Final = (0.5, 0.9, 0.99, 0.999)
 _Z: Final = 1.959964

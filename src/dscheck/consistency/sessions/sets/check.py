@@ -24,6 +24,7 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions import bounds
 from dscheck.consistency.definitions.bounds import BoundedLevel
 from dscheck.consistency.definitions.implications import Implications
+from dscheck.consistency.definitions.session_levels import GUARANTEES
 from dscheck.consistency.interpretation.acknowledgements import treat_true_as_acknowledgement
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
@@ -39,7 +40,6 @@ from dscheck.consistency.level_result import (
 )
 from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions import by_linearizability
-from dscheck.consistency.sessions.registers.guarantees import GUARANTEES
 from dscheck.consistency.sessions.sets.algorithms import CHECKERS, SetHistory, TooLargeError
 from dscheck.consistency.sessions.sets.visibility import GUARANTEES_BY_LEVEL
 from dscheck.histories.history import History

@@ -16,7 +16,6 @@ known, and all transactions are committed. There is no implicit initial transact
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 from typing import IO, Final
 
@@ -27,13 +26,6 @@ from dscheck.histories.history import OK, History
 NAME: Final = "awdit"
 SUMMARY: Final = "AWDIT's test text: `r key value`, with ----- and ===== between transactions and sessions"
 CHECKED: Final = True
-
-_EVENTS: Final = re.compile(rb"\s*(?:[-=]+[^\S\n]*\n\s*)*+[rw][ \t]+\d+[ \t]+-?\d+\s*(?:\n|$)")
-"""Matches the start of a file: any separator lines, and then one event."""
-
-
-def recognises(head: bytes, path: Path) -> int:
-    return 90 if _EVENTS.match(head) else 0
 
 
 def read(path: Path) -> History:

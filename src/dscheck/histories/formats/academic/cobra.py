@@ -46,23 +46,8 @@ NAME: Final = "cobra"
 SUMMARY: Final = "Cobra's binary logs, one file per session; a folder is one history"
 CHECKED: Final = True
 
-_WORDS_PER_RECORD: Final = {ord("S"): 1, ord("C"): 1, ord("A"): 1, ord("W"): 3, ord("R"): 4}
-_RECORDS_TO_DETECT: Final = 20
 _HASHED_WRITE_PREFIX: Final = b"W" + (0xABDDEFEE).to_bytes(8, "big")
 """The first bytes of a write that has no id of its own. An accidental match only weakens the check."""
-
-
-def recognises(head: bytes, path: Path) -> int:
-    # a transaction id has a very small byte somewhere, unlike text that begins with S
-    if head[:1] != b"S" or not any(byte < 9 for byte in head[1:9]):
-        return 0
-    offset, records = 0, 0
-    while records < _RECORDS_TO_DETECT and offset < len(head) and head[offset] in _WORDS_PER_RECORD:
-        offset += 1 + 8 * _WORDS_PER_RECORD[head[offset]]
-        records += 1
-    if records == _RECORDS_TO_DETECT or offset >= len(head):
-        return 95
-    return 70 if records > 1 else 0
 
 
 def read(path: Path) -> History:

@@ -32,39 +32,12 @@ SUMMARY: Final = "transactions on registers in bincode, as used by dbcop, PolySI
 CHECKED: Final = True
 
 BINARY: Final = True
-_HEAD: Final = struct.Struct("<5QQ")
-"""The five integers of the header, and the length of its first string."""
 _EVENT: Final = struct.Struct("<?QQ?")
 """(is_write, key, value, success). All integers have 8 bytes, and a length precedes each list or string."""
 
 
-def recognises(head: bytes, path: Path) -> int:
-    """Test the shape of the header, since the format has no magic number.
-
-    It has five integers, and then three short printable strings (a description, the start time and the end
-    time). The number of sessions must follow.
-    """
-    if len(head) < _HEAD.size:
-        return 0
-    offset = _HEAD.size - 8  # at the length of the first string
-    for _ in range(3):
-        length = int.from_bytes(head[offset : offset + 8], "little")
-        text = head[offset + 8 : offset + 8 + length]
-        offset += 8 + length
-        if length > 4096 or len(text) < length or not _is_text(text):
-            return 0
-    return 95 if len(head) >= offset + 8 else 0
-
-
 def read(path: Path) -> History:
     return read_transactions_from_zero(NAME, [path], binary=True)
-
-
-def _is_text(text: bytes) -> bool:
-    try:
-        return text.decode("utf-8").isprintable()
-    except UnicodeDecodeError:
-        return False
 
 
 def write(history: History, file: IO[bytes]) -> None:

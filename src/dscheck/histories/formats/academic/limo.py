@@ -39,14 +39,6 @@ _CALLS: Final = {
 """For each data type, the format's name of each function."""
 _TOKEN: Final = re.compile(r"(?!-?\d+$)[^\s()]+")
 """A string that is read back as that string: no integer, and without spaces or parentheses."""
-_OBJECT: Final = re.compile(rb"^#\s*@object\s", re.MULTILINE)
-_CALL: Final = re.compile(rb"^[^\S\n]*+\[\d+\]\s*call\s", re.MULTILINE)
-
-
-def recognises(head: bytes, path: Path) -> int:
-    if _OBJECT.search(head):
-        return 95
-    return 60 if _CALL.search(head) else 0
 
 
 def read(path: Path) -> History:

@@ -19,7 +19,6 @@ Conventions:
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 from typing import IO, Final
 
@@ -30,12 +29,6 @@ from dscheck.histories.history import FAIL, OK, WRITE, History
 NAME: Final = "plume"
 SUMMARY: Final = "text r(key,value,session,transaction), as used by Plume, PolySI, IsoVista and AWDIT"
 CHECKED: Final = True
-
-_EVENT: Final = re.compile(rb"\s*[rw]\(\d+,\s*-?\d+,\s*-?\d+,\s*-?\d+\)\s*(?:\n|$)")
-
-
-def recognises(head: bytes, path: Path) -> int:
-    return 95 if _EVENT.match(head) else 0
 
 
 def read(path: Path) -> History:

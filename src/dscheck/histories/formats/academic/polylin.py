@@ -16,7 +16,6 @@ Conventions:
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 from typing import IO, Final
 
@@ -42,11 +41,6 @@ _METHODS: Final = {
     ),
 }
 """For each data type, the format's name for it, and its name for each function."""
-_HEADER: Final = re.compile(rb"\s*#\s*(queue|stack|pqueue|set|deque)[ \t\r]*(\n|$)")
-
-
-def recognises(head: bytes, path: Path) -> int:
-    return 95 if _HEADER.match(head) else 0
 
 
 def read(path: Path) -> History:

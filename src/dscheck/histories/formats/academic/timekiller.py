@@ -37,7 +37,6 @@ NAME: Final = "timekiller"
 SUMMARY: Final = "JSON transactions with start and commit timestamps, for TimeKiller (Chronos, Aion)"
 
 _USED_FIELDS: Final = {"tid", "sid", "sno", "sts", "cts", "ops"}
-_IDENTIFYING_FIELDS: Final = (b'"sts"', b'"cts"', b'"ops"')
 _KINDS: Final = {"w": "w", "write": "w", "r": "r", "read": "r", "a": "append", "append": "append"}
 _FIX: Final = 'each transaction needs "sid", "sts" and "cts" of the form {"p": 1, "l": 0}, and "ops"'
 _STAMP_BITS: Final = 62
@@ -54,12 +53,6 @@ class _Transaction(NamedTuple):
 class _Timestamp(NamedTuple):
     physical: int
     logical: int
-
-
-def recognises(head: bytes, path: Path) -> int:
-    if not re.match(rb"\s*\[\s*\{", head):
-        return 0
-    return 95 if all(name in head for name in _IDENTIFYING_FIELDS) else 0
 
 
 def read(path: Path, *, initial: int | None = None) -> History:

@@ -34,9 +34,9 @@ from dscheck.common.lexicon.cells import (
 from dscheck.common.lexicon.words import normalise_cell
 from dscheck.common.option_names import format_option
 from dscheck.histories.formats.columns.status.meanings import Status, classify_error, lookup_status
-from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.history import FAIL, INFO, OK
 from dscheck.histories.sources.column import MISSING as MISSING
+from dscheck.histories.sources.json_objects import DECODER
 
 _EMPTY: Final = {*NULLS, *AMBIGUOUS_NULLS}
 """The spellings of null in a column such as a time, which cannot hold arbitrary strings.
@@ -66,8 +66,6 @@ _FLOAT_DIGITS: Final = 17
 """A float prints with at most this many significant digits."""
 _POINT: Final = re.compile("[.,]")
 _NANOSECOND_DIGITS: Final = 9
-_MAX_INTEGER_DIGITS: Final = 4000
-"""Python refuses to convert integers of more than 4,300 digits to and from text."""
 UNITS: Final = {"ns": 1, "us": 1_000, "ms": 1_000_000, "s": 1_000_000_000}
 """The nanoseconds in each unit of time."""
 _TIME_LIMIT_NS: Final = 2**62
@@ -173,35 +171,6 @@ def _to_json_list(value: Any) -> Any:
     if isinstance(value, float) and math.isfinite(value):
         return value
     raise ValueError(f"a list with {with_article(type(value).__name__)}")
-
-
-def _reject_constant(name: str) -> None:
-    raise ValueError(f"the number {name} is not supported")
-
-
-def _build_dict(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    entries = dict(pairs)
-    if len(entries) < len(pairs):
-        raise ValueError("a JSON object has a duplicate key")
-    return entries
-
-
-def _parse_int(digits: str) -> int:
-    if len(digits) > _MAX_INTEGER_DIGITS:
-        raise ValueError(f"an integer has {len(digits):,} digits; the limit is {_MAX_INTEGER_DIGITS:,}")
-    return int(digits)
-
-
-DECODER: Final = json.JSONDecoder(
-    parse_constant=_reject_constant,
-    parse_float=parse_fraction,
-    parse_int=_parse_int,
-    object_pairs_hook=_build_dict,
-)
-"""A strict JSON decoder.
-
-It keeps numbers exact, and raises ValueError for NaN, infinities and duplicate keys.
-"""
 
 
 def _normalise(value: Any) -> Any:

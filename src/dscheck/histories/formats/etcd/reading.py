@@ -27,12 +27,13 @@ from dscheck.common.account import Omission
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.detection import score_etcd
 from dscheck.histories.formats.etcd.calls import Call, parse_operation, parse_watch
 from dscheck.histories.formats.etcd.missing_clients import list_missing_clients
 from dscheck.histories.formats.etcd.values_only import build_values_only
 from dscheck.histories.history import INFO, OK, Alternative, History
 from dscheck.histories.sources.files import read_head, read_text
-from dscheck.histories.sources.json_objects import Objects, parse_first_objects, read_objects
+from dscheck.histories.sources.json_objects import Objects, read_objects
 from dscheck.histories.sources.locations import (
     find_common_folder,
     get_line_offset,
@@ -43,30 +44,19 @@ from dscheck.histories.validation import validate
 NAME: Final = "etcd"
 SUMMARY: Final = "a report of etcd's robustness tests: operations.json and watch.json of each client"
 
-_FIELDS: Final = {"ClientId", "Input", "Call", "Return"}
 _FIXES: Final = {
     "operation": "each operation needs ClientId, Input, Call, Output and Return",
     "watch": "each watch needs a Request with a Key, and Responses with a Time",
 }
-_OPERATION_START: Final = re.compile(rb'\s*\{\s*"ClientId":\s*\d+,\s*"Input":\s*\{\s*"Type":')
-"""Recognises a first operation that cannot be parsed, because it extends beyond the head of its file."""
-_WATCH_START: Final = re.compile(rb'\s*\{\s*"Request":\s*\{[^{}]*"WithProgressNotify"')
 _CLIENT_FILE: Final = re.compile(r"client-\d+/(operations|watch)\.json(\.(gz|xz|bz2|zst))?")
 _RESPONSE_START: Final = "    {"
 """The first line of each response in a `watch.json` that etcd has indented."""
 
 
-def recognises(head: bytes, path: Path) -> int:
-    first = next(parse_first_objects(head), {})
-    request = first.get("Input")
-    has_fields = first.keys() >= _FIELDS and isinstance(request, dict) and "Type" in request
-    return 98 if has_fields or (not first and _OPERATION_START.match(head)) or _WATCH_START.match(head) else 0
-
-
 def select_report_files(paths: Sequence[Path]) -> list[Path]:
     """Return the clients' files among those of a folder; none if it is no report. Raises HistoryError."""
     files = [path for path in paths if _CLIENT_FILE.fullmatch(f"{path.parent.name}/{path.name}")]
-    if not any(recognises(read_head(path), path) for path in files):
+    if not any(score_etcd(read_head(path), path) for path in files):
         return []
     first, *others = sorted({path.absolute().parent.parent for path in files})
     if others:

@@ -1,6 +1,6 @@
 """Jepsen's formats: EDN, JSON and text logs. Elle, Knossos and Maelstrom use them too.
 
-edn, json, log   each recognise one syntax, which the engine parses
+edn, json, log   each read one syntax, which the engine parses
 reading          applies Jepsen's conventions, for all three
 final_marks      finds the marks of final reads
 draining         expands the drain of a queue into dequeues

@@ -10,7 +10,6 @@ An invocation and the next event of its process make one operation.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from pathlib import Path
 from typing import IO, Final
@@ -24,17 +23,6 @@ from dscheck.histories.history import History
 NAME: Final = "jepsen-edn"
 SUMMARY: Final = "Jepsen, Knossos, Elle and Porcupine's kv: EDN maps with :type, :f, :value, :process"
 CHECKED: Final = True
-
-_COMMENTS: Final = re.compile(rb"\A(?:\s|,|;[^\n]*\n)*+")
-_OPENING: Final = re.compile(rb"[\[(]?(?:\s|,|;[^\n]*\n)*(?:#[\w.:/-]+\s*|\^)?\{\s*:")
-"""The start of a map with keywords, perhaps inside a list and after a tag such as `#jepsen.history.Op`."""
-
-
-def recognises(head: bytes, path: Path) -> int:
-    start = _COMMENTS.sub(b"", head)
-    if not _OPENING.match(start):
-        return 0
-    return 95 if re.search(rb":type\s+:(invoke|ok|info|fail)", start) else 20
 
 
 def read(path: Path, parse: Parse = parse_file) -> History:

@@ -8,7 +8,6 @@ These two events become one transaction of process 0: append(x, 1); r(y) = [2].
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from pathlib import Path
 from typing import IO, Final
@@ -17,21 +16,11 @@ from dscheck.histories.formats.encoding import format_json, format_plain_json
 from dscheck.histories.formats.engine_columns import Parse, parse_file
 from dscheck.histories.formats.jepsen.reading import read_jepsen, read_jepsen_files
 from dscheck.histories.formats.jepsen.writing import iter_jepsen_operations
-from dscheck.histories.formats.json_names import NATIVE_FIELDS, scan_fields
 from dscheck.histories.history import History
 
 NAME: Final = "jepsen-json"
 SUMMARY: Final = "Jepsen in JSON, as elle-cli takes it: objects with type, f, value, process"
 CHECKED: Final = True
-
-
-def recognises(head: bytes, path: Path) -> int:
-    for name in scan_fields(path):
-        if name.operation > 1 or name.text in NATIVE_FIELDS:
-            break
-        if name.text == "type":
-            return 95 if name.in_list else 50  # without a list, it may also be the native format
-    return 3 if re.match(rb"\s*(\[\s*)?\{", head) else 0
 
 
 def read(path: Path, parse: Parse = parse_file) -> History:

@@ -13,12 +13,12 @@ nil. A compare-and-set that they log as `:fail` observed another value, so it is
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 from typing import Final
 
 from dscheck.common.account import Guess
 from dscheck.histories.accounting import guess_initial_value, with_account
+from dscheck.histories.formats.detection import JEPSEN_ETCD_LINE
 from dscheck.histories.formats.engine_columns import Parse, parse_file
 from dscheck.histories.formats.jepsen.reading import read_jepsen
 from dscheck.histories.history import History
@@ -28,25 +28,10 @@ NAME: Final = "jepsen-log"
 SUMMARY: Final = "Jepsen's history.txt and jepsen.log: 0 :invoke :read nil"
 CHECKED: Final = True
 
-_ETCD_LINE: Final = re.compile(rb"^[^\S\n]*+[^\s{\[(].*jepsen\.util - ", re.MULTILINE)
-"""A line of an etcd log, unless it is quoted inside an operation of another format."""
-_EVENT: Final = re.compile(
-    rb"^([^\s{\[(].*\bjepsen\.(?:util|print):?\s+)?(\d+|:\w+)\s+:(invoke|ok|fail|info)\s+:", re.MULTILINE
-)
-"""A line with a process, a type and a function, with or without the prefix of a logger."""
-_LOG: Final = re.compile(rb"^[^\s{\[(](?>.*?\b(INFO|WARN)\b).*\bjepsen[. ]", re.MULTILINE)
-"""Matches a log whose first operation comes after the bytes that are examined."""
-
-
-def recognises(head: bytes, path: Path) -> int:
-    if _ETCD_LINE.search(head) or _EVENT.search(head):
-        return 95
-    return 50 if _LOG.search(head) else 0
-
 
 def read(path: Path, parse: Parse = parse_file) -> History:
     history = read_jepsen(path, "log", parse, format=NAME)
-    if _ETCD_LINE.search(read_head(path)) and set(history.functions) <= {"read", "write", "cas"}:
+    if JEPSEN_ETCD_LINE.search(read_head(path)) and set(history.functions) <= {"read", "write", "cas"}:
         history.hints.update(datatype="cas-register", initial=None)
         return with_account(history, guesses=[Guess("cas :fail", "false"), *guess_initial_value(history)])
     return history

@@ -19,7 +19,6 @@ Both are `write(5)` on key x by ann. The engine parses these lines, and this mod
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
@@ -34,6 +33,7 @@ from dscheck.histories.alternatives import with_alternatives
 from dscheck.histories.capture.watched_calls import FIELD, CallScanner, with_watched
 from dscheck.histories.errors import ErrorKind, HistoryError
 from dscheck.histories.faults import pair_marked_faults
+from dscheck.histories.formats.detection import score_native
 from dscheck.histories.formats.encoding import format_json, from_json
 from dscheck.histories.formats.engine_columns import (
     Columns,
@@ -43,7 +43,6 @@ from dscheck.histories.formats.engine_columns import (
     extract_values,
     parse_file,
 )
-from dscheck.histories.formats.json_names import NATIVE_FIELDS, scan_fields
 from dscheck.histories.formats.native.header import (
     list_header_warnings,
     parse_stored_account,
@@ -61,45 +60,7 @@ from dscheck.histories.values import ATOM, BOOL, BYTES, COMPOUND, NIL
 NAME: Final = "jsonl"
 SUMMARY: Final = "dscheck's own: one JSON object per line, for each event or each operation"
 CHECKED: Final = True
-
-_JEPSEN_FIELDS: Final = {"index", "op-index", "link"}
-_STARTS_WITH_COMPLETION: Final = re.compile(rb'\s*+[^\n]*"type"\s*:\s*"(ok|fail)"')
-"""A native file never starts with a completion. A Jepsen history of transactions may have only those."""
-_DECISIVE_FIELDS: Final = NATIVE_FIELDS - {"key", "event"}
-"""The fields that identify the format in later objects too. `NATIVE_FIELDS` are those that Jepsen's lacks.
-
-Later objects are examined because the first may be a system event, such as a fault, and not an operation.
-"""
-
-
-def recognises(head: bytes, path: Path) -> int:
-    """Score the file by the field names of its first objects.
-
-        100   it has a header, whose field is `dscheck`
-         90   it has another field that only this format has
-         60   events with a `type`, and no sign of Jepsen
-         40   events with a `type`, and a sign of Jepsen
-          5   other objects, one on each line
-          0   no objects, or objects that are in one list or span several lines
-
-    Events with only `type`, `f`, `value` and `process` are also valid in Jepsen's JSON format, which scores
-    them 50. The scores 40 and 60 decide between the two.
-    """
-    seen = set[str]()
-    is_multiline = False
-    for name in scan_fields(path):
-        if name.in_list:
-            return 0
-        if name.text in (NATIVE_FIELDS if name.operation == 1 else _DECISIVE_FIELDS):
-            return 100 if name.text == "dscheck" else 90
-        seen.add(name.text)
-        is_multiline |= name.is_multiline
-    if not seen or is_multiline:
-        return 0
-    if "type" not in seen:
-        return 5
-    looks_like_jepsen = seen & _JEPSEN_FIELDS or "process" not in seen or _STARTS_WITH_COMPLETION.match(head)
-    return 40 if looks_like_jepsen else 60
+recognises: Final = score_native  # its name in earlier releases
 
 
 def read(

@@ -133,6 +133,7 @@ class _Program(Runtime):
         """Import what came with the class in earlier releases. A later import would shift their plans."""
         if {"dscheck.harness.environment", "dscheck.recording.workloads.workload"} & sys.modules.keys():
             import_module("dscheck.histories.capture.recorder")
+            import_module("dscheck.histories.sources.records")
 
     def save_stops(self) -> None:
         """Follow the rule `saves_stops`. The supervisor then finds the folder's changes, without any stop."""

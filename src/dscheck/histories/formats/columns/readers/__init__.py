@@ -6,6 +6,6 @@
     workbook          xlsx
     parquet, sqlite, duckdb
 
-`histories.reading.FORMATS` describes their interface. The option `columns` is a dict, or its text form
+`histories.reading.FORMATS_BY_NAME` has their interface. The option `columns` is a dict, or its text form
 "role=column,...".
 """

@@ -24,9 +24,7 @@ from dscheck.histories.formats.columns.cells import format_cell
 from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.columns.reading import read_rows
 from dscheck.histories.history import INFO, NEVER, History
-from dscheck.histories.normalize.text import is_binary
 from dscheck.histories.sources.rows import Rows, load_text_table
-from dscheck.histories.sources.table_header import find_header
 from dscheck.histories.sources.wrapped import unwrap_rows
 
 NAME: Final = "csv"
@@ -47,16 +45,6 @@ _ROLES: Final = (
     "echoed",
 )
 """The columns that `write` may use."""
-
-
-def recognises(head: bytes, path: Path) -> int:
-    """Score the file high if its headers are those of a history, and else by its suffix."""
-    header = None if is_binary(head) else find_header(head.decode(errors="ignore").split("\n"), {})
-    if header is None:
-        return 0
-    if header.is_certain:
-        return 60
-    return 10 if path.suffix.lower() in (".csv", ".tsv") else 1
 
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> History:

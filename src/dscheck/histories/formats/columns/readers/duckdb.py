@@ -9,14 +9,10 @@ from typing import Final
 from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.columns.reading import read_rows
 from dscheck.histories.history import History
-from dscheck.histories.sources.databases import is_duckdb, load_duckdb
+from dscheck.histories.sources.databases import load_duckdb
 
 NAME: Final = "duckdb"
 SUMMARY: Final = "a table in a DuckDB file, with columns as for csv; needs duckdb"
-
-
-def recognises(head: bytes, path: Path) -> int:
-    return 95 if is_duckdb(head) else 0
 
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None, table: str | None = None) -> History:

@@ -8,15 +8,11 @@ from typing import Final
 
 from dscheck.histories.formats.columns.reading import read_rows
 from dscheck.histories.history import History
-from dscheck.histories.sources.parquet import PARQUET_MAGIC, load_parquet
+from dscheck.histories.sources.parquet import load_parquet
 from dscheck.histories.sources.rows import Rows
 
 NAME: Final = "parquet"
 SUMMARY: Final = "a Parquet table, with columns as for csv; needs pyarrow"
-
-
-def recognises(head: bytes, path: Path) -> int:
-    return 95 if head.startswith(PARQUET_MAGIC) else 0
 
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> History:

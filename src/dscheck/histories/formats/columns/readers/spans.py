@@ -31,12 +31,13 @@ from dscheck.histories.formats.columns.cells import MISSING
 from dscheck.histories.formats.columns.mapping import assign_roles, parse_mapping
 from dscheck.histories.formats.columns.reading import read_table
 from dscheck.histories.formats.columns.table import Table
-from dscheck.histories.formats.json_names import scan_first_fields
+from dscheck.histories.formats.detection import CONSOLE_SPAN_FIELDS, score_spans
 from dscheck.histories.history import History
 from dscheck.histories.sources.json_objects import Object, read_objects
 
 NAME: Final = "otel"
 SUMMARY: Final = "OpenTelemetry spans in JSON (OTLP): an operation is a span with a key, a value or a result"
+recognises: Final = score_spans  # its name in earlier releases
 
 _SpanId = tuple[Any, Any]
 """(trace id, span id)."""
@@ -55,8 +56,6 @@ _SAMPLE_RATES: Final = ("SampleRate", "sampleRate", "sampler.param", "sampling.p
 _UNSAMPLED_RATES: Final = ("1", "1.0", "True", "true")
 """The rates which mean that every span was kept."""
 _SPAN_COLUMNS: Final = ("name", "start_ns", "end_ns", "status", *_LINKS)
-_CONSOLE_FIELDS: Final = {"context", "start_time", "attributes"}
-"""The fields that identify a span printed by a console exporter."""
 _FAILURES: Final = ("2", "ERROR", "STATUS_CODE_ERROR")
 _IGNORED_PREFIXES: Final = (
     "thread.",
@@ -76,15 +75,6 @@ _HIDDEN: Final = {*_LINKS, *_HOSTS}
 _FIX: Final = (
     "give spans attributes such as key, value and result, or name them: {columns=key=...,result=...}"
 )
-
-
-def recognises(head: bytes, path: Path) -> int:
-    fields = set()
-    for name in scan_first_fields(path):
-        fields.add(name)
-        if name in ("resourceSpans", "resource_spans") or fields >= _CONSOLE_FIELDS:
-            return 98
-    return 0
 
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> History:
@@ -182,7 +172,7 @@ def _iter_ancestors(span_id: _SpanId, spans: Mapping[_SpanId, Object]) -> Iterat
 
 def _iter_span_rows(batch: Object) -> Iterator[Object]:
     # a console exporter prints one span; OTLP has a batch of them, grouped by resource and scope
-    if batch.keys() >= _CONSOLE_FIELDS:
+    if batch.keys() >= CONSOLE_SPAN_FIELDS:
         context, code = batch["context"], (batch.get("status") or {}).get("status_code")
         fields = batch["name"], batch["start_time"], batch.get("end_time"), code
         attributes = {**(batch.get("resource") or {}).get("attributes", {}), **batch["attributes"]}

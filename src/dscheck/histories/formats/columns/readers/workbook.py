@@ -9,16 +9,11 @@ from typing import Final
 from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.columns.reading import read_rows
 from dscheck.histories.history import History
-from dscheck.histories.normalize.archives import ZIP_MAGIC, is_workbook
 from dscheck.histories.sources.rows import Rows
 from dscheck.histories.sources.workbook import load_sheet
 
 NAME: Final = "xlsx"
 SUMMARY: Final = "a sheet of an Excel workbook, with columns as for csv"
-
-
-def recognises(head: bytes, path: Path) -> int:
-    return 95 if head.startswith(ZIP_MAGIC) and is_workbook(path) else 0
 
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None, table: str | None = None) -> History:
