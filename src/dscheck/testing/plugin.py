@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Generator
+from inspect import getattr_static
 from pathlib import Path
 from typing import Any
 
@@ -43,12 +44,13 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     if summaries and call.when == "call" and not call.excinfo:
         # pytest-xdist sends the attributes of a report to the main process
         result.get_result().dscheck_summary = "\n".join(dict.fromkeys(summaries))
-    details = getattr(call.excinfo.value, "dscheck_details", "") if call.excinfo else ""
+    # The exceptions of any project come here, and their properties or `__getattr__` may raise anything.
+    details = getattr_static(call.excinfo.value, "dscheck_details", "") if call.excinfo else ""
     if details and item.config.getoption("verbose") > 0:
         result.get_result().sections.append(("dscheck: the other outcomes", details))
     folder = item.config.getoption("dscheck_pages")
-    outcome = getattr(call.excinfo.value, "outcome", None) if folder and call.excinfo else None
-    if outcome is not None and hasattr(outcome, "to_html"):
+    outcome = getattr_static(call.excinfo.value, "outcome", None) if folder and call.excinfo else None
+    if outcome is not None and getattr_static(outcome, "to_html", None):
         name = re.sub(r"[^\w.-]+", "-", item.nodeid)
         page = Path(folder) / f"{name}.html"
         page.parent.mkdir(parents=True, exist_ok=True)
