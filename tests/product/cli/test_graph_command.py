@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 from pathlib import Path
+from xml.etree import ElementTree
 
 import networkx as nx
 import pytest
@@ -76,7 +77,10 @@ def test_networkx_reads_the_graphml(tmp_path: Path) -> None:
     graph = nx.read_graphml(file)
     assert (len(graph), graph.number_of_edges()) == (56, 153)
     first = graph.nodes["0"]
-    assert (first["rm1.state"], first["initial"], first["broken"]) == ("'working'", True, "")
+    assert (first["rm1.state"], first["initial"]) == ("'working'", True)
+    xml = ElementTree.parse(file)  # networkx 3.2 drops empty values when it reads
+    key = xml.find("{*}key[@attr.name='broken']").get("id")
+    assert xml.findtext(f".//{{*}}node[@id='0']/{{*}}data[@key='{key}']") == ""
     assert "prepare(rm1)" in {label for *_, label in graph.edges(data="label")}
 
 
