@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shutil
+import sys
 from pathlib import Path
 
 import pytest
@@ -25,6 +26,18 @@ def test_a_stored_file_gives_the_same_answer(name, request, monkeypatch):
     monkeypatch.delenv("PYTHONPATH", raising=False)  # a sweep reuses no result that had another one
     if Path(name).name.startswith(("simulated", "simulation")):
         request.getfixturevalue("needs_supervisor")
+    assert answer(RELEASES / name) == ANSWERS[name]
+
+
+@pytest.fixture(scope="module")  # so that it precedes the fixtures of a test, as earlier tests do
+def folders_of_earlier_tests(tmp_path_factory):
+    sys.path[:0] = [str(tmp_path_factory.mktemp(f"loaded-{n}", numbered=False)) for n in range(350)]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("needs_supervisor", "folders_of_earlier_tests")
+def test_a_stored_plan_replays_after_other_tests_have_loaded_many_files():
+    name = "fdc8d38d/files/simulated-servers"
     assert answer(RELEASES / name) == ANSWERS[name]
 
 

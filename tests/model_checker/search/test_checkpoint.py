@@ -7,8 +7,10 @@ import resource
 import signal
 import sys
 from copy import copy
+from functools import cache
 from pathlib import Path
 from random import Random
+from subprocess import Popen
 from tempfile import TemporaryDirectory
 from time import sleep
 from types import SimpleNamespace
@@ -97,29 +99,34 @@ def test_states_past_a_state_limit_are_found_on_resume(tmp_path: Path) -> None:
     assert search_with_checkpoint(tmp_path, "two_phase_commit", nodes=4, symmetry="off") == expected
 
 
-def wait_for_a_change(file: Path) -> None:
-    """Wait until another process starts writing the file."""
+def wait_for_a_change(file: Path, process: Popen[str]) -> None:
+    """Wait until the process starts writing the file, or ends, as it may if its search was complete."""
     initial = file.stat() if file.exists() else None
-    while not file.exists() or file.stat() == initial:
+    while process.poll() is None and (not file.exists() or file.stat() == initial):
         sleep(0.01)
 
 
+@cache
+def run_uninterrupted(*command: str) -> Any:
+    return json.loads(dscheck(*command, "--json", "-").stdout)
+
+
 @pytest.mark.exhaustive
-def test_resumes_after_being_killed_at_random_times(tmp_path: Path) -> None:
-    """Each attempt kills five processes in turn, and lets the sixth finish."""
+@pytest.mark.parametrize("seed", range(scale_count(20)))
+def test_resumes_after_being_killed_at_random_times(seed: int, tmp_path: Path) -> None:
+    """Kill five processes in turn, and let the sixth finish."""
     search = ["explore", "raft", "--depth", "11", "--symmetry", "off", "--workers", "1"]
-    expected, random = json.loads(dscheck(*search, "--json", "-").stdout), Random(0)
-    for attempt in range(scale_count(20)):
-        folder = tmp_path / f"kept-{attempt}"
-        for _ in range(5):
-            process = popen(*search, "--checkpoint", folder, "--every", "0.02")
-            wait_for_a_change(folder / "journal")
-            sleep(random.uniform(0, expected["cost"]["seconds"] / 4))
-            process.kill()
-            process.communicate()
-        resumed = json.loads(dscheck("resume", folder, "--json", "-").stdout)
-        assert resumed["covered"] == expected["covered"]
-        assert resumed["cost"]["python_calls"] == expected["cost"]["python_calls"]
+    expected, random = run_uninterrupted(*search), Random(seed)
+    folder = tmp_path / "kept"
+    for _ in range(5):
+        process = popen(*search, "--checkpoint", folder, "--every", "0.02")
+        wait_for_a_change(folder / "journal", process)
+        sleep(random.uniform(0, expected["cost"]["seconds"] / 4))
+        process.kill()
+        process.communicate()
+    resumed = json.loads(dscheck("resume", folder, "--json", "-").stdout)
+    assert resumed["covered"] == expected["covered"]
+    assert resumed["cost"]["python_calls"] == expected["cost"]["python_calls"]
 
 
 def create_counter(step: int = 1, last: int = 50, extra_property: bool = False) -> Model:
@@ -214,7 +221,7 @@ def test_a_folder_belongs_to_one_search_and_process(tmp_path: Path) -> None:
     with pytest.raises(CheckpointError, match="belongs to another search, with depth 3 instead of 4"):
         explore(create_counter(), depth=4, checkpoint=tmp_path)
     busy = popen("explore", "raft", "--checkpoint", tmp_path / "busy")
-    wait_for_a_change(tmp_path / "busy" / "journal")
+    wait_for_a_change(tmp_path / "busy" / "journal", busy)
     assert "another process is searching" in dscheck("resume", tmp_path / "busy").output
     busy.send_signal(signal.SIGINT)
     assert f"dscheck resume {tmp_path / 'busy'}" in busy.communicate()[0]
