@@ -28,6 +28,18 @@ def list_names(release):
         return archive.namelist()
 
 
+def identify(release):
+    with ZipFile(release / ARCHIVE) as archive:
+        return {name: _select_replayed(json.loads(archive.read(name))) for name in archive.namelist()}
+
+
+def _select_replayed(saved):
+    """Return what a replay reads of a result. That excludes costs, and places in the source."""
+    finding = [saved["finding"][field] for field in ("kind", "name", "arguments", "reasons", "failure")]
+    model = [saved["model"]["params"], saved["model"].get("revision") or saved["dscheck"]]
+    return json.dumps([saved["schema"], model, saved["request"]["properties"], finding, saved["trace"]])
+
+
 def read(release, name):
     with ZipFile(release / ARCHIVE) as archive:
         return json.loads(archive.read(name))

@@ -41,7 +41,10 @@ def define(name, methods, folder):
     base = model_class(name)
     lines = [f"from {base.__module__} import {base.__name__}", f"class Subclass({base.__name__}):"]
     for method, parameters in methods.items():
-        lines += [f"    def {method}({parameters}):", f"        return super().{method}({parameters[6:]})"]
+        call = f"super().{method}({parameters[6:]})"
+        if inspect.isgeneratorfunction(getattr(base, method, None)):
+            call = f"(yield from {call})"
+        lines += [f"    def {method}({parameters}):", f"        return {call}"]
     file = Path(folder, f"{name}_subclass.py")
     file.write_text("\n".join(lines) + "\n", "utf-8")
     return model_class(str(file))

@@ -24,6 +24,8 @@ JSON_COMMANDS = {
         "explore two_phase_commit --mutant CommitsOnMajority --coverage",
         "explore two_phase_commit --symmetry on",
         "explore {inputs}/lamp.py:Raises",
+        "explore {inputs}/lamp.py:Overheats --keep-going",
+        "explore {inputs}/lamp.py:Lamp --direct on --profile",
     ],
     "verification": ["verify {inputs}/register.jsonl", "verify {inputs}/append.jsonl"],
     "statistics": ["stats {inputs}/register.jsonl"],
@@ -39,8 +41,9 @@ JSON_COMMANDS = {
     "run": ["record sqlite --for 0.2 --rate 50 --clients 2 --into run"],
     "conformance": ["conform {inputs}/lamp.py:Lamp -- sh {inputs}/lamp_adapter.sh"],
     "simulation": [
-        f"simulate {workload} --nodes 1 --runs 1 -- sh {{inputs}}/echo_node.sh"
-        for workload in ("echo", "unique-ids")
+        "simulate echo --nodes 1 --runs 1 -- sh {inputs}/echo_node.sh",
+        "simulate unique-ids --nodes 1 --runs 1 -- sh {inputs}/echo_node.sh",
+        "record {inputs}/application.py --simulate --for 1s --runs 1",
     ],
 }
 _DATA_KEYS = {"params", "actions", "counts", "start", "arguments", "values", "operations", "result"}
@@ -128,7 +131,7 @@ def _fields(data: object, path: str) -> Iterator[str]:
             yield from _fields(item, path)
     elif isinstance(data, dict):
         is_data = path.rpartition(".")[2] in _DATA_KEYS and path != ".coverage.actions"
-        is_data |= path == ".coverage.goals"
+        is_data |= path in (".coverage.goals", ".last_errors")
         for key, value in data.items():
             name = "*" if is_data or not re.fullmatch(r"[a-z_]\w*", key) else key
             if name != "*":

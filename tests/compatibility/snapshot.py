@@ -1,10 +1,11 @@
 """Record the public surface and the stored files of a release, for the tests in this folder.
 
-With that release installed, and its source in CHECKOUT, run in `tests/`:
+With that release installed in a virtual environment, and its source in CHECKOUT, run in `tests/`:
 
     env -i PATH=/usr/bin:/bin /path/to/python -m compatibility.snapshot CHECKOUT compatibility/releases/NAME
 
-The environment is cleared because the plan of a simulated run stores it.
+The environment is cleared because the plan of a simulated run stores it. Then add the release to
+`LATEST_REVISION` in `test_catalogue_releases.py`.
 """
 
 from __future__ import annotations

@@ -56,12 +56,17 @@ _COMMANDS = [
     "--into run-faults",
     "record {inputs}/register_system.py --simulate --fault power --for 1s --runs 5 --workers 1 "
     "--into simulated-servers",
+    "record {inputs}/application.py --simulate --fault kill:desk --for 1s --runs 5 --workers 1 "
+    "--into simulated-application",
+    "explore {inputs}/processes.py:Races --keep-going --json violations-processes.json",
+    "explore {inputs}/processes.py:Total --states 100 --every 0.000001 --checkpoint checkpoint-processes",
     *(
         f"explore {{inputs}}/containers.py:{search} --every 0.000001 "
         f"--checkpoint checkpoint-containers-{name}"
         for name, search in {
             "variables": "Orders --states 300",
             "direct": "Orders --states 300 --direct on",
+            "uncompiled": "Orders --states 300 --direct on --compile off",
             "disk": "Orders --states 300 --disk .",
             "messages": "Gossip --states 400",
             "messages-direct": "Gossip --states 400 --direct on",
@@ -70,6 +75,14 @@ _COMMANDS = [
         }.items()
     ),
 ]
+_SOURCES = {
+    "servers": "register_system.py",
+    "application": "application.py",
+    "containers": "containers.py",
+    "processes": "processes.py",
+    "variant": "variants.py",
+}
+"""The source that a stored file needs, by a word in its name. All others need `lamp.py`."""
 
 
 def write(folder: Path) -> None:
@@ -84,13 +97,18 @@ def write(folder: Path) -> None:
             done = run(*(word.format(inputs=INPUTS) for word in command.split()))
             if done.exit_code not in (0, 1, 3) and "Raises" not in command:
                 print(f"exit code {done.exit_code}: {command}")
+        if "Stepper" in dscheck.__all__:
+            stepper = dscheck.Stepper("./lamp.py:Lamp")
+            stepper.walk(3, seed=0)
+            stepper.save("result-stepped.json")
     # These are copied only now, since a sweep depends on the files beside its model.
-    for name in ("variants.py", "containers.py", "register_system.py"):
+    for name in _SOURCES.values():
         shutil.copy(INPUTS / name, folder)
     shutil.rmtree(folder / "__pycache__", ignore_errors=True)
     for file in (*folder.rglob("*.json"), *folder.rglob("*.html")):
         text = file.read_text("utf-8").replace(f"{Path(dscheck.__file__).parents[1]}/", "")
-        text = text.replace(json.dumps(sys.prefix), '"venv"')
+        text = text.replace(sys.prefix, "venv").replace(sys.base_prefix, "/usr")
+        text = re.sub(r'("/etc/\w+": "[^"]*?\\n)[^"]*', r"\1", text)  # one line of a table, such as the users
         text = re.sub(r"/\S*…\S*/(?=lamp_adapter)", "", text)  # a long command is shortened
         file.write_text(
             text.replace(f"{INPUTS}/", "").replace(f"{folder}/", "").replace(str(folder), "."), "utf-8"
@@ -126,6 +144,9 @@ def answer(path: Path) -> Any:
             case "result":
                 done = run("replay", path.name, "--dot", "trace.dot")
                 return {"exit_code": done.exit_code, "replayed": Path("trace.dot").exists()}
+            case "violations":
+                names = [one["finding"]["name"] for one in json.loads(path.read_bytes())["violations"]]
+                return {name: run("replay", path.name, "--violation", name).exit_code for name in names}
             case "checkpoint":
                 found = _json("resume", path.name, *(() if "symmetry" in path.name else ("--states", 10_000)))
                 return {name: found["covered"][name] for name in ("states", "transitions", "levels")}
@@ -133,14 +154,14 @@ def answer(path: Path) -> Any:
                 table = _json("sweep", "./lamp.py:Lamp", "--most", "3,4", "--into", "sweep")
                 stored = [json.loads(file.read_bytes()) for file in path.iterdir()]
                 return [[one["result"]["verdict"], one["result"] in stored] for one in table["searches"]]
-            case "simulated" if "servers" in path.name:
+            case "simulated" if path.name.endswith(("servers", "application")):
                 done = run("replay", path.name)
                 print(done.output, file=sys.stderr)  # pytest shows it if the answer differs
-                return {"exit_code": done.exit_code}
+                return {"exit_code": done.exit_code, **_host_files(path)}
             case "simulated":
                 node = "counter_node.sh" if "power" in path.name else "echo_node.sh"
                 done = run("replay", path.name, "--", "sh", INPUTS / node)
-                return {"exit_code": done.exit_code}
+                return {"exit_code": done.exit_code, **_host_files(path)}
             case "mutation" | "validation" | "statistics" | "matrix" | "conformance" | "simulation" | "table":
                 # Nothing reads these, but their command may replace them.
                 shutil.copy(path.with_name("history-register.jsonl"), ".")
@@ -154,11 +175,17 @@ def answer(path: Path) -> Any:
 
 
 def _choose_model_file(name: str) -> str:
-    if "servers" in name:
-        return "register_system.py"
-    if "containers" in name:
-        return "containers.py"
-    return "variants.py" if "variant" in name else "lamp.py"
+    return next((file for word, file in _SOURCES.items() if word in name), "lamp.py")
+
+
+def _host_files(run_folder: Path) -> dict[str, Any]:
+    """A replay would ignore a list that it cannot read. Runs before release 0.6.0 have none."""
+    if not (run_folder / "host-files.json").exists():
+        return {}
+    from dscheck.simulation.search.host_files import HostFiles
+
+    saved = HostFiles.read(run_folder)
+    return {"host_files": len(saved.digests), "tables": list(saved.tables)}
 
 
 def _plan(run_folder: Path) -> dict[str, Any]:

@@ -10,28 +10,41 @@ import pytest
 from compatibility import catalogue_checkpoints as checkpoints
 from compatibility import catalogue_counterexamples as counterexamples
 from compatibility import catalogue_subclasses as subclasses
+from compatibility.distinct import list_distinct
 from dscheck import Verdict, explore, replay
 from dscheck.checker.catalogue import model_class
 from dscheck.checker.notation.revisions import find_revision
 from dscheck.models import at_revision
 
 RELEASES = Path(__file__).with_name("releases")
-LATEST_REVISION = {"998f328": 1, "f25ede26": 2, "ec7474ab": 2, "fc367ae2": 2, "fdc8d38d": 2}
+LATEST_REVISION = {"998f328": 1, "f25ede26": 2, "ec7474ab": 2, "fc367ae2": 2, "fdc8d38d": 2, "5d55dcdb": 2}
 RECORDS = {release: subclasses.read(RELEASES / release) for release in LATEST_REVISION}
 
 
-def each(list_names):
-    cases = [(release, name) for release in LATEST_REVISION for name in list_names(RELEASES / release)]
+def each(identify):
+    cases = list_distinct((RELEASES / release for release in LATEST_REVISION), identify)
     return pytest.mark.parametrize(("release", "name"), cases)
 
 
+def identify_records(folder):
+    """Equal records are different cases if they are of different revisions."""
+    return {
+        name: (repr(record), find_released_revision(model_class(name), folder.name))
+        for name, record in RECORDS[folder.name].items()
+    }
+
+
+def find_released_revision(model, release):
+    return min(LATEST_REVISION[release], find_revision(model))
+
+
 def as_released(model, release):
-    return at_revision(model, min(LATEST_REVISION[release], find_revision(model)))
+    return at_revision(model, find_released_revision(model, release))
 
 
 @pytest.mark.slow
 @pytest.mark.sampled(ci=7)
-@each(checkpoints.list_names)
+@each(checkpoints.identify)
 def test_a_checkpoint_resumes_with_the_result_of_a_new_search(release, name, tmp_path):
     folder = checkpoints.extract(RELEASES / release, name, tmp_path)
     resumed = explore(name, states=2 * checkpoints.STATES, checkpoint=folder)
@@ -52,7 +65,7 @@ def test_a_checkpoint_with_blind_updates_resumes_twice(tmp_path):
 
 
 @pytest.mark.sampled(404, ci=7)
-@each(counterexamples.list_names)
+@each(counterexamples.identify)
 def test_a_counterexample_replays_step_by_step(release, name):
     saved = counterexamples.read(RELEASES / release, name)
     outcome = replay(saved, model_class(name)(**saved["model"]["params"]))
@@ -62,7 +75,7 @@ def test_a_counterexample_replays_step_by_step(release, name):
 
 @pytest.mark.slow
 @pytest.mark.sampled(ci=9)
-@each(subclasses.read)
+@each(identify_records)
 def test_a_subclass_has_the_same_states_and_its_overrides_are_called(release, name, tmp_path):
     record = RECORDS[release][name]
     subclass = subclasses.define(name, record["methods"], tmp_path)
@@ -89,9 +102,15 @@ def test_the_counts_of_a_released_revision_stay_pinned():
         assert [count for count in RECORDS[release][name]["pinned"] if count not in pinned] == [], name
 
 
+def identify_revised(folder):
+    return {
+        name: record for name, record in identify_records(folder).items() if not is_latest(folder.name, name)
+    }
+
+
 @pytest.mark.slow
 @pytest.mark.sampled(ci=3)
-@each(lambda folder: [name for name in RECORDS[folder.name] if not is_latest(folder.name, name)])
+@each(identify_revised)
 def test_a_former_revision_has_the_counts_of_its_release(release, name):
     counts = sorted(RECORDS[release][name]["pinned"], key=lambda count: count["states"])
     for count in [counts[0], *(count for count in counts[1:] if count["states"] < 70_000)]:

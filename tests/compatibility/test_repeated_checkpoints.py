@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from compatibility import catalogue_checkpoints
+from compatibility.distinct import list_distinct
 from compatibility.stored_files import answer
 from dscheck import explore, var
 from dscheck._engine import ModelChanged, read_level_sizes
@@ -85,12 +86,10 @@ def test_a_repeated_search_gives_the_answer_of_the_release(
 @pytest.mark.usefixtures("no_old_journal_replays")
 @pytest.mark.parametrize(
     ("release", "name"),
-    [
-        (release.name, name)
-        for release in EARLIER
-        if (release / catalogue_checkpoints.ARCHIVE).exists()
-        for name in catalogue_checkpoints.list_names(release)
-    ],
+    list_distinct(
+        (release for release in EARLIER if (release / catalogue_checkpoints.ARCHIVE).exists()),
+        catalogue_checkpoints.identify,
+    ),
 )
 def test_the_counts_of_a_catalogue_model_are_confirmed(release: str, name: str, tmp_path: Path) -> None:
     folder = catalogue_checkpoints.extract(RELEASES / release, name, tmp_path)
