@@ -73,7 +73,9 @@ def is_trusted(file: Path) -> bool:
     """
     cwd, path = Path.cwd(), file.resolve()
     home = Path(os.path.expanduser("~"))
-    if cwd.stat().st_mode & stat.S_IWOTH and path.exists() and path.stat().st_uid != os.geteuid():
+    # On Windows, `stat` reports no owner, and every writable folder has the mode 777.
+    is_shared = hasattr(os, "geteuid") and cwd.stat().st_mode & stat.S_IWOTH
+    if is_shared and path.exists() and path.stat().st_uid != os.geteuid():
         return False
     return path.parent == cwd or (cwd in path.parents and cwd not in (home, *home.parents))
 

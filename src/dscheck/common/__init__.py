@@ -36,6 +36,7 @@
     generated_code.py    compiles syntax trees that stand in for a user's function
     interpreter.py       whether the bytecode of the running Python is known
     version.py           the version of the package
+    platforms.py         refuses what cannot work on Windows
 
 Terms:
 

@@ -19,6 +19,7 @@ import math
 import signal
 import time
 import warnings
+from _thread import interrupt_main
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -45,8 +46,8 @@ STOP_REASONS: Final = {
     "interrupted": "it was interrupted",
 }
 """How a report says why a check stopped early."""
-_SIGNAL: Final = getattr(signal, "SIGXCPU", None)
-"""The watchdog's signal; None on systems that lack it."""
+_SIGNAL: Final = getattr(signal, "SIGXCPU", signal.SIGABRT)
+"""The watchdog's signal. Windows lacks SIGXCPU; there, no signal is sent, and only its handler is called."""
 _GRACE_SECONDS: Final = 1.0
 """Time past the limit in which a check may still stop by itself."""
 _GRACE_MEMORY_FACTOR: Final = 1.05
@@ -148,28 +149,35 @@ class Watchdog(Thread):
     The running code may catch the exception, so the signal is repeated until the watchdog is stopped.
     """
 
-    def __init__(self, signal_number: int, limits: Limits) -> None:
+    def __init__(self, limits: Limits) -> None:
         super().__init__(name="dscheck watchdog", daemon=True)
-        self._signal, self._budget = signal_number, Budget(limits)
+        self._budget = Budget(limits)
         self._stopped = Event()
         self.reached: str | None = None
         """`time` or `memory`, once that limit is reached."""
 
     def run(self) -> None:
-        main = main_thread().ident
-        assert main is not None, "the main thread has started"
         while not self._stopped.wait(_REPEAT_SECONDS if self.reached else _POLL_SECONDS):
             if self._budget.memory is not None and not has_room(self._budget.memory):
                 self.reached = self.reached or "memory"
             if self._budget.is_expired:
                 self.reached = self.reached or "time"
             if self.reached:
-                signal.pthread_kill(main, self._signal)
+                _signal_main_thread()
 
     def stop(self) -> None:
         self._stopped.set()
         if self.is_alive():  # Ctrl-C may have interrupted `start`
             self.join()
+
+
+def _signal_main_thread() -> None:
+    main = main_thread().ident
+    assert main is not None, "the main thread has started"
+    if hasattr(signal, "pthread_kill"):
+        signal.pthread_kill(main, _SIGNAL)
+    else:  # Windows. Unlike a real signal, this does not end a blocking system call.
+        interrupt_main(_SIGNAL)
 
 
 @contextmanager
@@ -182,7 +190,7 @@ def enforce_limits(seconds: float | None = None, memory: int | None = None) -> I
     if memory is not None and resident_bytes() is None:
         warnings.warn("the memory limit is not enforced: this system reports no memory use", stacklevel=1)
     is_unlimited = seconds is None and memory is None
-    if is_unlimited or _SIGNAL is None or current_thread() is not main_thread():
+    if is_unlimited or current_thread() is not main_thread():
         yield budget
         return
     is_active = True
@@ -191,12 +199,12 @@ def enforce_limits(seconds: float | None = None, memory: int | None = None) -> I
         if is_active:  # a late signal must not interrupt the clean-up below
             raise LimitReached((budget.watchdog and budget.watchdog.reached) or "time")
 
-    previous = signal.signal(_SIGNAL, on_signal)
+    previous = signal.signal(_SIGNAL, on_signal) or signal.SIG_DFL  # None for a handler written in C
     hard_limits = Limits(
         seconds=None if seconds is None else seconds + _GRACE_SECONDS,
         memory=None if memory is None else int(memory * _GRACE_MEMORY_FACTOR),
     )
-    budget.watchdog = Watchdog(_SIGNAL, hard_limits)
+    budget.watchdog = Watchdog(hard_limits)
     try:
         budget.watchdog.start()
         limit_memory(hard_limits.memory)  # for the engine's allocations

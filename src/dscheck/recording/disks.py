@@ -9,7 +9,6 @@ that down without flushing it, and mounts it again.
 
 from __future__ import annotations
 
-import fcntl
 import os
 import re
 import signal
@@ -17,13 +16,16 @@ import struct
 import subprocess
 import sys
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording.processes import Server, call_libc, find_program, run_setup_command, wait_until
+
+with suppress(ImportError):  # Windows lacks it
+    import fcntl
 
 _CLONE_NEWNS: Final = 0x00020000
 """The flag of `unshare` and `setns` for a mount namespace."""

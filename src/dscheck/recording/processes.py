@@ -9,7 +9,6 @@ from __future__ import annotations
 import ctypes
 import json
 import os
-import pwd
 import re
 import shlex
 import shutil
@@ -37,6 +36,9 @@ from dscheck.recording.supervisor import children as children
 from dscheck.recording.supervisor import descendants
 from dscheck.recording.supervisor import parent_of as parent_of
 
+with suppress(ImportError):  # Windows lacks it
+    import pwd
+
 _TIMEOUT_SECONDS: Final = 60.0
 """The time limit for a server to stop, and by default to start."""
 _start_timeout: Final[ContextVar[float | None]] = ContextVar("start_timeout", default=None)
@@ -45,7 +47,9 @@ _in_step: Final = ContextVar("in_step", default=False)
 _POLL_SECONDS: Final = 0.02
 _HAS_PROC: Final = sys.platform == "linux"
 """Whether the descendants of a process can be listed."""
-TERMINATION_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+TERMINATION_SIGNALS: Final = tuple(
+    one for one in signal.Signals if one.name in ("SIGINT", "SIGTERM", "SIGHUP")
+)
 
 
 class NotReadyError(DscheckError):

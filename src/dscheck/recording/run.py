@@ -25,6 +25,7 @@ from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.files import create_folder
+from dscheck.common.platforms import require_posix
 from dscheck.common.redaction import redact
 from dscheck.common.stored import RUN
 from dscheck.harness.account import NO_FINAL_READ
@@ -152,6 +153,7 @@ class Run:
         Raises:
             DscheckError: If the system does not start, or no operation succeeds.
         """
+        require_posix("recording")
         self._validate()
         nodes = self.nodes or self.database.sizes.start
         # A user's override of `started` may lack this parameter, so it is passed only if it is needed.

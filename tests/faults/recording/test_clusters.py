@@ -7,6 +7,7 @@ import signal
 from contextlib import closing
 from pathlib import Path
 from threading import Event, Thread
+from types import SimpleNamespace
 
 import pytest
 
@@ -141,6 +142,7 @@ def no_namespaces(monkeypatch: pytest.MonkeyPatch) -> None:
         raise PermissionError(1, "unshare: Operation not permitted")
 
     monkeypatch.setattr(namespaces, "NamespaceHost", deny)
+    monkeypatch.setattr(namespaces, "sys", SimpleNamespace(platform="linux"))
 
 
 @pytest.mark.usefixtures("no_namespaces")

@@ -208,6 +208,15 @@ def test_a_node_may_die_while_it_connects(monkeypatch: pytest.MonkeyPatch) -> No
     assert relay.Relay()._find_host(1, 2) is None
 
 
+def test_the_owner_that_lsof_finds_must_be_in_a_session(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(relay, "Path", lambda _: tmp_path)  # an empty /proc
+    monkeypatch.setattr(relay, "find_connection_owner_with_lsof", lambda *_: os.getpid())
+    assert relay.find_connection_owner(1, 2, {os.getsid(0)}) == os.getpid()
+    assert relay.find_connection_owner(1, 2, {os.getsid(0) + 1}) is None
+
+
 def test_finds_the_process_that_owns_a_connection() -> None:
     with (
         socket.create_server(("127.0.0.1", 0)) as listener,

@@ -33,6 +33,7 @@ from dscheck.common.account import Account
 from dscheck.common.importing import errors_located_in
 from dscheck.common.option_names import format_flag, use_formatter
 from dscheck.common.options import OptionError, from_arguments
+from dscheck.common.platforms import require_posix
 from dscheck.common.shared_options import (
     CONSISTENCY,
     DATA_TYPE,
@@ -309,6 +310,7 @@ def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any
       dscheck record redis --nodes 3 --fault failover --simulate
       dscheck replay redis-0
     """
+    require_posix("recording")
     given = [name for name in options if ctx.get_parameter_source(name) is ParameterSource.COMMANDLINE]
     _refuse_other_mode(ctx, given, options)
     if options["simulate"]:

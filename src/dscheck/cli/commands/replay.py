@@ -36,6 +36,7 @@ from dscheck.cli.output.files import STDOUT, write_text
 from dscheck.cli.output.formats import DIAGRAMS, Outputs
 from dscheck.common.errors import DscheckError
 from dscheck.common.lazy import LazyModule
+from dscheck.common.platforms import require_posix
 from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
 from dscheck.common.shared_options import ALL_STEPS, CONSISTENCY, INTO, VERBOSE, WORKLOAD
@@ -178,6 +179,7 @@ def _record_again(
     verbose: bool,
 ) -> int:
     """Record and check the plan of a real run, and return the exit status. `command` may name its system."""
+    require_posix("recording")
     from dscheck.cli.commands.record import record  # lazily: the systems load slowly
     from dscheck.recording.plan_file import read_plan
 

@@ -7,7 +7,6 @@ then drops 30% of the packets, and replies with the number of packets that fault
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import subprocess
@@ -21,6 +20,9 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording.network.hosts import Host, Network
+
+with suppress(ImportError):  # Windows lacks it
+    import fcntl
 
 _REPLY_TIMEOUT_SECONDS: Final = 10.0
 

@@ -10,7 +10,6 @@ interfaces and firewall rules are never changed.
 
 from __future__ import annotations
 
-import fcntl
 import os
 import socket
 import struct
@@ -25,6 +24,9 @@ from dscheck.recording.network import switch
 from dscheck.recording.network.faulty import FaultyNetwork
 from dscheck.recording.network.hosts import Host, T
 from dscheck.recording.processes import call_libc
+
+with suppress(ImportError):  # Windows lacks it
+    import fcntl
 
 # Constants from Linux's headers. The SIOC requests get and set an interface's flags, address and netmask.
 _CLONE_NEWNET: Final = 0x40000000

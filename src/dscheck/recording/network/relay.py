@@ -174,7 +174,8 @@ def _reset(writer: asyncio.StreamWriter) -> None:
 def find_connection_owner(local_port: int, remote_port: int, sessions: Collection[int]) -> int | None:
     """Return the process in one of `sessions` that has a local connection between the two ports."""
     if not (tables := [*Path("/proc/net").glob("tcp*")]):
-        return find_connection_owner_with_lsof(local_port, remote_port)
+        owner = find_connection_owner_with_lsof(local_port, remote_port)
+        return owner if owner is not None and _get_session(owner) in sessions else None
     rows = [line.split() for table in tables for line in table.read_text("ascii").splitlines()]
     local, remote = f":{local_port:04X}", f":{remote_port:04X}"
     # Columns 1, 2 and 9 are the local address, the remote address and the socket's inode.

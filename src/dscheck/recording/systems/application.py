@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import os
-import pwd
 from collections.abc import Mapping, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
@@ -22,6 +21,9 @@ from dscheck.recording.systems.roles import Replicas, Role, fill_in, name_system
 from dscheck.recording.systems.server_settings import ServerSettings
 from dscheck.recording.systems.system import NoEffect, System
 from dscheck.recording.systems.urls import parse_url
+
+with suppress(ImportError):  # Windows lacks it
+    import pwd
 
 _RESTART_LOOP: Final = f"""while :; do
     "$@"

@@ -22,6 +22,7 @@ from typing import Any, ClassVar, Final, Self, cast
 
 from dscheck._compat import aliases, overrides
 from dscheck.common.errors import DscheckError
+from dscheck.common.platforms import require_posix
 from dscheck.harness.roles import name_replicas
 from dscheck.recording.disks import Disk, private_disk
 from dscheck.recording.network.hosts import Host, Network
@@ -261,6 +262,7 @@ class System(ABC, metaclass=aliases.Overridable):
         Raises:
             DscheckError: If the system does not start, its version is too old, or it refuses a setting.
         """
+        require_posix("testing a real system")
         if settings and url:
             raise DscheckError(
                 "cannot change the settings of a server that dscheck did not start: "

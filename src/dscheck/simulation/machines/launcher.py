@@ -26,7 +26,6 @@ from __future__ import annotations
 
 import marshal
 import os
-import resource
 import socket
 import stat
 import sys
@@ -37,6 +36,9 @@ from importlib.machinery import ExtensionFileLoader, ModuleSpec
 from itertools import islice
 from types import ModuleType
 from typing import Any, Final
+
+with suppress(ImportError):  # Windows lacks it
+    import resource
 
 WORKING_FOLDER: Final = "dscheck-node"
 _PACKET_BYTES: Final = 1 << 14

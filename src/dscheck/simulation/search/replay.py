@@ -15,6 +15,7 @@ from pathlib import Path
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
+from dscheck.common.platforms import require_posix
 from dscheck.common.report.tree import Fact
 from dscheck.common.text import escape_unprintable
 from dscheck.common.verdict import Verdict
@@ -102,6 +103,7 @@ def replay_folder(
         workload: replaces the stored workload, unless it is None.
         into: a new folder in which to save the run.
     """
+    require_posix("simulation")
     saved = read_run(folder)
     if into:
         check_new_folder(into)

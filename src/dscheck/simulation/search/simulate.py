@@ -23,6 +23,7 @@ from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.option_names import format_option
 from dscheck.common.options import OptionError, from_arguments
+from dscheck.common.platforms import require_posix
 from dscheck.common.resources import default_workers
 from dscheck.harness.plan import Plan
 from dscheck.recording.workloads.workload import Workload
@@ -114,6 +115,7 @@ def simulate(
         DscheckError: the program cannot start, the workload is invalid, or `into` exists.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
+    require_posix("simulation")
     # `shrink=True` means the default.
     request = from_arguments(
         SimulationRequest, locals(), shrink=SimulationRequest.shrink if shrink is True else shrink

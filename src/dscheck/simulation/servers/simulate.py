@@ -15,6 +15,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Progress
 from dscheck.common.options import OptionError, from_arguments
+from dscheck.common.platforms import require_posix
 from dscheck.consistency.levels import split_levels
 from dscheck.harness.plan import get_fault_kind
 from dscheck.harness.roles import list_role_faults
@@ -106,6 +107,7 @@ def simulate_system(
         DscheckError: the system does not start or cannot be simulated, or `into` exists.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
+    require_posix("simulation")
     given = {name: value for name, value in locals().items() if value is not None}
     target = SimulatedSystem(
         _locate(system, System),

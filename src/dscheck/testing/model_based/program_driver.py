@@ -21,6 +21,7 @@ from typing import Any, Final
 
 from dscheck.checker.traces.itf_values import name_arguments
 from dscheck.common.formatting import format_duration, shorten
+from dscheck.common.platforms import require_posix
 from dscheck.testing.model_based.driver import CRASHED, DIFFERS, HANGS, Driver, DriverError, ProtocolError
 from dscheck.testing.model_based.json_values import matches, to_json
 from dscheck.testing.model_based.process import MAX_LINE_BYTES, LineProcess, ProcessEnded
@@ -47,6 +48,7 @@ class ProgramDriver(Driver):
     def __init__(
         self, walker: ModelWalker, command: Sequence[str], timeout: float, guards: Collection[Guard]
     ) -> None:
+        require_posix("testing a program against a model")
         self.name = shorten(shlex.join(command), 60)
         self.guards = guards
         self.state_call = f"the state request to {self.name}"

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import os
-import pwd
 import sys
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from inspect import getattr_static
 from pathlib import Path
 from tempfile import NamedTemporaryFile
@@ -28,6 +27,9 @@ from dscheck.simulation.servers.runtime import SimulatedRuntime
 from dscheck.simulation.servers.segments import format_host
 from dscheck.simulation.servers.steps import check_deletion
 from dscheck.simulation.servers.system import SimulatedSystem
+
+with suppress(ImportError):  # Windows lacks it
+    import pwd
 
 _MAIN: Final = "dscheck.simulation.servers.client_program.main"
 

@@ -16,7 +16,8 @@ from threading import Thread
 from typing import Any, Final
 
 _idle: Final[list[PooledThread]] = []
-os.register_at_fork(after_in_child=_idle.clear)
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_idle.clear)
 
 
 class PooledThread(Thread):

@@ -1,0 +1,1 @@
+"""Tests of dscheck on Windows and macOS, by emulation."""
