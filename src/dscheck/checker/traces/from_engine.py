@@ -15,6 +15,7 @@ from dscheck.checker.notation.codec import pack_whole, unpack
 from dscheck.checker.notation.entries import join_entries
 from dscheck.checker.notation.messages import format_route
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.operations import Abandoned, Failed, Invoked, Responded
 from dscheck.checker.notation.values import format_value, key
 from dscheck.checker.rules.slot import state_at
 from dscheck.checker.traces.hidden_changes import format_completely, hides_change
@@ -27,11 +28,9 @@ from dscheck.checker.traces.itf_values import (
 )
 from dscheck.checker.traces.slicing import EngineFinding, compute_slice
 from dscheck.checker.traces.trace import Change, OperationEvent, Step, Trace, TraceMessage
-from dscheck.common.lazy import LazyModule
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
-    from dscheck.checker.notation import operations as operation_events
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.operations import Event
     from dscheck.checker.notation.processes.instances import ProcessPlace
@@ -39,8 +38,6 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.instances import Instance, Occurrence
     from dscheck.checker.rules.slot import State
     from dscheck.checker.rules.system import System
-else:
-    operation_events = LazyModule("dscheck.checker.notation.operations")
 
 
 def build_trace(
@@ -166,14 +163,14 @@ def describe_message(message: Message) -> TraceMessage:
 def describe_event(event: Event) -> OperationEvent:
     on = "" if event.on is None else format_value(event.on)
     match event:
-        case operation_events.Invoked():
+        case Invoked():
             argument = "" if event.argument is None else format_value(event.argument)
             return OperationEvent("invoke", event.process.name, f"{event.function}({argument})", on)
-        case operation_events.Responded():
+        case Responded():
             return OperationEvent("respond", event.process.name, format_value(event.result), on)
-        case operation_events.Failed():
+        case Failed():
             return OperationEvent("fail", event.process.name, "", on)
-        case operation_events.Abandoned():
+        case Abandoned():
             return OperationEvent("abandon", event.process.name, "", on)
 
 
