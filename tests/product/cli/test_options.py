@@ -107,3 +107,11 @@ def test_synonyms_set_the_same_option(commands: str, flags: tuple[str, str], val
         )
         assert first == second
         assert value in map(str, first.values())
+
+
+@pytest.mark.parametrize("command", ["", "explore", "resume", "verify"])
+def test_no_arguments_are_a_usage_error_that_shows_the_help(command: str) -> None:
+    """Click 8.1 itself would exit with 0, which means "holds"."""
+    result = dscheck(*command.split())
+    assert (result.exit_code, result.stdout) == (2, "")
+    assert result.stderr == dscheck(*command.split(), "--help").stdout
