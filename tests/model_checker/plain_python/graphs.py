@@ -63,7 +63,9 @@ def list_reachable(roots: Iterable[Any]) -> list[Any]:
 
 
 def is_frozen(value: Any) -> bool:
-    return isinstance(value, FROZEN) or (is_dataclass(value) and value.__dataclass_params__.frozen)
+    if isinstance(value, FROZEN):
+        return True
+    return type(value) not in CONTAINERS and is_dataclass(value) and value.__dataclass_params__.frozen
 
 
 def copy_graph(root: Any) -> Any:

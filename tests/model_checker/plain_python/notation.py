@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
-from model_checker.plain_python.graphs import Owner, copy_graph
+from model_checker.plain_python.graphs import SCALARS, Owner, copy_graph
 
 State = dict[str, Any]
 """The variables by their names in traces, such as `log` and `p1.log`, and the messages under `NETWORK`."""
@@ -30,10 +30,21 @@ class Choice:
 class Run:
     """One call of a method. Its first `choose` calls follow the script, and the others take option 0."""
 
-    state: State
+    _state: State
     script: tuple[int, ...] = ()
     previous: State | None = None
     choices: list[Choice] = field(default_factory=list)
+    needs_copy: bool = False
+    """The state is copied on its first use, other than to read a scalar. Most guards fail before that."""
+
+    @property
+    def state(self) -> State:
+        if self.needs_copy:
+            self._state, self.needs_copy = copy_graph(self._state), False
+        return self._state
+
+    def read(self, name: str) -> Any:
+        return self._state[name] if type(self._state[name]) in SCALARS else self.state[name]
 
 
 running: list[Run] = []
@@ -61,7 +72,7 @@ class Variable:
         return f"{owner.name}.{self.name}" if isinstance(owner, Node) else self.name
 
     def __get__(self, owner: Model | Node, cls: type) -> Any:
-        return running[-1].state[self.key(owner)]
+        return running[-1].read(self.key(owner))
 
     def __set__(self, owner: Model | Node, value: Any) -> None:
         running[-1].state[self.key(owner)] = value

@@ -27,7 +27,6 @@ from model_checker.plain_python.graphs import (
     STATELESS,
     Owner,
     constants,
-    copy_graph,
     is_frozen,
     list_reachable,
     read_attributes,
@@ -242,9 +241,9 @@ class Reference:
                 if (key := identify_state(state, is_exact=True)) not in seen:
                     seen.add(key)
                     new.append(state)
+                if len(seen) > max_states:
+                    raise TooManyStatesError
             outcome.states += new
-            if len(seen) > max_states:
-                raise TooManyStatesError
             if any(self.violates("always", state) for state in new):
                 outcome.verdict, outcome.length = "violated", depth
                 return outcome
@@ -314,7 +313,7 @@ def run_all_choices(call: Callable[[], Any], state: State) -> Iterator[tuple[Run
     """Run a method on a copy of the state for each combination of choices, and yield the enabled runs."""
     scripts: list[tuple[int, ...]] = [()]
     while scripts:
-        run = Run(copy_graph(state), scripts.pop())
+        run = Run(state, scripts.pop(), needs_copy=True)
         is_enabled, error = True, None
         notation.running.append(run)
         try:

@@ -87,13 +87,14 @@ def summarize(reference: Reference) -> tuple | None:
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("distort", [unshare, sort_keys])
-def test_generated_models_notice_an_imitation_unless_they_depend_only_on_contents(distort):
+def test_generated_models_notice_an_imitation_unless_they_depend_only_on_contents():
     programs = {seed: generate(seed) for seed in range(80)}
-    noticing = [
-        seed
-        for seed, program in programs.items()
-        if summarize(Reference(program.source)) != summarize(Imitation(Reference(program.source), distort))
-    ]
-    assert len(noticing) >= 6
-    assert [seed for seed in noticing if programs[seed].depends_only_on_contents] == []
+    expected = {seed: summarize(Reference(program.source)) for seed, program in programs.items()}
+    for distort in (unshare, sort_keys):
+        noticing = [
+            seed
+            for seed, program in programs.items()
+            if summarize(Imitation(Reference(program.source), distort)) != expected[seed]
+        ]
+        assert len(noticing) >= 6, distort
+        assert [seed for seed in noticing if programs[seed].depends_only_on_contents] == [], distort
