@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import inspect
 import json
+import re
 import sys
 from dataclasses import asdict
 from pathlib import Path
@@ -53,16 +54,20 @@ def define(name, methods, folder):
 def search(subclass):
     """Return the result of a short search, and the overrides that it called."""
     file, called = inspect.getsourcefile(subclass), set()
+    overrides = set(re.findall(r"def (\w+)", Path(file).read_text("utf-8")))
+    previous = sys.gettrace()
 
-    def record(frame, event, _):
-        if event == "call" and frame.f_code.co_filename == file:
+    def record(frame, _event, _argument):
+        if frame.f_code.co_filename == file:
             called.add(frame.f_code.co_name)
+            if called == overrides:
+                sys.settrace(previous)  # tracing doubles the time of a search
 
-    sys.setprofile(record)
+    sys.settrace(record)
     try:
         return explore(subclass(), states=STATES, workers=1), sorted(called)
     finally:
-        sys.setprofile(None)
+        sys.settrace(previous)
 
 
 def write(release):

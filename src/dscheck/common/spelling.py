@@ -24,7 +24,8 @@ def resolve_name(typed: str, names: Iterable[str], aliases: Mapping[str, str] | 
     known = list(names)
     if typed in known:
         return typed
-    same = [name for name in known if _normalize(name) == _normalize(typed)]
+    wanted = _normalize(typed)
+    same = [name for name in known if _normalize(name) == wanted]
     if not same and aliases and (alias := resolve_name(typed, aliases)):
         return aliases[alias] if aliases[alias] in known else None
     return same[0] if len(same) == 1 else None
@@ -52,4 +53,4 @@ def suggest(typed: str, names: Iterable[str]) -> str:
 
 
 def _normalize(name: str) -> str:
-    return name.translate(dict.fromkeys(map(ord, "-_ "))).lower()
+    return name.replace("-", "").replace("_", "").replace(" ", "").lower()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Any
 
 import pytest
@@ -25,13 +26,16 @@ from dscheck.testing.strategies.transaction_anomalies import (
 DATATYPES = [*SPECIFICATIONS, "list-append", "rw-register"]
 ANOMALIES = [(datatype, anomaly) for datatype in DATATYPES for anomaly in anomalies(datatype)]
 
+cached_histories = cache(histories)
+"""Hypothesis validates each new strategy, which is too slow to repeat for every example."""
+
 
 @pytest.mark.slow
 @pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("datatype", DATATYPES)
 @given(st.data())
 def test_valid_histories_hold(datatype: str, data: st.DataObject) -> None:
-    verify(data.draw(histories(datatype, keys=2))).check()
+    verify(data.draw(cached_histories(datatype, keys=2))).check()
 
 
 @pytest.mark.sampled(39, ci=4)
@@ -39,14 +43,14 @@ def test_valid_histories_hold(datatype: str, data: st.DataObject) -> None:
 @given(st.data())
 def test_transactions_satisfy_the_requested_level(level: str, data: st.DataObject) -> None:
     datatype = data.draw(st.sampled_from(["list-append", "rw-register"]))
-    verify(data.draw(histories(datatype, consistency=level)), consistency=[level]).check()
+    verify(data.draw(cached_histories(datatype, consistency=level)), consistency=[level]).check()
 
 
 @pytest.mark.sampled(33, ci=5)
 @pytest.mark.parametrize("datatype", [name for name in SPECIFICATIONS if name != "bank"])
 @given(st.data())
 def test_sequentially_consistent_histories_hold(datatype: str, data: st.DataObject) -> None:
-    history = data.draw(histories(datatype, consistency="sequentially-consistent"))
+    history = data.draw(cached_histories(datatype, consistency="sequentially-consistent"))
     verify(history, consistency=["sequentially-consistent"]).check()
 
 
@@ -76,7 +80,7 @@ def test_some_histories_satisfy_only_the_requested_level() -> None:
 @pytest.mark.parametrize(("datatype", "anomaly"), ANOMALIES)
 @given(st.data())
 def test_an_anomaly_is_found_and_named(datatype: str, anomaly: str, data: st.DataObject) -> None:
-    outcome = verify(data.draw(histories(datatype, anomaly=anomaly)))
+    outcome = verify(data.draw(cached_histories(datatype, anomaly=anomaly)))
     assert outcome.verdict is Verdict.VIOLATED, str(outcome)
     if outcome.history.micro is not None and anomaly in EXAMPLES:
         names = {
