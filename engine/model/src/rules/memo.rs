@@ -73,10 +73,12 @@ impl Memo {
     }
 
     /// Returns the root of a tree, unless it pauses.
+    #[inline]
     pub fn root(&self, tree: u32) -> Option<MemoNode> {
         self.trees.get(tree as usize).filter(|tree| tree.pause == 0)?.root
     }
 
+    #[inline]
     pub fn follow(&self, branch: u32, version: u32) -> Option<MemoNode> {
         self.edges.get(&(branch, version)).copied()
     }
@@ -94,6 +96,7 @@ impl Memo {
     }
 
     /// Returns whether to `add` the reply of a call that was not found.
+    #[inline]
     pub fn wants(&mut self, tree: u32) -> bool {
         if self.trees.len() <= tree as usize {
             self.trees.resize_with(tree as usize + 1, Tree::default);

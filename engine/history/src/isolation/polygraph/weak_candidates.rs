@@ -11,7 +11,6 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use dscheck_util::budget::{Budget, StopReason};
-use dscheck_util::sorting::SharedSort;
 
 use super::ambiguous_reads::ReadCandidates;
 use super::encoding::Polygraph;
@@ -77,7 +76,7 @@ pub fn narrow_candidates(
 /// read are the least likely, and the later the less so: the order A B read C D gives [D, C, A, B].
 fn sort_by_likelihood(writers: &mut [u32], reader: u32, positions: &[u32]) {
     let limit = positions[reader as usize];
-    writers.sort_short_by_key(|&writer| {
+    writers.sort_unstable_by_key(|&writer| {
         let position = positions[writer as usize];
         if position < limit { (1, position) } else { (0, u32::MAX - position) }
     });
