@@ -422,8 +422,7 @@ mod tests {
 
     #[test]
     fn appended_keys_are_found_through_every_growth_of_the_index() {
-        let mut table = Interner::default();
-        table.threads = 3;
+        let mut table = Interner { threads: 3, ..Interner::default() };
         let keys: Vec<u64> = (0..300_000).map(|number| hash(number) >> 8).collect();
         let (few_at_once, many_at_once) = keys.split_at(150_000);
         for chunk in few_at_once.chunks(777).chain(many_at_once.chunks(25_000)) {
