@@ -86,7 +86,7 @@ impl<'a> StepOracle<'a> {
     }
 
     /// Returns the successors of a state, for `SpecStepCache::states`.
-    #[inline]
+    #[inline(always)] // the inner loop of every search, which `inline` alone leaves as a call
     pub(crate) fn look_up(&mut self, state: u32, class: u32) -> Result<StepEntry, SearchStop> {
         self.step_count += 1;
         self.work += 1;
@@ -97,7 +97,7 @@ impl<'a> StepOracle<'a> {
         cached.map_or_else(|| self.compute(state, class), |(entry, _)| Ok(entry))
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn is_enabled(&mut self, state: u32, class: u32) -> Result<bool, SearchStop> {
         Ok(!self.look_up(state, class)?.is_disabled())
     }
