@@ -3,24 +3,35 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-scratch=$(mktemp -d)
-chmod 755 "$scratch" # MySQL is installed here, and runs as its own user
-checkout=$scratch/checkout
-trap clean_up EXIT
-
 NEWEST=3.15
-newest=$scratch/newest
+AREAS=(history_checker model_checker implementations faults compatibility product manual)
+
+# Each script has a workspace in the cache, which all checkouts share. The cache is not in the home folder,
+# because some servers are installed in it and run as their own users.
+cache=${DSCHECK_CI_CACHE:-/var/tmp/dscheck-ci-$UID}
+script=$(basename "$0")
+workspace=$cache/$script
+installed=$workspace/installed # environments, servers, and the records of what has passed with them
+scratch=$workspace/scratch
+
+all=
+if [[ ${1:-} == --all ]]; then
+    all=$1
+    shift
+fi
 
 unset PYTHONPATH PYTHONDONTWRITEBYTECODE
 export PIP_QUIET=1
 export DSCHECK_BROWSER=1 DSCHECK_REQUIRE_SYSTEMS=1 # fail instead of skipping if the browser, a server or a compiler is missing
 export DSCHECK_CORPUS=${DSCHECK_CORPUS:-$PWD/../shared/corpus}
-python3() { command "${PYTHON:-python3}" "$@"; }
+export CARGO_TARGET_DIR=$workspace/cargo
+PYTHON=$("${PYTHON:-python3}" -c 'import sys; print(sys.executable)')
+python3() { "$PYTHON" "$@"; }
 
 # `step NAME [ARGUMENT...]` calls a function in a subshell, and prints how long it took.
 step() (
     printf '\n== %s\n' "$*"
-    name=$1
+    name=$*
     trap '(($? == 0)) || echo "== $name FAILED"' EXIT
     TIMEFORMAT="== $name took %0R s, with %0U s of user and %0S s of system CPU time"
     time "$@"
@@ -28,7 +39,9 @@ step() (
 
 # `begin NAME [ARGUMENT...]` runs a step in the background. `finish NAME` waits for it, and prints its output.
 begin() {
-    step "$@" >"$scratch/$1.log" 2>&1 &
+    set -m # a process group of its own, for clean_up
+    step "$@" </dev/null >"$scratch/$1.log" 2>&1 &
+    set +m
     echo $! >"$scratch/$1.pid"
 }
 finish() {
@@ -39,35 +52,87 @@ finish() {
     return "$status"
 }
 
-# After a failure, the steps in the background still report theirs.
+# After a failure, the steps in the background are interrupted, and report how far they got.
 clean_up() {
-    local file name
+    local file
     for file in "$scratch"/*.pid; do
         [[ -e $file ]] || continue
-        name=$(basename "$file" .pid)
-        echo "waiting for the step $name"
-        finish "$name" || true
+        kill -INT -- "-$(<"$file")" 2>/dev/null && printf '\nInterrupted because of the failure above:'
+        finish "$(basename "$file" .pid)" || true
     done
+}
+
+# -- the cache
+
+digest() { sha256sum | cut -c1-32; }
+list_digests() { find "$@" \( -name __pycache__ -o -name '.*_cache' \) -prune -o -type f -print0 | sort -z | xargs -0 sha256sum; }
+
+# Everything runs in a copy of the checkout, so the original may be edited meanwhile. Only changed files are
+# copied, which keeps the caches of Cargo, mypy and Python valid for a new clone.
+enter_workspace() {
+    mkdir -p -m 755 "$cache"
+    [[ -O $cache && ! -L $cache ]] || { echo "$cache is not your own folder; set DSCHECK_CI_CACHE to one" >&2; exit 2; }
+    mkdir -p "$workspace"
+    exec 9>"$workspace/lock"
+    flock --nonblock 9 || { echo "waiting for another .ci/$script, which holds $workspace/lock"; flock 9; }
+    packages rsync=rsync
+    rsync --recursive --links --perms --checksum --delete --exclude=/.git --filter='.-p .gitignore' ./ "$workspace/checkout"
+    cd "$workspace/checkout"
+
+    local stamp
+    stamp=$installed/for-$({ echo "$PYTHON $NEWEST"; python3 -VV; cat pyproject.toml; } | digest)
+    if [[ $all || ! -e $stamp ]]; then
+        rm -rf "$installed" .venv
+        python3 -m venv .venv
+    fi
     rm -rf "$scratch"
+    mkdir -p "$scratch" "$installed/passes"
+    touch "$stamp"
+    export PATH=$PWD/.venv/bin:$PATH
+    trap clean_up EXIT
+}
+
+# `once NAME [PATH...]` runs a step, unless it has passed with the same files, commands and Rust.
+once() {
+    local record
+    record=$installed/passes/$1-$({ declare -f "$1"; rustc --version; list_digests pyproject.toml "${@:2}"; } | digest)
+    if [[ -e $record ]]; then
+        printf '\n== %s is skipped: it has passed with the same inputs\n' "$1"
+    else
+        step "$1"
+        touch "$record"
+    fi
+}
+
+# What the tests depend on, besides the repository and Python's packages.
+describe_machine() {
+    cat ".ci/$script" .ci/steps.sh
+    uname -rm
+    rustc --version
+    env | grep -E '^(DSCHECK_|RUSTFLAGS|CARGO_PROFILE_)' | grep -v ^DSCHECK_CORPUS= | sort
+    local wanted
+    for wanted in cc=gcc "${CI_PACKAGES[@]}"; do
+        if [[ $wanted == *=* ]]; then
+            sha256sum "$(command -v "${wanted%=*}")"
+        fi
+        dpkg-query --show "${wanted#*=}" "${wanted#*=}-[0-9]*" 2>/dev/null || true
+    done
+    if [[ -d $DSCHECK_CORPUS ]]; then (cd "$DSCHECK_CORPUS" && list_digests .); fi
+}
+
+# `test_areas "AREA..." [OPTION...]` runs pytest on each area, also after a failure. See tests/support/passes.py.
+test_areas() {
+    local area passes failed=()
+    passes=$installed/passes/$(describe_machine | digest)
+    trap 'exit 130' INT # pytest handles the signal, so the loop would go on
+    for area in $1; do
+        printf '\n-- %s\n' "$area"
+        pytest --area="$area" --passes="$passes" "${@:2}" 9>&- || failed+=("$area")
+    done
+    ((${#failed[@]} == 0)) || { echo "these areas failed: ${failed[*]}"; return 1; }
 }
 
 # -- installation
-
-# The README's command makes .venv, so it runs in a copy, which leaves a developer's own .venv alone.
-copy_checkout() {
-    mkdir "$checkout"
-    tar --create --exclude={./.git,./.venv,./engine/target,__pycache__,'*.so'} . | tar --extract --directory "$checkout"
-}
-
-use_installation() {
-    export PATH="$checkout/.venv/bin:$PATH"
-    local installed
-    installed=$(python -c 'import dscheck; print(dscheck.__file__)')
-    [[ "$installed" == "$checkout"/.venv/* ]] || { echo "not the wheel under test: $installed" >&2; exit 1; }
-}
-
-# pip takes the extras from the installed dscheck, so it builds nothing.
-extras() { pip install "dscheck[$1]"; }
 
 require_newest() {
     command -v "python$NEWEST" micromamba >/dev/null && return
@@ -76,19 +141,35 @@ require_newest() {
 }
 
 # One wheel serves all versions. After the README's command, cargo has nothing left to compile for it.
-wheel() { "$checkout/.venv/bin/pip" wheel --no-deps --wheel-dir "$scratch" "$checkout"; }
+wheel() { pip wheel --no-deps --wheel-dir "$scratch" .; }
 
-install_newest() {
-    local python=python$NEWEST
-    if ! "$python" -c '' 2>/dev/null; then
-        micromamba create --yes --quiet --prefix "$scratch/python" --override-channels --channel conda-forge "python=$NEWEST"
-        python=$scratch/python/bin/python
-    fi
-    "$python" -m venv "$newest"
-    "$newest/bin/pip" install "$(echo "$scratch"/dscheck-*.whl)[test]"
+# `install_wheel EXTRAS [REQUIREMENT...]`. pip would keep an earlier build of the same version.
+install_wheel() {
+    pip uninstall --quiet --quiet --yes dscheck
+    pip install "$(echo "$scratch"/dscheck-*.whl)[$1]" "${@:2}"
 }
 
-on_newest() { PATH="$newest/bin:$PATH" "$@"; }
+# `use_environment NAME PYTHON` puts a virtual environment first on the PATH.
+use_environment() {
+    [[ -x $installed/$1/bin/pip ]] || "$2" -m venv "$installed/$1"
+    PATH=$installed/$1/bin:$PATH
+}
+
+# `from_conda PROGRAM PACKAGE` installs $installed/PROGRAM/bin/PROGRAM.
+from_conda() {
+    [[ -x $installed/$1/bin/$1 ]] ||
+        micromamba create --yes --quiet --prefix "$installed/$1" --override-channels --channel conda-forge "$2"
+}
+
+use_newest() {
+    local python=python$NEWEST
+    if ! "$python" -c '' 2>/dev/null; then
+        from_conda python "python=$NEWEST"
+        python=$installed/python/bin/python
+    fi
+    use_environment newest "$python"
+    install_wheel test
+}
 
 # Each argument is a Debian package, or PROGRAM=PACKAGE if the program may come from elsewhere.
 list_missing() {
@@ -124,25 +205,3 @@ CI_PACKAGES=(chromium=chromium postgresql redis-server iproute2 go=golang-go)
 if [[ $(python3 -c 'import sys; print(sys.base_prefix)') == /usr ]] && ! python3 -c 'import test.test_select' 2>/dev/null; then
     CI_PACKAGES+=("$(python3 -c 'import sys; print("libpython%d.%d-testsuite" % sys.version_info[:2])')")
 fi
-
-# -- checks
-
-style() {
-    ruff check src tests benchmarks examples engine docs/generator
-    ruff format --check src tests benchmarks examples engine docs/generator
-}
-
-types() {
-    mypy
-    stubtest --allowlist <(echo 'dscheck\._engine\.(Path|Step|Buffer|DirectCall|__all__)') dscheck._engine
-}
-
-engine() {
-    cd engine
-    PYO3_PYTHON=$(python3 -c 'import sys; print(sys.executable)')
-    LD_LIBRARY_PATH=$(python3 -c 'import sysconfig; print(sysconfig.get_config_var("LIBDIR"))')
-    export PYO3_PYTHON LD_LIBRARY_PATH CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=0
-    cargo fmt --check
-    cargo clippy --locked --quiet --all-targets -- -D warnings
-    cargo test --locked --quiet
-}

@@ -2,7 +2,7 @@
 
 Tests run in one process per core. Files that are named on the command line run in this process, for
 debuggers, and so do the quick tests on a small machine.
-tiers.py selects the tests. Without `--thorough`, a test tries a tenth of its generated examples.
+support/tiers.py selects the tests. Without `--thorough`, a test tries a tenth of its generated examples.
 
 Hypothesis generates the same examples in every run, so a failure is reproducible.  To look for new ones:
 
@@ -24,7 +24,7 @@ from hypothesis import settings
 from hypothesis.internal.conjecture import providers
 from hypothesis.internal.entropy import deterministic_PRNG
 
-pytest_plugins = ["support.tiers"]
+pytest_plugins = ["support.tiers", "support.budgets", "support.passes"]
 pytest.register_assert_rewrite("model_checker.differential.agreement")
 
 deterministic = settings(derandomize=True, database=None, deadline=None)

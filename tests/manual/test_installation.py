@@ -126,10 +126,10 @@ def test_ci_runs_the_test_command_of_the_readme() -> None:
 
 
 def test_the_full_check_lists_its_areas_if_one_is_unknown() -> None:
-    done = subprocess.run(["bash", ROOT / ".ci/full", "search", "serach"], capture_output=True, text=True)
+    done = subprocess.run(["bash", ROOT / ".ci/full", "faults", "serach"], capture_output=True, text=True)
     assert done.returncode == 2
     assert 'there is no area "serach"' in done.stderr
-    assert {"search", "documents"} <= set(done.stderr.split())
+    assert {"faults", "manual"} <= set(done.stderr.split())
 
 
 def test_an_environment_in_the_checkout_is_not_taken_for_source(

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from dscheck.cli import main
-from product.cli.json_samples import COMMANDS, FILES
+from manual.json_samples import COMMANDS, FILES
 from support.command import dscheck
 from support.source_tree import ROOT
 

@@ -13,6 +13,7 @@ CONTRIBUTING.md lists the markers.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from enum import IntEnum
 from pathlib import Path
@@ -77,8 +78,7 @@ ON_BOTH_VERSIONS = (
 
 TIER = pytest.StashKey[Tier]()
 """The first tier that runs a test case."""
-LEFT_OUT = pytest.StashKey[int]()
-"""The number of tests that were deselected because they belong to a later tier."""
+SLOW_FILE = re.compile(r"^pytestmark = .*\bpytest\.mark\.slow\b", re.MULTILINE)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -91,10 +91,23 @@ def is_on_both_versions(path: Path) -> bool:
     return any(path.match(f"tests/{pattern}") for pattern in ON_BOTH_VERSIONS)
 
 
+def read_tier(config: pytest.Config) -> Tier:
+    if config.getoption("thorough"):
+        return Tier.FULL
+    return Tier.CI if config.getoption("ci") else Tier.QUICK
+
+
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Leave out the files of the other share. A checksum of its name gives each file its share."""
+    """Leave out the files without quick tests, or those of the other share, without importing them.
+
+    A checksum of its name gives each file its share.
+    """
+    if not collection_path.match("test_*.py"):
+        return None
+    if read_tier(config) is Tier.QUICK:
+        return True if SLOW_FILE.search(collection_path.read_text("utf-8")) else None
     share = config.getoption("share")
-    if share is None or not collection_path.match("test_*.py") or is_on_both_versions(collection_path):
+    if share is None or is_on_both_versions(collection_path):
         return None
     return True if share != ("oldest", "newest")[crc32(collection_path.name.encode()) % 2] else None
 
@@ -136,17 +149,12 @@ def read_sampling(case: pytest.Item) -> tuple[int, int]:
     return marker.args[0] if marker.args else 1, marker.kwargs.get("ci", 1)
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Iterator[None]:
-    """Deselect the tests of other tiers. They are counted after `-k` applies."""
-    result = yield
-    if not config.getoption("thorough"):
-        wanted = Tier.CI if config.getoption("ci") else Tier.QUICK
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Deselect the tests of other tiers."""
+    if (wanted := read_tier(config)) is not Tier.FULL:
         others = {item for item in items if not is_wanted(item, wanted) and not is_named(item, config)}
         items[:] = [item for item in items if item not in others]
         config.hook.pytest_deselected(items=list(others))
-        config.stash[LEFT_OUT] = sum(item.stash[TIER] > wanted for item in others)
-    return result
 
 
 def is_wanted(item: pytest.Item, wanted: Tier) -> bool:
@@ -167,23 +175,6 @@ def is_named(item: pytest.Item, config: pytest.Config) -> bool:
     return False
 
 
-@pytest.hookimpl(optionalhook=True)
-def pytest_testnodedown(node: Any) -> None:
-    """Receive the number of tests that were left out from a worker. All workers collect the same tests."""
-    if count := getattr(node, "workeroutput", {}).get("left_out"):
-        node.config.stash[LEFT_OUT] = count
-
-
-@pytest.hookimpl(wrapper=True, tryfirst=True)
-def pytest_sessionfinish(session: pytest.Session) -> Iterator[None]:
-    """End the output with the number of tests that belong to a later tier."""
-    config, count = session.config, session.config.stash.get(LEFT_OUT, 0)
-    if hasattr(config, "workeroutput"):
-        config.workeroutput["left_out"] = count
-        return (yield)
-    result = yield
-    if count and (reporter := config.pluginmanager.get_plugin("terminalreporter")):
-        selection = "CI" if config.getoption("ci") else "quick"
-        tests = "1 more test" if count == 1 else f"{count:,} more tests"
-        reporter.write_line(f"This was the {selection} selection; `pytest --thorough` runs {tests}.")
-    return result
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
+    if read_tier(config) is Tier.QUICK:
+        terminalreporter.write_line("This was the quick selection; `pytest --thorough` runs all tests.")

@@ -1,0 +1,102 @@
+"""An edit runs the tests that depend on it again, and no others."""
+
+import pytest
+
+from product.ci.project import list_passed, run_pytest, write_files
+from support import areas, source_tree
+
+FILES = {
+    "tests/faults/test_one.py": "def test_one(): assert 'limits.md'",
+    "tests/faults/test_two.py": "from test_one import __name__ as name\ndef test_two(): assert name",
+    "tests/faults/test_three.py": "def test_three(): assert True",
+    "tests/model_checker/test_other.py": "def test_other(): assert True",
+}
+ALL = ["one", "three", "two"]
+ARGUMENTS = "--area=faults --passes=../passes"
+
+
+@pytest.fixture
+def project(tmp_path):
+    write_files(tmp_path / "project", FILES)
+    return tmp_path / "project"
+
+
+@pytest.mark.parametrize(
+    ("file", "affected"),
+    [
+        ("src/dscheck/recording/run.py", ALL),
+        ("src/dscheck/histories/history.py", ALL),
+        ("src/dscheck/common/errors.py", ALL),
+        ("src/dscheck/testing/plugin.py", ALL),
+        ("engine/supervisor/src/lib.rs", ALL),
+        ("engine/Cargo.lock", ALL),
+        ("of/no/known.area", ALL),
+        ("tests/faults/data.json", ALL),
+        ("tests/history_checker/builders.py", ALL),
+        ("tests/faults/test_one.py", ["one", "two"]),
+        ("tests/faults/test_three.py", ["three"]),
+        ("docs/limits.md", ["one", "two"]),
+        ("docs/index.md", []),
+        ("src/dscheck/checker/search/explore.py", []),
+        ("tests/model_checker/test_other.py", []),
+    ],
+)
+def test_an_edit_changes_the_digests_of_what_depends_on_it(project, monkeypatch, file, affected):
+    for module in (areas, source_tree):
+        monkeypatch.setattr(module, "ROOT", project)
+
+    def edit(line):
+        write_files(project, {file: f"{FILES.get(file, '')}\n{line}"})
+        inputs = areas.Inputs("faults")
+        return {name: inputs.compute_digest(f"tests/faults/test_{name}.py") for name in ALL}
+
+    before, after = edit("# 1"), edit("# 2")
+    assert [name for name in ALL if before[name] != after[name]] == affected
+
+
+@pytest.mark.slow
+def test_passed_files_are_skipped_until_their_inputs_or_arguments_change(project):
+    assert list_passed(run_pytest(project, f"{ARGUMENTS} -k three")) == ["three"]
+    assert list_passed(run_pytest(project, ARGUMENTS)) == ALL
+    output = run_pytest(project, ARGUMENTS)
+    assert list_passed(output) == []
+    assert "faults: skipped 3 of 3 files, which have passed with the same inputs" in output
+    write_files(project, {"src/dscheck/harness/run.py": ""})
+    assert list_passed(run_pytest(project, ARGUMENTS)) == ALL
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("failure", "options", "exit_code"),
+    [
+        ("assert False", "", 1),
+        ("request.addfinalizer(lambda: 1 / 0)", "", 1),
+        ("raise KeyboardInterrupt", "", 2),
+        pytest.param("assert False", "-n2", 1, marks=pytest.mark.exhaustive),
+        pytest.param("import os; os._exit(1)", "-n1", 1, marks=pytest.mark.exhaustive),
+    ],
+)
+def test_a_run_resumes_with_the_file_that_did_not_pass(project, failure, options, exit_code):
+    text = f"def test_first(): assert True\ndef test_last(request): {failure}"
+    write_files(project, {"tests/faults/test_unfinished.py": text})
+    for expected in ({"first", *ALL}, {"first"}):
+        passed = list_passed(run_pytest(project, f"{ARGUMENTS} {options}", exit_code))
+        assert set(passed) - {"last"} == expected  # it is listed if only its teardown fails
+
+
+@pytest.mark.slow
+def test_an_import_from_an_unrelated_area_makes_every_file_an_input(project):
+    text = "def test_user():\n    from model_checker.helper import LIMIT\n    assert LIMIT == 1"
+    write_files(project, {"tests/faults/test_user.py": text, "tests/model_checker/helper.py": "LIMIT = 1"})
+    assert "faults: imported model_checker.helper" in run_pytest(project, ARGUMENTS)
+    write_files(project, {"tests/model_checker/helper.py": "LIMIT = 22"})
+    assert "1 failed" in run_pytest(project, ARGUMENTS, exit_code=1)
+
+
+@pytest.mark.slow
+def test_a_run_prints_what_exceeds_its_budget(project):
+    budgets = "one_test.quick = -1\nareas.faults.quick = -1\nareas.model_checker.quick = inf"
+    write_files(project, {"tests/budgets.toml": budgets})
+    lines = run_pytest(project, "").splitlines()
+    assert [line.split()[:2] for line in lines if line.endswith("OVER BUDGET")] == [["faults", "3"]]
+    assert "Tests over this tier's limit of -1 CPU s: 4 (-v lists all)" in lines
