@@ -20,7 +20,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (inputs.full || github.event_name == 'schedule') && 120 || 30 }}
+    timeout-minutes: ${{ (inputs.full || github.event_name == 'schedule') && 240 || 40 }}
     container:
       image: rust:1-bookworm # the scripts install Debian's packages
       options: --privileged --init # the tests create network namespaces, and leave orphans to be reaped
@@ -30,4 +30,10 @@ jobs:
       - run: apt-get update && apt-get install -y python3-dev python3-venv
       - uses: mamba-org/setup-micromamba@v2 # for the newest Python, and some servers
       - run: rustup component add clippy rustfmt
+      - uses: actions/cache@v4 # .ci/full starts from nothing
+        if: ${{ !(inputs.full || github.event_name == 'schedule') }}
+        with:
+          path: /var/tmp/dscheck-ci-0
+          key: ci-${{ github.sha }}
+          restore-keys: ci-
       - run: ${{ (inputs.full || github.event_name == 'schedule') && '.ci/full' || '.ci/run' }}
