@@ -6,7 +6,7 @@ import tomllib
 import pytest
 
 from support.areas import ALWAYS_RUNS, AREAS, find_area, is_test_file, may_use
-from support.source_tree import ROOT, iter_imports, list_files, list_modules
+from support.source_tree import ROOT, find_imports, list_files, list_modules
 
 
 def test_every_test_is_in_an_area_that_has_a_budget_and_runs_in_ci():
@@ -28,7 +28,7 @@ def test_the_source_of_an_area_imports_only_from_the_areas_that_it_uses():
         f"{file} imports {imported}"
         for file in files.values()
         if (area := find_area(file))
-        for imported in iter_imports(ROOT / file, for_types=False)
+        for imported in find_imports(ROOT / file, for_types=False)
         if imported in files and not may_use(area, files[imported])
     ]
     assert wrong == []

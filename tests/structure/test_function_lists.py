@@ -9,7 +9,7 @@ import pytest
 
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.meanings import possible_meanings
-from support.source_tree import PACKAGE, format_location, list_files, parse_file
+from support.source_tree import PACKAGE, format_location, list_files, list_nodes, parse_file
 
 MICRO_OPERATIONS = {"r", "w", "read", "write", "append", "add", "inc", "delete"}
 OWN_NAMES = [set(cls.functions) for cls in SPECIFICATIONS.values()]
@@ -25,7 +25,7 @@ EXEMPT = {
 
 def iter_name_lists(tree: ast.AST) -> Iterator[tuple[int, set[str]]]:
     """Yield the line and the function names of each literal that mostly consists of three or more of them."""
-    for node in ast.walk(tree):
+    for node in list_nodes(tree):
         match node:
             case ast.Tuple(elts=items) | ast.List(elts=items) | ast.Set(elts=items) | ast.Call(args=items):
                 constants = [item.value for item in items if isinstance(item, ast.Constant)]

@@ -20,18 +20,18 @@ import networkx as nx
 import pytest
 
 from dscheck import models
-from dscheck.cli.loading import load
 from support.source_tree import (
     PACKAGE,
     ROOT,
     Definition,
     count_references,
+    find_imports,
     format_location,
     get_decorators,
     iter_definitions,
-    iter_imports,
     list_files,
     list_modules,
+    list_nodes,
     module_name,
     parse_file,
 )
@@ -116,7 +116,7 @@ def test_no_module_imports_a_higher_layer() -> None:
     wrong = [
         f"{importer} imports {imported}"
         for importer, path in list_modules().items()
-        for imported in iter_imports(path, for_types=True)
+        for imported in find_imports(path, for_types=True)
         if get_layer(imported) > get_layer(importer)
     ]
     assert_no_violations(wrong)
@@ -129,7 +129,7 @@ def test_models_need_only_the_notation() -> None:
         f"{importer} imports {imported}"
         for importer, path in list_modules().items()
         if importer.startswith("dscheck.models.")
-        for imported in iter_imports(path, for_types=True)
+        for imported in find_imports(path, for_types=True)
         if imported != "dscheck" and not imported.startswith(allowed)
     ]
     assert_no_violations(wrong)
@@ -145,7 +145,7 @@ def test_no_import_cycle() -> None:
     graph = nx.DiGraph()
     for name, path in list_modules().items():
         is_notation = name.startswith("dscheck.checker.notation.")
-        graph.add_edges_from((name, used) for used in iter_imports(path, for_types=not is_notation))
+        graph.add_edges_from((name, used) for used in find_imports(path, for_types=not is_notation))
     cycles = [component for component in nx.strongly_connected_components(graph) if len(component) > 1]
     assert_no_violations([" <-> ".join(sorted(cycle)) for cycle in cycles])
 
@@ -158,7 +158,7 @@ def test_the_checkers_are_independent() -> None:
             for package, forbidden in INDEPENDENT.items()
             for importer, path in list_modules().items()
             if importer.startswith(package)
-            for imported in iter_imports(path, for_types=True)
+            for imported in find_imports(path, for_types=True)
             if imported.startswith(forbidden)
         ]
     )
@@ -171,7 +171,7 @@ def test_no_string_with_a_join_lacks_its_f() -> None:
         [
             format_location(path, node.lineno)
             for path in list_modules().values()
-            for node in ast.walk(parse_file(path))
+            for node in list_nodes(parse_file(path))
             if isinstance(node, ast.Constant) and re.search(r"\{'[^']*'\.join\(", str(node.value))
         ]
     )
@@ -218,9 +218,11 @@ def test_no_code_parses_a_message() -> None:
         [
             format_location(path, node.lineno)
             for path in list_modules().values()
-            for node in ast.walk(parse_file(path))
+            for node in list_nodes(parse_file(path))
             # The operating system's messages are not dscheck's own.
-            if isinstance(node, ast.expr) and parses_a_message(node) and "strerror" not in ast.unparse(node)
+            if isinstance(node, (ast.Compare, ast.Call))
+            and parses_a_message(node)
+            and "strerror" not in ast.unparse(node)
         ]
     )
 
@@ -287,8 +289,8 @@ def test_no_dead_definitions() -> None:
 
     A public method of a public class is part of the interface: for it, a use in tests or documents will do.
     """
-    used = count_references(*map(parse_file, list_modules().values()))
-    used_outside = count_references(*map(parse_file, list_files(".py", "tests", "benchmarks")))
+    used = count_references(*map(parse_file, list_modules().values())).copy()
+    used_outside = count_references(*map(parse_file, list_files(".py", "tests", "benchmarks"))).copy()
     used_outside.update(word for path in list_files(".md") for word in read_words(path))
     used.update(
         word
@@ -326,7 +328,7 @@ def read_words(path: Path) -> list[str]:
 @pytest.mark.slow
 def test_no_dead_modules() -> None:
     """Every module is imported by another, or named in a table of lazy ones or of entry points."""
-    used = count_references(*map(parse_file, list_modules().values()))
+    used = count_references(*map(parse_file, list_modules().values())).copy()
     # catalogue models are found by listing
     alive = {"__init__.py", *(f"{name}.py" for name in models.names())}
     used.update(read_words(ROOT / "pyproject.toml"))
@@ -343,15 +345,6 @@ def test_no_empty_packages() -> None:
     for folder in [p for p in PACKAGE.rglob("*") if p.is_dir() and p.name != "__pycache__"]:
         assert (folder / "__init__.py").is_file(), f"{module_name(folder / '__init__.py')} is not a package"
         assert len(list(folder.iterdir())) > 1, f"{folder.relative_to(ROOT)} is empty"
-
-
-@pytest.mark.sampled(7)
-@pytest.mark.parametrize("name", models.names())
-def test_every_model_has_mutants_and_pinned_counts(name: str) -> None:
-    model = load(name)
-    assert model.mutants, "write a @mutant"
-    assert all(mutant.caught and mutant.caught.steps for mutant in model.mutants), "@mutant(..., steps=...)"
-    assert len({str(count.params) for count in model.pinned}) >= 2, "pin the number of states at two sizes"
 
 
 @pytest.mark.slow

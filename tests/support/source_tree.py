@@ -41,6 +41,19 @@ def parse_file(path: Path) -> ast.Module:
     return ast.parse(path.read_text("utf-8"), str(path))
 
 
+@cache
+def list_nodes(tree: ast.AST) -> list[ast.AST]:
+    """Return the nodes of `ast.walk` that have fields. Several tests go through all those of the source."""
+    nodes = [tree]
+    for node in nodes:
+        for value in vars(node).values():
+            if isinstance(value, list):
+                nodes += [item for item in value if isinstance(item, ast.AST) and item._fields]
+            elif isinstance(value, ast.AST) and value._fields:
+                nodes.append(value)
+    return nodes
+
+
 def format_location(path: Path, line: int) -> str:
     return f"{path.relative_to(ROOT)}:{line}"
 
@@ -57,18 +70,20 @@ def list_modules() -> dict[str, Path]:
     return {module_name(path): path for path in list_files(".py", "src/dscheck")}
 
 
-def iter_imports(path: Path, *, for_types: bool) -> Iterator[str]:
-    """Yield the dscheck modules that a file imports; with `for_types`, also those under TYPE_CHECKING.
+@cache
+def find_imports(path: Path, *, for_types: bool) -> list[str]:
+    """Return the dscheck modules that a file imports; with `for_types`, also those under TYPE_CHECKING.
 
     Lazy modules and the entries of lazy registries count as imports.
     """
-    yield from (reference.partition(":")[0] for reference in list_lazy_references(path))
+    found = [reference.partition(":")[0] for reference in list_lazy_references(path)]
     todo: list[ast.AST] = [parse_file(path)]
     while todo:
         node = todo.pop()
-        yield from iter_imported_modules(path, node)
+        found += iter_imported_modules(path, node)
         if for_types or not is_for_types(node):
             todo += (child for child in ast.iter_child_nodes(node) if not isinstance(child, ast.expr))
+    return found
 
 
 @cache
@@ -76,7 +91,7 @@ def list_lazy_references(path: Path) -> list[str]:
     """Return the `module` or `module:name` of each lazy module, and of each entry of a lazy registry."""
     if "from dscheck.common.lazy import" not in path.read_text("utf-8"):
         return []
-    constants = (str(node.value) for node in ast.walk(parse_file(path)) if isinstance(node, ast.Constant))
+    constants = (str(node.value) for node in list_nodes(parse_file(path)) if isinstance(node, ast.Constant))
     return [text for text in constants if re.fullmatch(r"dscheck(\.\w+)+(:\w+)?", text)]
 
 
@@ -109,15 +124,16 @@ def iter_definitions(path: Path) -> Iterator[tuple[Definition, ast.ClassDef | No
             yield from ((child, node) for child in node.body if isinstance(child, Definition))
 
 
+@cache
 def count_references(*nodes: ast.AST) -> Counter[str]:
     """Count the uses of each identifier, including those in dotted strings (lazy imports)."""
     counts: Counter[str] = Counter()
-    for child in chain.from_iterable(map(ast.walk, nodes)):
+    for child in chain.from_iterable(map(list_nodes, nodes)):
         if isinstance(child, ast.Name):
             counts[child.id] += 1
         elif isinstance(child, ast.Attribute):
             counts[child.attr] += 1
-        elif isinstance(child, ast.Import | ast.ImportFrom):
+        elif isinstance(child, (ast.Import, ast.ImportFrom)):
             counts.update(part for alias in child.names for part in alias.name.split("."))
             counts.update((getattr(child, "module", None) or "").split("."))
         elif isinstance(child, ast.Constant) and re.fullmatch(r"[\w.:]+", str(child.value)):
