@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 NEWEST=3.15
-AREAS=(history_checker model_checker implementations faults compatibility product manual)
+AREAS=(history_checker model_checker concurrency faults compatibility product manual)
 
 # Each script has a workspace in the cache, which all checkouts share. The cache is not in the home folder,
 # because some servers are installed in it and run as their own users.

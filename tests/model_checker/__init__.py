@@ -1,1 +1,1 @@
-"""Tests of the model checker and the catalogue."""
+"""Tests of the model checker, the catalogue, `follow` and `conform`."""

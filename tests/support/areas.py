@@ -21,28 +21,42 @@ class Area(NamedTuple):
     uses: tuple[str, ...] = ()
 
 
-def _packages(*names: str) -> tuple[str, ...]:
-    return tuple(f"src/dscheck/{name}/" for name in names)
+def _in(folder: str, names: str) -> tuple[str, ...]:
+    return tuple(f"{folder}/{name}" for name in names.split())
 
 
-_CHECKERS = ("model_checker", "history_checker")
-_ALL_SOURCE = (*_CHECKERS, "faults", "implementations")
+_ALL_SOURCE = ("model_checker", "history_checker", "faults", "concurrency")
+
+_SPANNING_TESTS = (
+    *_in("tests/model_checker/notation", "test_annotations.py test_new_builtins.py"),
+    *_in("tests/model_checker/search", "test_interrupts.py test_model_exceptions.py"),
+    *_in("tests/faults/recording", "test_matrix.py test_passwords.py"),
+)
+"""Some tests of each of these files need an area that their folder's does not use."""
 
 AREAS = {
-    "model_checker": Area((*_packages("checker", "models", "sweep"), "engine/model/")),
-    "history_checker": Area((*_packages("histories", "consistency"), "engine/history/")),
+    "model_checker": Area(
+        (
+            *_in("src/dscheck", "checker/ models/ sweep/ trace_validation/"),
+            *_in("src/dscheck/testing", "model_based/ conformance.py model_runs.py"),
+            "engine/model/",
+        )
+    ),
+    "history_checker": Area(
+        (*_in("src/dscheck", "histories/ consistency/ testing/strategies/"), "engine/history/")
+    ),
     "faults": Area(
         (
-            *_packages("harness", "recording", "simulation"),
+            *_in("src/dscheck", "harness/ recording/ simulation/"),
             "engine/supervisor/",
             "examples/",
             ".ci/kafka.xml",
         ),
         uses=("history_checker",),
     ),
-    "implementations": Area(_packages("testing", "trace_validation"), uses=_CHECKERS),
+    "concurrency": Area(("src/dscheck/testing/concurrency/",), uses=("history_checker",)),
     "compatibility": Area((), uses=_ALL_SOURCE),
-    "product": Area((), uses=_ALL_SOURCE),
+    "product": Area(_SPANNING_TESTS, uses=_ALL_SOURCE),
     "manual": Area(
         ("docs/", "mkdocs.yml", "README.md", "CONTRIBUTING.md", ".ci/", ".github/"),
         uses=(*_ALL_SOURCE, "compatibility"),
@@ -53,12 +67,19 @@ AREAS = {
 ALWAYS_RUNS = "structure"
 """Its tests read every file."""
 
+_LOG_READING = (
+    *_in("src/dscheck/histories", "__init__.py sources/ normalize/ accounting.py alternatives.py errors.py"),
+    *_in("src/dscheck/histories", "history.py not_found.py remedies.py values.py vocabulary.py"),
+    *_in("src/dscheck/histories/capture", "__init__.py watched_calls.py"),
+    *_in("src/dscheck/histories/formats", "__init__.py encoding.py function_table.py"),
+    *_in("src/dscheck/histories/formats/columns", "__init__.py cells.py mapping.py inference/ status/"),
+    "engine/history/src/reading/",
+)
+"""`follow` shares these with the history checker, so they are in no area."""
+
 _OWNERS: dict[str, str | None] = {
     **{prefix: name for name, area in AREAS.items() for prefix in (f"tests/{name}/", *area.paths)},
-    # Every run of pytest loads dscheck's plugin.
-    "src/dscheck/testing/__init__.py": None,
-    "src/dscheck/testing/plugin.py": None,
-    "src/dscheck/testing/summaries.py": None,
+    **dict.fromkeys(_LOG_READING),
 }
 
 

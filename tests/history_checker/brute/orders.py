@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable
 
 from dscheck.histories.history import FAIL, OK, History
-from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, OneOf, Specification
+from dscheck.specifications.specification import UNKNOWN, Call, Specification
+from support.specifications import next_states
 
 
 def is_linearizable(history: History, spec: Specification) -> bool:
@@ -43,14 +44,6 @@ def is_sequentially_consistent(history: History, spec: Specification) -> bool:
             and history.invoked[a] < history.invoked[b]
         ),
     )
-
-
-def next_states(spec: Specification, state: Hashable, call: Call) -> Sequence[Hashable]:
-    """Return the states that a call may lead to; none if the specification refuses it."""
-    successor = spec.step(state, call)
-    if successor is REFUSED:
-        return ()
-    return successor.states if isinstance(successor, OneOf) else (successor,)
 
 
 def _has_valid_order(history: History, spec: Specification, precedes) -> bool:  # type: ignore[no-untyped-def]

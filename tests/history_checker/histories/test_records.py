@@ -12,7 +12,6 @@ import pytest
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.sources.records import ReadOptions, RecordReader
-from dscheck.trace_validation.inputs.logs import Log
 
 ROWS = [{"who": "ann", "n": "1"}, {"who": "bob"}]
 
@@ -53,11 +52,6 @@ def test_tables_are_recognised_by_content(text: str, tmp_path: Path) -> None:
 )
 def test_other_text_stays_text(lines: list[str], tmp_path: Path) -> None:
     assert read_text("\n".join(lines), tmp_path) == [(n, {"text": line}) for n, line in enumerate(lines, 1)]
-
-
-def test_follow_takes_only_the_suffix_for_a_table(tmp_path: Path) -> None:
-    (tmp_path / "log").write_text("who,n\nann,1\n")
-    assert next(Log("log", tmp_path / "log", ReadOptions()).read()) == (1, {"text": "who,n"})
 
 
 def test_a_damaged_row_is_an_error(tmp_path: Path) -> None:

@@ -5,16 +5,13 @@ from __future__ import annotations
 import json
 import queue
 import random
-import threading
 
 import pytest
-from hypothesis import settings
 
 from dscheck import Recorder, Specification, read, verify
 from dscheck.common.errors import DscheckError
 from dscheck.histories.writing import write
 from dscheck.specifications.specification import REFUSED
-from dscheck.testing import example, linearizable
 from history_checker.histories.watched_store import Cell, Store
 from support.sampling import scale_count
 
@@ -267,27 +264,6 @@ def test_the_description_is_not_listed_as_an_unused_field():
     watched = recorder.watch(Store())
     watched.put("x", 1), watched.get("x")
     assert verify(recorder.history).account.left_out == ()
-
-
-@pytest.mark.slow
-def test_a_thread_test_gives_its_specification_the_optional_arguments():
-    class Locked(Basket):
-        def __init__(self, *, is_correct):
-            super().__init__(is_correct=is_correct)
-            self._lock = threading.Lock()
-
-        def add(self, item: str, quantity: int = 1):
-            with self._lock:
-                super().add(item, quantity)
-
-    def run(*, is_correct):
-        test = example([("add", "tea", 3), ("size",)])(lambda: Locked(is_correct=is_correct))
-        few = settings(max_examples=1, derandomize=True)
-        linearizable(test, spec=Pieces(), settings=few, allow_vacuous=True)()
-
-    run(is_correct=True)
-    with pytest.raises(AssertionError, match="not linearizable"):
-        run(is_correct=False)
 
 
 @pytest.mark.parametrize(("option", "verdict"), [({"ttl": 5}, "violated"), ({"region": "us"}, "undecided")])

@@ -13,7 +13,7 @@ from dscheck import Count, Model, Verdict, explore, models
 from dscheck.checker.notation.properties import SAFETY
 from dscheck.cli.loading import load
 from dscheck.cli.size_advice import advise_larger_sizes
-from implementations.trace_validation.counterexamples import assert_counterexample_is_refused
+from model_checker.trace_validation.counterexamples import assert_counterexample_is_refused
 
 CATALOGUE = [load(name) for name in models.names()]
 MUTANTS = [mutant for model in CATALOGUE for mutant in model.mutants]

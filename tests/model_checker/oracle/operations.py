@@ -14,8 +14,8 @@ from dscheck.checker.notation.operations import Abandoned, Event, Failed, Invoke
 from dscheck.checker.notation.properties import specification_of
 from dscheck.common.errors import UnpairedOperation
 from dscheck.specifications.specification import UNKNOWN, Call, Specification
-from history_checker.brute.orders import next_states
 from model_checker.oracle.identity import identity
+from support.specifications import next_states
 
 
 @dataclass

@@ -48,7 +48,7 @@ from dscheck.common.cluster import Cluster
 from model_checker.differential.agreement import compare
 from model_checker.search.test_checkpoint import search_with_checkpoint, truncate_journal
 from model_checker.search.test_disk import search_in_memory, search_on_disk
-from product.cluster.test_searches import search_json
+from model_checker.search.test_distributed import search_json
 
 
 @pytest.fixture

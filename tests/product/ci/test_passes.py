@@ -25,7 +25,7 @@ def project(tmp_path):
     ("file", "affected"),
     [
         ("src/dscheck/recording/run.py", ALL),
-        ("src/dscheck/histories/history.py", ALL),
+        ("src/dscheck/consistency/verify.py", ALL),
         ("src/dscheck/common/errors.py", ALL),
         ("src/dscheck/testing/plugin.py", ALL),
         ("engine/supervisor/src/lib.rs", ALL),

@@ -54,7 +54,7 @@ OPTIONAL = (
         ("explore two_phase_commit --nodes 2", (*HEAVY, *PICTURES, *HISTORIES, *OPTIONAL, "xml", "tempfile")),
         ("explore two_phase_commit --nodes 2 --engine symbolic", (*HEAVY, *PICTURES, *HISTORIES)),
         ("graph two_phase_commit --nodes 1 --dot /dev/null", ("numpy", "z3", *HISTORIES)),
-        ("replay --help", (*HEAVY, *HISTORIES)),
+        ("replay --help", (*HEAVY, *HISTORIES, *MODELS)),
         ("convert run.jsonl run.edn", (*HEAVY[1:], *MODELS, *FAULTS, "dscheck.consistency")),
         ("models", (*HEAVY, *PICTURES, *HISTORIES)),
         ("prove voting --nodes 2", ("numpy", "networkx", *HISTORIES)),

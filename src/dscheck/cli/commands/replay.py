@@ -8,8 +8,7 @@
 from __future__ import annotations
 
 import shlex
-import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -17,18 +16,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.revisions import find_needed_revision
-from dscheck.checker.traces.pictures.arrows import iter_in_flight
-from dscheck.checker.traces.regression import generate_test
-from dscheck.checker.traces.replay import Replay, replay_saved
-from dscheck.checker.traces.saved_results import read_saved_revision
-from dscheck.checker.traces.terminal import format_finding, format_step
-from dscheck.checker.traces.trace import Trace
-from dscheck.cli.loading import load, load_saved_model
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.common import derive_option
-from dscheck.cli.options.completion import complete_models
 from dscheck.cli.options.sections import SectionedCommand, option
 from dscheck.cli.options.violations import read_violation, violation_option
 from dscheck.cli.output.console import show
@@ -37,27 +26,32 @@ from dscheck.cli.output.formats import DIAGRAMS, Outputs
 from dscheck.common.errors import DscheckError
 from dscheck.common.lazy import LazyModule
 from dscheck.common.platforms import require_posix
-from dscheck.common.report.text import format_table
-from dscheck.common.report.tree import Row, Table
 from dscheck.common.shared_options import ALL_STEPS, CONSISTENCY, INTO, VERBOSE, WORKLOAD
 from dscheck.common.stored import RECORDING_PLAN
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation import revisions
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.traces import regression, saved_results
+    from dscheck.checker.traces import replay as replays
+    from dscheck.cli import loading
+    from dscheck.cli.options import completion
+    from dscheck.cli.output import trace_pager
     from dscheck.harness import plan, relocation
-else:
+else:  # a counterexample needs only the model checker, and a run only the harness
+    revisions = LazyModule("dscheck.checker.notation.revisions")
+    regression = LazyModule("dscheck.checker.traces.regression")
+    replays = LazyModule("dscheck.checker.traces.replay")
+    saved_results = LazyModule("dscheck.checker.traces.saved_results")
+    loading = LazyModule("dscheck.cli.loading")
+    completion = LazyModule("dscheck.cli.options.completion")
+    trace_pager = LazyModule("dscheck.cli.output.trace_pager")
     plan = LazyModule("dscheck.harness.plan")
     relocation = LazyModule("dscheck.harness.relocation")
 
 _outputs: Final = Outputs(*DIAGRAMS)
-_KEYS: Final = {
-    **dict.fromkeys(("", "\r", "\n", " ", "n", "\x1b[C", "\x1b[B"), 1),
-    **dict.fromkeys(("b", "p", "\x7f", "\x1b[D", "\x1b[A"), -1),
-}
-"""The number of steps by which each key moves in `--step`. The escape sequences are the arrow keys."""
-_HELP: Final = "Enter: next step   b: back   s: show state   q: quit"
-_STATE_MARGIN: Final = " " * 7
 _NO_REPORT: Final = ({"step": True, "output_html": False}, {"as_test": True, "output_html": False})
 """The combinations of options in which `--verbose` and `--all-steps` have no effect.
 
@@ -72,7 +66,7 @@ With `--step` or `--as-test`, and without `--html`, the trace is neither printed
     "Replay",
     "--model",
     metavar="MODEL",
-    shell_complete=complete_models,
+    shell_complete=lambda *arguments: completion.complete_models(*arguments),
     help="The model to replay against.  [default: the one named in FILE]",
 )
 @violation_option("Replay")
@@ -118,20 +112,21 @@ def replay(
         raise click.UsageError("--step and --as-test cannot be combined; choose one")
     saved = read_violation(file, violation)
     origin = saved["model"]
-    model_class = _load_class(model, origin["name"]) if model else load_saved_model(file, origin)
+    model_class = _load_class(model, origin["name"]) if model else loading.load_saved_model(file, origin)
     output_files = _outputs.pop_files(options, inputs=[file])
     with located_errors(model_class):
         instance = model_class(**origin["params"])
         outcome = replace(
-            replay_saved(saved, instance, file), shows_states=verbose, folds_rounds=not all_steps
+            replays.replay_saved(saved, instance, file), shows_states=verbose, folds_rounds=not all_steps
         )
     _outputs.write(outcome, output_files)
     # The test must name the revision of a catalogue model that has been corrected since.
     if as_test:
-        _print_test(saved, outcome, find_needed_revision(type(instance), read_saved_revision(saved)))
+        revision = revisions.find_needed_revision(type(instance), saved_results.read_saved_revision(saved))
+        _print_test(saved, outcome, revision)
         return
     if step:
-        _step_through(outcome)
+        trace_pager.step_through(outcome)
     else:
         show(outcome.lines(), err=_outputs.uses_stdout(output_files))
     ctx.exit(outcome.verdict.exit_code)
@@ -223,66 +218,16 @@ def _replay_simulation(
     return result.exit_code
 
 
-def _print_test(saved: dict[str, Any], outcome: Replay, revision: int | None) -> None:
+def _print_test(saved: dict[str, Any], outcome: replays.Replay, revision: int | None) -> None:
     if outcome.finding is None:
         raise DscheckError(f"there is nothing to test: {outcome.sentence()}")
     sentence = str(saved.get("sentence"))
-    write_text(STDOUT, generate_test(saved["model"], sentence, outcome.finding, outcome.trace, revision))
+    write_text(
+        STDOUT, regression.generate_test(saved["model"], sentence, outcome.finding, outcome.trace, revision)
+    )
 
 
 def _load_class(reference: str, name: str) -> type[Model]:
     """Load the model that `--model` names. Without a `:Class` part, the class is `name`, the saved one."""
     has_class_name = ":" in reference and not reference.endswith(".py")
-    return load(reference if has_class_name else f"{reference}:{name}")
-
-
-def _step_through(outcome: Replay) -> None:
-    """Show one step per key press, or per input line if standard input is not a terminal."""
-    trace = outcome.trace
-    show([Line("note", _HELP)])
-    position = 0
-    while (key := _read_key()) not in ("q", None):
-        if key == "s":
-            show(_format_state(trace, position))
-        elif direction := _KEYS.get(key):
-            if position + direction > len(trace.steps):
-                show(_format_end(outcome))
-            else:
-                position = max(position + direction, 0)
-                show(_format_position(trace, position))
-        else:
-            show([Line("note", _HELP)])
-
-
-def _read_key() -> str | None:
-    """Return the next key or line, or None at the end of the input."""
-    if sys.stdin.isatty():
-        return click.getchar()
-    line = sys.stdin.readline()
-    return line.strip() if line else None
-
-
-def _format_position(trace: Trace, position: int) -> Iterator[Line]:
-    if position == 0:
-        yield Line("step", "  0  initial state")
-        return
-    step = trace.steps[position - 1]
-    yield Line("step", f"{position:3}  {step.label}")
-    yield from format_step(step)
-
-
-def _format_end(outcome: Replay) -> Iterator[Line]:
-    """Yield the violation after the last step, or the reason why the trace cannot continue."""
-    yield Line("bad" if outcome.finding is not None else "warning", outcome.sentence())
-    if outcome.obstacle is not None:
-        yield Line("note", f"  step {len(outcome.trace.steps) + 1}: {outcome.obstacle}")
-    if outcome.finding is not None:
-        yield from format_finding(outcome.finding)
-
-
-def _format_state(trace: Trace, position: int) -> Iterator[Line]:
-    state = list(trace.states())[position]
-    rows = [Row([name, str(value)]) for name, value in state.items()]
-    yield from format_table(Table((), rows), _STATE_MARGIN)
-    in_flight = list(iter_in_flight(trace))[position]
-    yield from (Line("sent", f"{_STATE_MARGIN}{message}") for message in in_flight)
+    return loading.load(reference if has_class_name else f"{reference}:{name}")

@@ -3,21 +3,21 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
-from dscheck.checker.traces.saved_results import (
-    RESULT_SHAPE,
-    SAVE_AGAIN_HINT,
-    list_saved_violations,
-    read_result,
-)
 from dscheck.cli.options.sections import Decorator, option
 from dscheck.cli.output.console import show
 from dscheck.common.formatting import join_with_and
+from dscheck.common.lazy import LazyModule
 from dscheck.common.stored import RESULT
 from dscheck.common.text import Line
+
+if TYPE_CHECKING:
+    from dscheck.checker.traces import saved_results
+else:
+    saved_results = LazyModule("dscheck.checker.traces.saved_results")
 
 
 def violation_option(section: str) -> Decorator:
@@ -32,8 +32,8 @@ def violation_option(section: str) -> Decorator:
 
 def read_violation(file: Path, name: str | None) -> dict[str, Any]:
     """Return the saved result of the violation with this name, or else of the first."""
-    saved = read_result(file)
-    violations = list_saved_violations(saved, file)
+    saved = saved_results.read_result(file)
+    violations = saved_results.list_saved_violations(saved, file)
     if name is None:
         if others := list(violations)[1:]:
             note = f"{file} also has {join_with_and(others)}; select one with --violation NAME"
@@ -42,5 +42,5 @@ def read_violation(file: Path, name: str | None) -> dict[str, Any]:
     if name not in violations:
         raise click.UsageError(f"{file} has no violation {name!r}; it has {', '.join(violations) or 'none'}")
     selected: dict[str, Any] = violations[name]
-    RESULT.validate(selected, file, RESULT_SHAPE, SAVE_AGAIN_HINT)
+    RESULT.validate(selected, file, saved_results.RESULT_SHAPE, saved_results.SAVE_AGAIN_HINT)
     return selected

@@ -1,1 +1,0 @@
-"""Tests of `follow`, `conform` and the tests of Python code, which use both checkers."""

@@ -1,0 +1,1 @@
+"""Tests of `conforms`, and of the runs that cover a model."""
