@@ -74,7 +74,10 @@ ON_BOTH_VERSIONS = (
     "faults/simulation/test_supervisor.py",
     "model_checker/traces/test_explain.py",
 )
-"""The tests of the code that looks at frames, bytecode, annotations or asyncio."""
+"""The tests of the code that looks at frames, bytecode, annotations or asyncio.
+
+`.ci/run` runs their quick tests on both versions, and their slow tests on the newest.
+"""
 
 TIER = pytest.StashKey[Tier]()
 """The first tier that runs a test case."""
@@ -98,18 +101,18 @@ def read_tier(config: pytest.Config) -> Tier:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Leave out the files without quick tests, or those of the other share, without importing them.
-
-    A checksum of its name gives each file its share.
-    """
+    """Leave out the files without quick tests, or those of the other share, without importing them."""
     if not collection_path.match("test_*.py"):
         return None
     if read_tier(config) is Tier.QUICK:
         return True if SLOW_FILE.search(collection_path.read_text("utf-8")) else None
     share = config.getoption("share")
-    if share is None or is_on_both_versions(collection_path):
-        return None
-    return True if share != ("oldest", "newest")[crc32(collection_path.name.encode()) % 2] else None
+    return None if share in (None, find_share(collection_path)) else True
+
+
+def find_share(path: Path) -> str:
+    """A checksum of the name gives the newest Python a third of the other files, which evens the shares."""
+    return "newest" if is_on_both_versions(path) or crc32(path.name.encode()) % 3 == 0 else "oldest"
 
 
 @pytest.hookimpl(wrapper=True)

@@ -118,7 +118,7 @@ def see_agreement_of_clocks():
 
 
 def see_large_allocations():
-    file, size = os.memfd_create("log"), 4 << 20
+    file, size = ctypes.CDLL(None).memfd_create(b"log", 0), 4 << 20  # some builds of `os` lack it
     os.write(file, b"ab")
     os.posix_fallocate(file, 1, size)
     errors = attempt(os.posix_fallocate, file, -1, size), attempt(os.posix_fallocate, os.pipe()[1], 0, size)

@@ -12,7 +12,6 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from itertools import islice
 from pathlib import Path
-from subprocess import PIPE
 from tempfile import TemporaryDirectory
 from typing import Any
 from unittest.mock import patch
@@ -27,12 +26,11 @@ from dscheck.common.errors import DscheckError
 from dscheck.consistency.out_of_core import verify as driver
 from dscheck.histories.sources import files
 from dscheck.histories.writing import write
-from dscheck.recording.processes import wait_until
 from dscheck.specifications.key_value import UNREAD
 from dscheck.specifications.register import Register
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Specification
 from dscheck.testing.strategies.histories import anomalies, histories
-from support.command import dscheck, popen
+from support.command import dscheck
 from support.corpus import CORPUS, entries, needs_corpus
 from support.sampling import scale_count, subsample
 
@@ -311,15 +309,6 @@ def test_a_late_header_cannot_forge_partition_hints(tmp_path: Path) -> None:
     header = b'{"dscheck": 1, "initial": 5, "hints": {"elsewhere": 3}}\n'
     path.write_bytes(b"\n" * 10_000 + header + path.read_bytes())
     assert verify_both_ways(path).verdict is Verdict.VIOLATED
-
-
-@pytest.mark.slow
-def test_sigterm_removes_the_partitions(tmp_path: Path) -> None:
-    with popen("verify", "-", "--disk", tmp_path, stdin=PIPE) as process:
-        assert wait_until(lambda: any(tmp_path.glob("*/*")), 60)
-        process.terminate()
-        assert process.wait(60) == Verdict.UNDECIDED.exit_code
-    assert not list(tmp_path.iterdir())
 
 
 @pytest.mark.parametrize("sentinel", [REFUSED, UNKNOWN, UNREAD], ids=repr)

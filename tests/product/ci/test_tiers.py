@@ -107,8 +107,10 @@ def test_the_two_shares_have_every_test_of_ci(tmp_path: Path) -> None:
     def name(file: str, tests: str) -> set[str]:
         return {f"{file}.py::test_{test}" for test in tests.split()}
 
-    assert oldest & newest == name("model_checker/rules/test_frames", CI)
-    assert oldest ^ newest == name("model_checker/rules/test_frames", QUICK).union(
+    assert oldest
+    assert not oldest & newest
+    assert newest >= (on_both := name("model_checker/rules/test_frames", f"{QUICK} {CI}"))
+    assert oldest | newest == on_both.union(
         *(name(f"test_{file}", CI) for file in ("some", "other", "third"))
     )
 
