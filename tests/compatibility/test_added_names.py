@@ -84,6 +84,7 @@ class Mixed(Mixin, Purse): ...
 class Inherited(Predicate): ...
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize("cls", [Predicate, Text, OtherSignatures, Unused, Data, Mixed, Inherited])
 def test_own_members_of_a_specification_are_not_hooks(cls):
     specification = pickle.loads(pickle.dumps(cls()))
@@ -91,6 +92,7 @@ def test_own_members_of_a_specification_are_not_hooks(cls):
     assert verify([*CALLS, (0, "count", None, 3)], model=specification).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("base", "name"), [(Purse, "validate_call"), (Purse, "fault"), (Predicate, "fault"), (Data, "fault")]
 )

@@ -113,6 +113,7 @@ def test_json_has_the_former_name_beside_each_renamed_one():
     assert "tell" in map(data["model"]["former_names"].get, data["covered"]["actions"])
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "check",
     [
@@ -136,6 +137,7 @@ def test_mutations_are_selected_by_a_former_name():
     assert dscheck("mutate", "webhook_delivery", "--only", "is_news").exit_code == 0
 
 
+@pytest.mark.slow
 def test_a_users_mutant_may_break_a_former_name():
     class Base(WebhookDelivery):
         pass
@@ -148,7 +150,8 @@ def test_a_users_mutant_may_break_a_former_name():
     assert explore(IgnoresEvents).finding.name == IgnoresEvents.breaks == "converges"
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("name", ["is_news", "is_newer"])
 @pytest.mark.parametrize("place", ["subclass", "mixin", "patched subclass", "patched catalogue"])
 def test_an_override_is_called_under_either_name(name, place, monkeypatch):
@@ -175,6 +178,7 @@ def test_an_overridden_action_is_one_action_with_the_users_name():
     assert explore(Mine).transitions == explore(WebhookDelivery).transitions
 
 
+@pytest.mark.slow
 def test_a_property_is_removed_by_its_former_name():
     class Mine(model_class("webhook_delivery:GivesUp")):
         in_step = None
@@ -215,6 +219,7 @@ class OwnProperty(WebhookDelivery):
         return True
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "cls", [OwnVariable, OwnAttribute, OwnHelper, OwnHelperOfTheSameSignature, OwnProperty]
 )

@@ -43,7 +43,7 @@ def as_released(model, release):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=224)
 @each(checkpoints.identify)
 def test_a_checkpoint_resumes_with_the_result_of_a_new_search(release, name, tmp_path):
     folder = checkpoints.extract(RELEASES / release, name, tmp_path)
@@ -64,7 +64,7 @@ def test_a_checkpoint_with_blind_updates_resumes_twice(tmp_path):
     assert explore("lamport_mutex", checkpoint=folder).levels == explore("lamport_mutex").levels
 
 
-@pytest.mark.sampled(404, ci=7)
+@pytest.mark.sampled(404, ci=140)
 @each(counterexamples.identify)
 def test_a_counterexample_replays_step_by_step(release, name):
     saved = counterexamples.read(RELEASES / release, name)
@@ -74,7 +74,7 @@ def test_a_counterexample_replays_step_by_step(release, name):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=9)
+@pytest.mark.sampled(ci=216)
 @each(identify_records)
 def test_a_subclass_has_the_same_states_and_its_overrides_are_called(release, name, tmp_path):
     record = RECORDS[release][name]
@@ -93,6 +93,7 @@ def is_latest(release, name):
     return find_revision(model_class(name)) <= LATEST_REVISION[release]
 
 
+@pytest.mark.slow
 def test_the_counts_of_a_released_revision_stay_pinned():
     """tests/model_checker/models/test_catalogue.py searches them."""
     latest = [(release, name) for release in RECORDS for name in RECORDS[release] if is_latest(release, name)]
@@ -109,7 +110,7 @@ def identify_revised(folder):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=42)
 @each(identify_revised)
 def test_a_former_revision_has_the_counts_of_its_release(release, name):
     counts = sorted(RECORDS[release][name]["pinned"], key=lambda count: count["states"])

@@ -105,6 +105,7 @@ def test_specifications_take_both_keywords(kind, keyword):
     assert Specification().fault(**read) is None
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("kind", [Old, New])
 def test_subclasses_with_either_keyword_check_histories(kind):
     assert verify(STALE, model=kind()).exit_code == 1

@@ -91,6 +91,7 @@ def test_an_object_separates_parameter_and_option():
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=16)
 @pytest.mark.parametrize("name", LATER)
 def test_later_flags_go_to_the_model(name):
     model = model_with(name)
@@ -112,6 +113,7 @@ def test_a_switch_does_not_swallow_the_model_or_the_mutant():
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize(
     ("name", "flag"), [("cluster", "--cluster"), ("disk", "--disk"), ("jobs", "--param-jobs")]
 )

@@ -50,8 +50,7 @@ def no_old_journal_replays(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Checkpoint, "engine_options", property(refuse_old))
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("folder", list(list_folders("files/checkpoint-containers-*")))
 def test_another_numbering_gives_the_same_counts(
     folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
@@ -71,7 +70,7 @@ def test_another_numbering_gives_the_same_counts(
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.usefixtures("no_old_journal_replays")
 @pytest.mark.parametrize("folder", list(list_folders("files/checkpoint-*")))
 def test_a_repeated_search_gives_the_answer_of_the_release(
@@ -82,7 +81,7 @@ def test_a_repeated_search_gives_the_answer_of_the_release(
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=11)
+@pytest.mark.sampled(ci=66)
 @pytest.mark.usefixtures("no_old_journal_replays")
 @pytest.mark.parametrize(
     ("release", "name"),
@@ -122,6 +121,7 @@ def test_other_counts_are_refused_and_the_folder_is_left_alone(
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.usefixtures("no_old_journal_replays")
 @pytest.mark.parametrize("symmetry", ["on", "off"])
 @pytest.mark.parametrize("storage", ["disk", "cluster"])
@@ -143,6 +143,7 @@ def test_a_search_on_disk_or_on_a_cluster_is_repeated(storage: str, symmetry: st
     assert read_level_sizes(folder / "restarted" / "journal")[: len(former)] == former
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("replays", [True, False])
 def test_a_checkpoint_keeps_its_states_after_a_crash(replays, tmp_path, monkeypatch):
     """Release 0.5.0 counted a state of this model twice."""

@@ -108,7 +108,7 @@ def test_the_checkpoint_of_a_changed_model_is_left_as_it_was(release, command, t
     assert dscheck("explore", *offered, "--states", 100).exit_code == 1
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("arguments", ["raft --nodes 2", "raft --depth 3", "paxos"])
 def test_the_checkpoint_of_another_search_is_left_as_it_was(arguments, tmp_path):
     folder = extract(FIRST, "raft", tmp_path)
@@ -142,6 +142,7 @@ def test_the_regression_test_of_an_old_counterexample_fails(old_counterexample, 
         test()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("revision", [1, 2])
 def test_a_new_counterexample_replays_against_its_revision(revision):
     saved = explore(at_revision(RemembersInMemory, revision)).to_json()

@@ -244,6 +244,7 @@ def test_a_mutant_is_caught_by_the_property_that_it_names():
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize(
     ("name", "member"),
     [
@@ -357,7 +358,7 @@ class HasAMixinLast(IdempotentReceiver, Helpers):
         return self.resend() and super().may_send(s, number)
 
 
-@pytest.mark.sampled(14)
+@pytest.mark.sampled(14, ci=2)
 @pytest.mark.parametrize(
     "model", [Flooded, OwnBudget, Ordered, CountsDuplicates, HasAHelper, HasAnotherHelper, HasAMixinLast]
 )

@@ -70,12 +70,13 @@ def missing(release: Path, name: str) -> set[str]:
     return entries - set(getattr(other_surface, name)())
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(8)
 @each_release
 def test_python_names_keep_working(release):
     assert broken(release) == {}
 
 
+@pytest.mark.sampled(14)
 @each_release
 @pytest.mark.parametrize("name", ["commands", "catalogue", "names"])
 def test_no_name_is_missing(release, name):
@@ -111,6 +112,7 @@ def test_no_json_field_is_missing(kind, request):
     assert expected - written_today(kind) == set()
 
 
+@pytest.mark.slow
 def test_removed_python_names_are_detected(monkeypatch):
     monkeypatch.delattr("dscheck.checker.traces.replay.retrace")
     monkeypatch.delattr(dscheck.Result, "to_networkx")
@@ -123,6 +125,7 @@ def test_removed_python_names_are_detected(monkeypatch):
     }
 
 
+@pytest.mark.slow
 def test_removed_flags_and_mutants_are_detected(monkeypatch):
     release, gone = RELEASES[0].with_name("998f328"), Raft.mutants[0].__name__
     monkeypatch.setattr(explore, "params", [one for one in explore.params if one.name != "seed"])

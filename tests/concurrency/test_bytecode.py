@@ -61,7 +61,8 @@ def test_race_shows_in_an_attribute_if_no_method_returns_a_value():
     assert "names() returned ['a', 'a']" in assert_fails(Registry)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.usefixtures("withheld")
 def test_verdicts_are_the_same_and_the_account_names_the_slower_search():
     assert "names() returned ['a', 'a']" in assert_fails(Registry)
@@ -122,7 +123,7 @@ class Lazy:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=4)
+@pytest.mark.sampled(ci=8)
 @pytest.mark.usefixtures("withheld")
 @pytest.mark.parametrize(
     ("cls", "symptom"),
@@ -184,15 +185,14 @@ class LockedDelegating(LockedRegistry):
         return super().register()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_calls_show_that_no_method_returns_a_value():
     assert "names() returned ['a', 'a']" in assert_fails(Delegating, seconds=0.3)
     assert "of 3 pairs" in assert_passes(LockedDelegating, 1, **PAIR)
     assert "no call returned a value" in assert_passes(Delegating, 1, exclude=["names"], **PAIR)
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("withheld")
 def test_race_is_found_in_code_without_a_source():
     register = without_source("def method(self):\n self.names = self.names + ['a']")

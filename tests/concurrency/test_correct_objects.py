@@ -180,8 +180,7 @@ class BackgroundTask:
         return await reply
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=6)
+@pytest.mark.exhaustive
 @pytest.mark.filterwarnings("error")
 @pytest.mark.parametrize(
     "cls", [Counters, OpaqueResults, LongTimeout, Exits, QueueWithTimeout, BackgroundTask]
@@ -229,7 +228,7 @@ class Locked:
             return self._count
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_cancelled_call_may_take_effect_after_others() -> None:
     linearizable(Locked, cancel=True, settings=FEW_EXAMPLES)()
 

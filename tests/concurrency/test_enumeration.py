@@ -86,8 +86,7 @@ class TaskStore:
         return self._items[key] if found else None
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("cls", [UnlockedGet, TaskStore])
 def test_race_that_needs_a_stored_key_gets_a_minimal_example(cls):
     program = [("put", 0), ("get", 0)], [("pop", 0)]
@@ -122,7 +121,7 @@ def test_state_in_a_file_is_not_taken_for_unchanged(tmp_path):
     assert "@example([('blink',)], [('read',)])" in get_report(Note)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_account_states_the_coverage(capsys):
     few = settings(max_examples=1)
     linearizable(Store, settings=few, schedules=1000)()

@@ -22,6 +22,8 @@ import pytest
 
 from concurrency.checks import assert_passes
 
+pytestmark = pytest.mark.slow
+
 
 class UnboundProxy:
     def __getattribute__(self, name):
@@ -66,7 +68,7 @@ class Holder:
             return self._count
 
 
-@pytest.mark.sampled(17, ci=3)
+@pytest.mark.sampled(ci=18)
 @pytest.mark.parametrize("name", VALUES)
 def test_any_value_may_be_held(name, monkeypatch):
     monkeypatch.setattr(sys.modules[__name__], "shared", VALUES[name])

@@ -50,7 +50,7 @@ class Contended:
         return self._waits
 
 
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize(
     ("method", "name"), [("waits", "waits"), ("usage", "Usage.wait_count"), ("statistics", "contended")]
 )
@@ -103,6 +103,7 @@ class SpreadsCancellation(Loader):
             raise
 
 
+@pytest.mark.exhaustive
 def test_call_may_cancel_another():
     assert "close is meant to cancel other calls" in assert_passes(Loader, cancel=True, **PAIR)
     assert "raised CancelledError" in assert_fails(SpreadsCancellation, cancel=True, methods=["load"], **PAIR)
@@ -147,6 +148,7 @@ def test_call_that_another_cancels_may_have_a_partial_effect():
     assert_passes(CountsLoads, 1, first, methods=["load", "close"], **PAIR)
 
 
+@pytest.mark.exhaustive
 def test_count_of_calls_in_progress_must_return_to_zero():
     assert "in_flight measures" in assert_passes(CountsLoads, methods=["load", "in_flight"], **PAIR)
     assert "in_flight() returned" in assert_fails(LeaksCount, methods=["load", "in_flight"], **PAIR)

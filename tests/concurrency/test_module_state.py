@@ -57,6 +57,7 @@ class Lookup:
         return SETTINGS.inner.table["a"]
 
 
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("create", [Plain, Slotted, lambda: SimpleNamespace(table=None)])
 def test_first_use_inside_an_object_is_undone(create, monkeypatch):
     monkeypatch.setitem(globals(), "SETTINGS", SimpleNamespace(inner=create()))
@@ -86,7 +87,7 @@ def run_once(function):
     return wrapper
 
 
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize(
     ("create", "is_listed"),
     [(Lazy, False), (lambda: run_once(load_units), False), (lambda: cache(load_units), True)],
@@ -114,7 +115,7 @@ FLAGS = {
 }
 
 
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("name", FLAGS)
 def test_container_is_not_emptied_while_its_flag_stays(name, monkeypatch):
     create, is_set, set_flag = FLAGS[name]
@@ -147,7 +148,7 @@ CONTAINERS = {
 }
 
 
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("name", CONTAINERS)
 def test_lock_in_a_container_is_scheduled(name, monkeypatch):
     lock = threading.Lock()

@@ -44,6 +44,7 @@ class InheritedNames(LiveNames):
     pass
 
 
+@pytest.mark.exhaustive
 def test_iteration_must_not_raise():
     report = assert_fails(LiveNames, first=[[("__iter__.run",)], [("add", "a")]])
     assert "for _ in obj raised RuntimeError" in report
@@ -109,6 +110,7 @@ class LocalParser(Parser):
         return Document([text], self)
 
 
+@pytest.mark.exhaustive
 def test_results_are_compared_by_their_data():
     report = assert_fails(Parser)
     assert re.search(r"parse\('a'\) returned <Document \S+ words=\['a', 'a'\]", report)
@@ -139,6 +141,7 @@ class Statistics:
         return 1
 
 
+@pytest.mark.exhaustive
 def test_lost_update_of_a_public_number_is_found():
     assert "sent() returned 1 after all calls" in assert_fails(Sender)
     assert_passes(Sender, exclude=["sent"])
@@ -229,6 +232,7 @@ class Ledger:
         return 1
 
 
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize(("method", "name"), [("rebind", "names"), ("write", "text"), ("count", "counts")])
 def test_lost_update_of_public_data_is_found(method, name):
     others = {"rebind", "write", "count", "log"} - {method}
@@ -236,10 +240,12 @@ def test_lost_update_of_public_data_is_found(method, name):
     assert f"{name}() returned" in report
 
 
+@pytest.mark.exhaustive
 def test_order_of_a_public_log_is_free():
     assert_passes(Ledger, exclude=["rebind", "write", "count"], clients=2, calls=1, schedules=100)
 
 
+@pytest.mark.exhaustive
 def test_public_memo_table_may_be_filled_twice():
     class Memo:
         def __init__(self):

@@ -8,8 +8,9 @@ from hypothesis import settings
 from dscheck.testing import example, linearizable
 from history_checker.histories.test_watched_options import Basket, Pieces
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_a_thread_test_gives_its_specification_the_optional_arguments():
     class Locked(Basket):
         def __init__(self, *, is_correct):

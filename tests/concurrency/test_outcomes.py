@@ -66,6 +66,7 @@ def test_crash_comes_first_and_the_printed_entries_give_a_pass():
     assert f"no run had this outcome of accept=: {unused}" in summary
 
 
+@pytest.mark.slow
 def test_accepted_outcome_hides_no_crash_of_its_pair():
     failure = fail(Memo, accept=[MISS])
     assert "raised KeyError" in str(failure)
@@ -159,6 +160,7 @@ def test_outcome_against_a_specification_can_be_accepted():
     )
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("entry", "error", "message"),
     [
@@ -313,6 +315,7 @@ class Tally:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.skipif(not (is_bytecode_known() and has_gil()), reason="this interpreter may switch anywhere")
 @pytest.mark.parametrize(
     ("method", "key", "is_impossible"),
@@ -348,7 +351,7 @@ class Pair:
         return self._left - self._right
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_race_with_a_property_advises_to_exclude_it():
     report = str(fail(Pair, first=([("bump",)], [("gap",)])))
     assert "gap() stands for a read of obj.gap" in report

@@ -121,6 +121,7 @@ class Flusher:
             return self._stored + self._pending
 
 
+@pytest.mark.slow
 def test_race_with_a_timer_is_found():
     with pytest.raises(CheckFailed, match="thread 1 "):
         example([("add",), ("add",)])(linearizable(lambda: Flusher(False), schedules=1000))()
@@ -138,7 +139,7 @@ CORRECT = {
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=6)
+@pytest.mark.sampled(ci=12)
 @pytest.mark.parametrize("name", CORRECT)
 def test_own_work_raises_no_false_alarm(name):
     assert_passes(CORRECT[name], 6, clients=2, calls=2)
@@ -203,7 +204,7 @@ def create_after_own_loop():
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize(
     "make",
     [
@@ -231,6 +232,7 @@ def create_tickets_after_own_loop():
     return Tickets()
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("make", [Tickets, create_tickets_after_own_loop])
 def test_test_may_be_called_from_a_running_task(make):
     async def cell():

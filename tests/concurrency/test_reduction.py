@@ -177,7 +177,7 @@ class Desk:
             self._returned += 1
 
 
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=9)
 @pytest.mark.parametrize(
     "cls",
     [
@@ -233,7 +233,7 @@ def build_wide_class(lock, is_racy):
     return type("Wide", (), {"__init__": lambda self: initialize(self), **methods})
 
 
-@pytest.mark.sampled(ci=2)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("lock", [asyncio.Lock, asyncio.Semaphore])
 def test_locked_tasks_are_covered_with_few_runs(lock, capsys):
     linearizable(build_wide_class(lock, is_racy=False), **ONE_PROGRAM)()

@@ -68,6 +68,7 @@ WRAPPERS = {
 }
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("name", WRAPPERS)
 def test_opaque_object_is_compared_at_any_depth(name):
     first, equal, other = (take_snapshot(WRAPPERS[name](Ticket(number))) for number in (0, 0, 1))
@@ -84,6 +85,7 @@ class Counter:
         return {"tickets": [Ticket(self._next)]}
 
 
+@pytest.mark.slow
 def test_wrong_object_in_a_container_is_reported_with_its_data():
     assert " number=1>]}" in assert_fails(Counter, **PAIR)
 
@@ -92,7 +94,7 @@ NUMBERS = itertools.count()
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("name", ["list", "set", "dict_value", "dict_key"])
 def test_account_names_what_is_not_compared(name):
     class Kept:
@@ -137,5 +139,6 @@ class Units(metaclass=Incomparable):
         return Unit(self._next)
 
 
+@pytest.mark.slow
 def test_class_need_not_be_hashable_or_comparable():
     assert " number=" in assert_fails(Units, **PAIR)

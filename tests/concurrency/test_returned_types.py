@@ -88,7 +88,7 @@ class HasDefault:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=9)
 @pytest.mark.parametrize(
     "cls",
     [Shelf, RaisesIfEmpty, ReturnsItsArgument, ListsAll, TakesKeyword, TakesMany, HasDefault, TakesFactory],

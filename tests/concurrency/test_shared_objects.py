@@ -202,6 +202,7 @@ class Waits:
         return self.simple.get()
 
 
+@pytest.mark.slow
 def test_sleeps_and_timeouts_take_no_real_time() -> None:
     """Otherwise this would take an hour."""
     linearizable(Waits, settings=SOME_EXAMPLES, arguments={"item": st.integers(0, 1)})()
@@ -319,7 +320,8 @@ class NeedsSequence:
         return len(items)
 
 
-@pytest.mark.sampled(5, ci=2)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("make", "options", "text"),
     [

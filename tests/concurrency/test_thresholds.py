@@ -113,7 +113,7 @@ class TaskPool:
         return True
 
 
-@pytest.mark.sampled(ci=4)
+@pytest.mark.sampled(ci=8)
 @pytest.mark.parametrize(
     ("cls", "setup"),
     [
@@ -166,6 +166,7 @@ class Vault:
         self._count = 0
 
 
+@pytest.mark.exhaustive
 def test_pass_lists_the_lines_that_never_ran():
     first = Vault.open.__code__.co_firstlineno
     account = assert_passes(Vault, exclude=["reset"], schedules=100)

@@ -77,7 +77,8 @@ LOOKS = {
 }
 
 
-@pytest.mark.sampled(7, ci=3)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=12)
 @pytest.mark.parametrize("look", LOOKS)
 def test_repeatable_value_is_compared(look):
     assert_fails(create_counter(lambda n: Plain(0, LOOKS[look](n)), is_locked=False), **PAIR)
@@ -92,8 +93,7 @@ SOURCES = {
 }
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=9)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("shape", SHAPES)
 @pytest.mark.parametrize("source", SOURCES)
 def test_varying_value_hides_no_race_beside_it(shape, source):
@@ -110,6 +110,7 @@ def test_order_of_a_list_may_vary():
     assert "any value of Plain.extra is right" in assert_passes(make, 1, **PAIR)
 
 
+@pytest.mark.slow
 def test_process_wide_counter_must_not_repeat():
     class Jobs:
         _last = 0
@@ -183,6 +184,7 @@ class Pacer:
         return self._last
 
 
+@pytest.mark.slow
 def test_race_that_shows_only_in_a_time_is_found():
     assert_fails(Pacer, **PAIR)
 
@@ -239,6 +241,7 @@ class Retries:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("cls", [TimesContention, TimesInWorker, DrawsInWorkers, Retries])
 def test_input_that_only_a_concurrent_run_takes_is_masked(cls):
     account = assert_passes(cls, 1, **PAIR)

@@ -12,6 +12,8 @@ import pytest
 
 from concurrency.checks import assert_fails, assert_passes
 
+pytestmark = pytest.mark.slow
+
 
 @dataclass
 class Clocks:
@@ -43,7 +45,7 @@ class TaskClocks(Clocks):
         return self._note() and date.today() > self._day
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("cls", [ThreadClocks, TaskClocks])
 def test_all_clocks_agree(cls):
     seen, results = set(), set()
@@ -74,7 +76,6 @@ class Bucket:
         return True
 
 
-@pytest.mark.slow
 def test_racy_token_bucket_fails():
     assert "allow() returned False" in assert_fails(Bucket)
 
@@ -121,8 +122,7 @@ class Spinner:
         return "done"
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("cls", [PollingLock, PatientPoller, Spinner])
 def test_polling_ends_without_a_false_alarm(cls):
     assert_passes(cls, 2, schedules=3, clients=2, calls=1)
@@ -172,8 +172,7 @@ class Rewrapper:
             raise asyncio.CancelledError("another message") from None
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("cls", "cancel"), [(Journal, False), (Poller, True), (Rewrapper, True)])
 def test_guarantees_of_asyncio_are_kept(cls, cancel):
     assert_passes(cls, cancel=cancel)
@@ -213,7 +212,6 @@ class Alarm:
             timeout.cancel()
 
 
-@pytest.mark.slow
 def test_account_states_the_guesses_about_timers():
     account = assert_passes(Alarm, 1, clients=2, calls=1, schedules=3)
     assert "<locals>.on_timeout is a timeout (it is named like one)" in account

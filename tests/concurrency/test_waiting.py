@@ -91,7 +91,7 @@ ASYNCIO_CLASSES = {
 }
 
 
-@pytest.mark.sampled(ci=6)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("cancel", [False, True])
 @pytest.mark.parametrize("name", ASYNCIO_CLASSES)
 def test_class_of_asyncio_passes(name, cancel):
@@ -102,7 +102,7 @@ def test_class_of_asyncio_passes(name, cancel):
     assert_passes(create, 10, first, cancel=cancel, seconds=1)
 
 
-@pytest.mark.sampled(ci=6)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("name", CORRECT)
 def test_correct_waiting_passes(name):
     create, options = CORRECT[name]
@@ -222,6 +222,7 @@ class TimedHandover:
         return True
 
 
+@pytest.mark.exhaustive
 def test_timeout_beside_a_handover():
     options = {"first": [[("use",)], [("use",), ("use",)]], "clients": 2, "calls": 2}
     assert "A timeout expired" in assert_fails(lambda: TimedHandover(False), **options)
@@ -257,7 +258,7 @@ class TaskReporter:
         return True
 
 
-@pytest.mark.sampled(ci=2)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("cls", [ThreadReporter, TaskReporter])
 def test_own_work_that_dies_in_a_race_is_a_failure(cls):
     assert "of the object ended with RuntimeError" in assert_fails(cls)
@@ -364,6 +365,7 @@ class TaskRendezvous:
         return await self._met.wait()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("cls", "module"), [(Rendezvous, threading), (TaskRendezvous, asyncio)])
 def test_calls_that_should_release_each_other_must_not_all_block(cls, module):
     report = assert_fails(lambda: cls(nullcontext()), clients=2, calls=1)

@@ -152,6 +152,7 @@ def is_link_broken(page: Path, link: str) -> bool:
     return not target.exists() or bool(anchor and anchor not in list_anchors(target))
 
 
+@pytest.mark.slow
 def test_links_lead_to_existing_pages_and_headings() -> None:
     broken = [
         f"{page.relative_to(ROOT)}: {link}"
@@ -205,6 +206,7 @@ def test_every_public_name_exists_and_is_known_to_type_checkers() -> None:
         assert name in {imported for _, imported in list_imports(Path(package.__file__).read_text("utf-8"))}
 
 
+@pytest.mark.slow
 def test_examples_and_models_import_only_public_names() -> None:
     """A reader copies them, and only public names are promised to keep working."""
     public = list_public_names()

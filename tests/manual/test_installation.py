@@ -51,6 +51,7 @@ def load_hook(name: str) -> Callable[..., Any]:
     return runpy.run_path(str(ROOT / "engine" / "build_backend.py"))[name]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.usefixtures("maturin")
 @pytest.mark.parametrize("target", ["wheel", "editable", "sdist"])
 def test_maturin_installs_rust_only_if_it_is_missing(tmp_path: Path, target: str) -> None:
@@ -106,6 +107,7 @@ def list_readme_commands() -> list[str]:
     return [command.line for command in parse_commands(first)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("number", "program"), [(0, "dscheck"), (1, "pytest")])
 def test_each_readme_command_makes_and_uses_an_environment(tmp_path: Path, number: int, program: str) -> None:
     """The system has only `python3`, which can make an environment, whose programs print their names."""
@@ -125,6 +127,7 @@ def test_ci_runs_the_test_command_of_the_readme() -> None:
     assert "'.ci/run'" in (ROOT / ".github/workflows/test.yml").read_text("utf-8")
 
 
+@pytest.mark.slow
 def test_the_full_check_lists_its_areas_if_one_is_unknown() -> None:
     done = subprocess.run(["bash", ROOT / ".ci/full", "faults", "serach"], capture_output=True, text=True)
     assert done.returncode == 2

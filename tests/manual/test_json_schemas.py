@@ -83,6 +83,7 @@ def match_fields(value: Any, schema: dict, path: str) -> Iterator[dict]:
                 assert generator.get_description(field).startswith("Only"), f"{path}.{key} is absent"
 
 
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize(
     "name",
     [pytest.param(name, marks=[pytest.mark.exhaustive] if name == "matrix" else []) for name in COMMANDS],

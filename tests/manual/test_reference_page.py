@@ -10,8 +10,9 @@ import pytest
 from dscheck.cli import main
 from support.source_tree import ROOT
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_the_tables_of_options_are_current() -> None:
     generator = run_path(str(ROOT / "docs" / "generator" / "options.py"))
     page = generator["PAGE"].read_text("utf-8")

@@ -34,7 +34,7 @@ def test_search_violates_the_listed_property(arguments: list[str], violated: str
     assert re.search(rf"^\w+ {expected}\b", result.output, re.MULTILINE)
 
 
-@pytest.mark.sampled(3, ci=2)
+@pytest.mark.sampled(3, ci=6)
 @pytest.mark.parametrize(
     ("topic", "evidence"),
     [

@@ -59,6 +59,7 @@ def test_pytest_does_not_compile_the_package_again() -> None:
     assert type(import_module("dscheck.checker.search.explore").__loader__) is SourceFileLoader
 
 
+@pytest.mark.slow
 def test_the_command_is_installed() -> None:
     [script] = entry_points(group="console_scripts", name="dscheck")
     assert script.value == "dscheck.cli:main"

@@ -12,6 +12,8 @@ import pytest
 
 import dscheck
 
+pytestmark = pytest.mark.slow
+
 SOURCE = Path(dscheck.__file__).parent
 LENGTH = 1 << 18
 FUNCTIONS = {"compile", "match", "fullmatch", "search", "sub", "split", "findall", "finditer"}
@@ -45,8 +47,7 @@ def find_methods(call, text):
     return FUNCTIONS & {*re.findall(rf"\b{name}\.(\w+)", text), *re.findall(r"\)\.(\w+)$", line)}
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=31)
+@pytest.mark.sampled(ci=279)
 @pytest.mark.parametrize(("pattern", "methods"), list(collect_patterns()))
 def test_pattern_is_linear(pattern, methods):
     is_anchored = methods and methods <= {"match", "fullmatch"}  # an unknown use counts as a search

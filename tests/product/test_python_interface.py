@@ -67,6 +67,7 @@ def test_a_history_may_be_plain_python(history: list[tuple[Any, ...]], tmp_path:
         assert verify(source).verdict is expected
 
 
+@pytest.mark.slow
 def test_times_decide_what_overlaps() -> None:
     late = [("ann", "write", 1, None, 0, 1), ("ann", "write", 2, None, 2, 9), ("bob", "read", None, 1, 3, 4)]
     assert verify(late)

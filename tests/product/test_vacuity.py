@@ -13,6 +13,8 @@ from dscheck import DscheckError
 from dscheck.testing import conforms, linearizable, sequentially_consistent, serializable
 from model_checker.ladder_models import Ladder
 
+pytestmark = pytest.mark.slow
+
 FEW_EXAMPLES = settings(max_examples=6, derandomize=True, database=None)
 
 
@@ -91,7 +93,7 @@ def test_vacuous_concurrency_test_is_an_error(check, make, reason):
     check(make, settings=FEW_EXAMPLES, schedules=5, allow_vacuous=True)()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_specification_does_not_excuse_calls_that_all_raise():
     class Store:
         def get(self, key: str) -> int:

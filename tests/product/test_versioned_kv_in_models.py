@@ -96,14 +96,14 @@ class StaleListing(Store):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("versions", VERSIONS)
 def test_a_correct_store_holds(versions: str) -> None:
     assert explore(Store(versions=versions)).verdict is Verdict.HOLDS
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("mutant", [CheckThenWrite, StaleListing])
 @pytest.mark.parametrize("versions", ["tags", "revisions"])
 def test_a_buggy_store_is_not_linearizable(mutant: type[Store], versions: str) -> None:
@@ -144,6 +144,7 @@ def test_endless_writes_have_finitely_many_states(versions: str) -> None:
     assert explore_loop(*calls, versions=versions, known_versions=range(3)) is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_a_key_may_expire_at_any_moment_but_does_not_come_back() -> None:
     put, found, gone = ("put", PUT_WITH_TTL, None), ("get", KEY, 1), ("get", KEY, None)
     assert explore_loop(put, found, gone, tolerance="inf") is Verdict.HOLDS

@@ -55,6 +55,7 @@ def load(folder, body, members=""):
     return WorkloadAssertions(load_workload_class(write(folder, body, members))(2), Progress(), timeout=30)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "line"),
     [
@@ -79,6 +80,7 @@ def test_failure_has_the_message_and_the_values(tmp_path, body, line):
     assert line in raised.value.args
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "counts"),
     [
@@ -101,6 +103,7 @@ def test_only_an_evaluated_condition_of_the_workload_is_reached(tmp_path, body, 
 SUPPRESS = "import contextlib, unittest\nwith contextlib.suppress(Exception): "
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("body", "text"),
     [
@@ -121,6 +124,7 @@ def test_check_without_effect_is_a_doubt(tmp_path, body, text):
     assert text in assertions.count().doubts[0].reason
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("body", ["Link().run('x', -1)", "import threading; threading.Thread(group=1)"])
 def test_assertion_of_a_session_or_library_is_no_violation(tmp_path, body):
     with pytest.raises(AssertionError):
@@ -161,6 +165,7 @@ def wait(folder, condition, decorator="@eventually(within=5)", body="assert clie
     return clock.now
 
 
+@pytest.mark.slow
 def test_eventual_check_has_its_whole_limit_and_names_it(tmp_path):
     assert wait(tmp_path, lambda clock: clock.now > 4.99) == pytest.approx(5, abs=0.01)
     with pytest.raises(FailedAssertionError, match=r"after 5 s.*`within`"):
@@ -169,6 +174,7 @@ def test_eventual_check_has_its_whole_limit_and_names_it(tmp_path):
         wait(tmp_path, lambda _: False, "@eventually")
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("outer", ["classmethod", "(lambda inner: lambda *values: inner(*values))"])
 def test_eventual_check_may_have_a_further_decorator(tmp_path, outer):
     assert wait(tmp_path, lambda clock: clock.now > 1, f"@{outer}\n@eventually") > 1
@@ -204,6 +210,7 @@ def repeat(folder, data, body, replies):
     return [doubt.reason for doubt in assertions.count().doubts if not doubt.is_vacuity]
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("data", "body"),
     [
@@ -223,6 +230,7 @@ def test_failure_that_the_next_attempt_cannot_see_is_a_doubt(tmp_path, data, bod
     assert not repeat(tmp_path, data, body, [{1, 2, 3}])
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("data", "body"),
     [
@@ -253,6 +261,7 @@ def test_eventual_check_shows_its_last_progress(tmp_path):
         repeat(tmp_path, "0", "assert not client.read()", replies)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("body", "decorator", "is_doubt"),
     [
@@ -347,6 +356,7 @@ CONSUMED = "@eventually\ndef done(self, client): assert self.ids.pop()"
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("body", "members", "processes", "text"),
     [
@@ -413,6 +423,7 @@ def test_caught_assertion_is_a_warning_beside_a_detected_type(tmp_path, processe
     assert (result.exit_code, "its error was caught" in result.output) == (0, True), result.output
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("header", "function", "verdict"),
     [
@@ -438,6 +449,7 @@ def test_assertions_do_not_replace_a_data_type(tmp_path, header, function, verdi
     assert verify(path).verdict is verdict
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("name", "entry", "verdict"),
     [
@@ -460,6 +472,7 @@ def report(kind, *, hit=True, must_hit=True, condition=False):
     return json.dumps({"antithesis_assert": entry}).encode() + b"\n"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("data", "expected"),
     [

@@ -53,6 +53,7 @@ def test_instance_attribute_is_shared_by_both_names(tmp_path: Path) -> None:
     assert (database.election_seconds, database.schema_name, Mine.election_seconds) == (9.0, "mine", 7.0)
 
 
+@pytest.mark.slow
 def test_run_accepts_former_names(tmp_path: Path) -> None:
     class Mine(Counter):
         def act(self, client):

@@ -13,7 +13,7 @@ from faults.recording.histories.make import HERE, INDEX, summarize
 ENTRIES: list[dict[str, Any]] = json.loads(INDEX.read_text("utf-8"))
 
 
-@pytest.mark.sampled(115, ci=7)
+@pytest.mark.sampled(115, ci=35)
 @pytest.mark.parametrize("entry", [pytest.param(entry, id=entry["file"]) for entry in ENTRIES])
 def test_verdict_is_unchanged(entry: dict[str, Any]) -> None:
     summary = summarize(verify(read(HERE / entry["file"])))

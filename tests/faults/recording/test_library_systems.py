@@ -265,6 +265,7 @@ def test_clients_reach_every_node_during_a_partition(network_class: Any) -> None
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(("mode", "verdict"), [("", Verdict.HOLDS), ("stale", Verdict.VIOLATED)])
 def test_stale_followers_are_found_in_real_time(
     mode: str, verdict: Verdict, tmp_path: Path, require_steps

@@ -63,6 +63,7 @@ def test_error_status_is_indeterminate(status: str, operation: str) -> None:
         OPERATIONS[operation](session)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("operation", ["read", "write", "cas", "elements", "prepare", "poll"])
 @pytest.mark.parametrize("reply", [UNAVAILABLE, {}, "404 No Results"], ids=["error", "empty", "404"])
 def test_api_error_is_indeterminate(reply: object, operation: str) -> None:

@@ -74,7 +74,7 @@ def unreachable(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(5, ci=2)
 @pytest.mark.parametrize("form", FORMS)
 def test_record_errors_and_their_causes_hide_the_password(form: str) -> None:
     for url in map(form.format, PASSWORDS):
@@ -89,7 +89,7 @@ def test_record_errors_and_their_causes_hide_the_password(form: str) -> None:
             assert not has_password("".join(traceback.format_exception(raised.value))), url
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.sampled(12, ci=3)
 @pytest.mark.parametrize("command", ["", *main.list_commands(None)])
 def test_misplaced_url_hides_the_password(command: str) -> None:
     for url in (FORMS[0].format("zebra//@ quux"), FORMS[0].format("zebra"), FORMS[-1].format("'zebra quux'")):
@@ -123,6 +123,7 @@ def test_a_run_does_not_print_its_url() -> None:
     assert not has_password(repr(Run(database=database, workload=load_workload_class("cas")(2), url=url)))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("url", "masked"),
     [

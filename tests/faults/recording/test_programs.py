@@ -71,6 +71,7 @@ def test_chosen_program_brings_its_own_tools(choice: str, tmp_path: Path, monkey
     assert program.find_companion("tool", server) == tool
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("system", "output", "message"),
     [
@@ -93,6 +94,7 @@ def test_old_or_wrong_program_is_refused(system: str, output: str, message: str,
     assert message in result.output
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -115,6 +117,7 @@ def test_running_system_is_checked_too(monkeypatch: pytest.MonkeyPatch) -> None:
     assert "SQLite 3.9.2 is too old" in dscheck("record", "sqlite").output
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("product", "version"), MIN_VERSIONS.items())
 def test_documented_versions_are_enforced(product: str, version: str) -> None:
     reference = (Path(__file__).parents[3] / "docs/faults/record.md").read_text()

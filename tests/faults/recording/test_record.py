@@ -239,6 +239,7 @@ def test_impossible_runs_are_rejected(tmp_path: Path) -> None:
     assert [path.name for path in tmp_path.iterdir()] == ["file"]
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root runs servers as another user")
 def test_root_gets_an_error_if_the_server_user_is_unusable(tmp_path: Path) -> None:
     with pytest.raises(

@@ -225,6 +225,7 @@ def test_every_workload_ends_by_observing_all_its_keys(record, workload: str) ->
     assert verify(history).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_a_users_act_does_not_inherit_a_read_of_other_data(tmp_path: Path) -> None:
     class Elsewhere(load_workload_class("cas")):
         def act(self, client):
@@ -276,6 +277,7 @@ def write_log(path: Path, *final_reads: list[int], hints: dict[str, object]) -> 
     return path
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("final_reads", "is_whole", "verdict"),
     [
@@ -290,6 +292,7 @@ def test_final_polls_must_have_every_record(final_reads, is_whole: bool, verdict
     assert verify(path, consistency=["at-least-once"]).verdict is verdict
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("failures", [3, ["node 1"], [["node 1", 2]]])
 def test_malformed_node_failures_are_refused(failures, tmp_path: Path) -> None:
     completed = dscheck("verify", write_log(tmp_path / "log.jsonl", hints={"node_failures": failures}))
@@ -311,6 +314,7 @@ def test_final_reads_keep_their_marks_on_disk(record, tmp_path: Path) -> None:
     assert verify(history, disk=tmp_path / "partitions").verdict is Verdict.HOLDS
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("final_reads", "status"), [([[]], 1), ([[], [1, 2]], 3), ([[1, 2]], 0)])
 def test_a_linearizable_log_must_keep_its_records(final_reads, status: int, tmp_path: Path) -> None:
     path = write_log(tmp_path / "log.jsonl", *final_reads, hints={"whole_final_polls": True})
@@ -329,6 +333,7 @@ def test_a_drained_queue_that_lost_jobs_needs_no_search() -> None:
     assert result.level_result("linearizable").implied_by == "exactly-once"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("items", "status"), [([], 1), ([1], 1), ([1, 2], 0)])
 def test_a_serializable_database_must_keep_its_writes(items, status: int, tmp_path: Path) -> None:
     with Recorder(tmp_path / "history.jsonl") as recorder:
@@ -343,6 +348,7 @@ def test_a_serializable_database_must_keep_its_writes(items, status: int, tmp_pa
     assert check_run(recorder.path, JsonLinesSystem, "serializable").exit_code == status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("error", "verdict"), [(TimeoutError, Verdict.UNDECIDED), (NoEffect, Verdict.HOLDS)])
 def test_a_node_may_refuse_requests_but_must_answer_them(record, error, verdict, monkeypatch) -> None:
     class Broken(SqlSession):
@@ -392,6 +398,7 @@ def test_answers_to_reads_do_not_make_up_for_writes_that_time_out(record, monkey
     assert "node 1 answered no write request during recovery" in result.sentence()
 
 
+@pytest.mark.slow
 def test_calls_that_time_out_while_the_clients_stop_leave_no_doubt(tmp_path: Path, monkeypatch) -> None:
     class Interrupted(load_workload_class("read-your-writes")):
         def act(self, client):

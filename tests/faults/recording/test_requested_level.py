@@ -98,6 +98,7 @@ def test_a_typo_in_consistency_names_is_rejected_before_the_run(names: dict, typ
     assert not Path("run").exists()
 
 
+@pytest.mark.slow
 def test_junit_does_not_replace_a_foreign_file() -> None:
     Path("notes.xml").write_text("<notes/>")
     assert "is not junit output" in dscheck("record", "sqlite", *BRIEFLY, "--junit", "notes.xml").output

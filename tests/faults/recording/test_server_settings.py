@@ -33,7 +33,7 @@ def test_the_command_refuses_a_bad_setting(arguments: str, message: str, tmp_pat
     assert message in result.output
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("name", "setting"),
     [

@@ -91,7 +91,7 @@ def test_a_record_is_sent_once(monkeypatch: pytest.MonkeyPatch) -> None:
         check_lost_send_reply(started)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "message"),
     [

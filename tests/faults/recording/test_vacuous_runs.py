@@ -130,7 +130,8 @@ def record(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     return run
 
 
-@pytest.mark.sampled(17, ci=5)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=30)
 @pytest.mark.parametrize("outcome", ["failed", "unknown", "applied"])
 @pytest.mark.parametrize(
     ("workload", "function"), [(workload, name) for workload in WORKLOADS for name in FUNCTIONS[workload]]
@@ -146,6 +147,7 @@ def test_a_healthy_short_run_holds(record, workload: str) -> None:
     assert verify(record(workload, lambda _: False, actions=actions)).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_clients_continue_until_each_function_has_succeeded(tmp_path: Path, monkeypatch) -> None:
     class Late(load_workload_class("read-your-writes")):
         def act(self, client):
@@ -176,6 +178,7 @@ def test_a_failed_final_read_is_undecided(record, workload: str, function: str) 
     assert dscheck("verify", history, "--allow-vacuous").exit_code == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reserved", [4_000, 0])
 def test_the_account_is_kept_with_the_history(record, reserved: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("dscheck.recording.accounting._RESERVED_BYTES", reserved)
@@ -188,6 +191,7 @@ def test_the_account_is_kept_with_the_history(record, reserved: int, monkeypatch
     assert (metadata["last_error"], verify(history).verdict) == ("out of order", Verdict.HOLDS)
 
 
+@pytest.mark.slow
 def test_the_account_counts_final_reads(record) -> None:
     history = read(record("set", lambda _: False))
     assert history.final.any()

@@ -105,6 +105,7 @@ def test_verdict_on_a_queue_names_the_limit_on_redelivery():
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @supervised
 @both_modes
 @pytest.mark.parametrize(
@@ -152,7 +153,7 @@ class Tickets(Specification):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @supervised
 @both_modes
 def test_own_type_is_checked_in_the_run_and_its_replay(record, mode):
@@ -162,6 +163,7 @@ def test_own_type_is_checked_in_the_run_and_its_replay(record, mode):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @supervised
 @both_modes
 def test_saved_history_is_undecided_without_its_own_type(record, mode):
@@ -186,6 +188,7 @@ Office.connect, Office.generate, Visitors.act = lambda self, node: [], generate,
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @supervised
 @both_modes
 def test_workload_catches_the_error_of_a_method_and_gets_a_new_connection(record, mode):
@@ -223,7 +226,7 @@ Visitors.is_empty = is_empty
 """
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @supervised
 @pytest.mark.parametrize(
     ("code", "exit_code", "text"),
@@ -247,7 +250,7 @@ Office.setup = lambda self, client: time.sleep(0.3)
 """
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @supervised
 def test_power_loss_does_not_depend_on_the_length_of_the_setup(record, monkeypatch):
     seeds = []
@@ -289,6 +292,7 @@ Visitors.finish = finish
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @supervised
 @both_modes
 @pytest.mark.parametrize(
@@ -305,7 +309,7 @@ def test_finish_for_one_replica_does_not_fail_that_for_another(record, mode, con
     expect(record(*mode, code=FINAL_CHECK.format(condition)), exit_code, text)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @supervised
 @pytest.mark.parametrize(("loop", "exit_code"), [("while", 3), ("while False and", 1)])
 def test_failed_finish_explains_a_later_failure_only_if_it_had_an_effect(record, loop, exit_code):
@@ -463,6 +467,7 @@ SDK_CASES = pytest.mark.parametrize(
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=6)
 @supervised
 @both_modes
 @SDK_CASES

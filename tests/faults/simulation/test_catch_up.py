@@ -17,6 +17,7 @@ def list_faults(settings, seed):
     return [step for step in draw_plan(settings, seed).steps if isinstance(step, FaultStep)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("changes", "seeds"),
     [

@@ -75,6 +75,7 @@ def write_class(folder, head, body="pass", base="Urllib"):
     return f"{file}:Own"
 
 
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize(
     ("head", "body", "expected"),
     [
@@ -135,8 +136,7 @@ def test_plan_repeats_in_the_place_of_its_run(in_program, is_stored, tmp_path, m
     assert "it repeated exactly" in dscheck("replay", "alone").stdout
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=6)
+@pytest.mark.exhaustive
 @supervised
 @pytest.mark.parametrize(
     "system", [systems.Pool, systems.Asyncio, systems.Tls, systems.Native, systems.Commands, Mixed]
@@ -169,7 +169,7 @@ def test_step_that_deletes_data_is_refused():
         simulate(systems.Urllib, faults=["wipe"], runs=5, seconds=2)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @supervised
 def test_class_has_simulated_time_and_its_error_has_its_line(monkeypatch):
     monkeypatch.setenv("NOTE", "with the environment")
@@ -179,7 +179,7 @@ def test_class_has_simulated_time_and_its_error_has_its_line(monkeypatch):
         simulate(systems.Sleeping)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @supervised
 def test_client_does_not_reach_the_real_loopback():
     with socket.create_server(("127.0.0.1", 0)) as listener:
@@ -190,7 +190,7 @@ def test_client_does_not_reach_the_real_loopback():
             listener.accept()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @supervised
 def test_end_of_the_program_is_an_error_and_no_finding():
     with pytest.raises(DscheckError, match="class has ended: fatal: a crash in native code"):

@@ -38,6 +38,7 @@ def create_clients(workload: str) -> Clients:
     return Clients(find_workload(workload), NODES, 0, lambda: 7, lambda *_: None, lambda *_: None)
 
 
+@pytest.mark.slow
 def test_seed_determines_the_history() -> None:
     runs = (Exchange("kafka", make_unreliable(Server("kafka"), 0), range(20), seed) for seed in (1, 1, 2))
     first, second, other = (run.clients.recorder.to_bytes() for run in runs)
@@ -49,6 +50,7 @@ def test_step_does_not_depend_on_other_steps() -> None:
     assert part.clients.descriptions == {number: whole.clients.descriptions[number] for number in (4, 29)}
 
 
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize(
     ("code", "outcome", "second_client"),
     [(11, "failed", "c1"), *((code, "unknown", "c2") for code in (0, 13, 2, 1000, True, "11", None, [11]))],
@@ -82,6 +84,7 @@ def test_close_ends_the_threads_and_keeps_pending_transactions() -> None:
     assert clients.recorder.lines[-1].startswith(b'{"type":"info","time":7,"process":"c1","txn":[[')
 
 
+@pytest.mark.slow
 def test_own_workload(tmp_path: Path) -> None:
     source = write_workload(tmp_path, 'call.result = client.session.request({"type": "generate"})["id"]')
     assert Exchange(source, Server("unique-ids")).check().verdict is Verdict.HOLDS

@@ -26,6 +26,7 @@ class Serial(Echo):
             self.queue = self.queue[1:]
 
 
+@pytest.mark.slow
 def test_a_call_waits_for_a_client_and_is_skipped_after_a_second() -> None:
     calls = [CallStep(0, "n0", number) for number in range(20)]
     limited, unlimited = (FakeHost(Serial).run(*calls, nodes=1, concurrency=limit) for limit in (2, None))
@@ -35,6 +36,7 @@ def test_a_call_waits_for_a_client_and_is_skipped_after_a_second() -> None:
     assert unlimited.outcomes["echo"]["unknown"]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("concurrency", "first"), [(1, ["n0"]), (3, ["n0", "n1"]), (4, ["n0", "n0", "n1", "n1"])]
 )

@@ -79,6 +79,7 @@ def list_witness_types(root: Element) -> list[str]:
     return [note.split()[5] for note in list_notes(root, "witness")]
 
 
+@pytest.mark.slow
 def test_witness_is_highlighted_and_linked(failed_run: Run) -> None:
     diagram = draw_with_witness(failed_run)
     assert list_witness_types(diagram) == ["broadcast", "broadcast_ok", "read", "read_ok"]
@@ -149,6 +150,7 @@ def test_log_lines_are_joined_and_placed_by_time() -> None:
     assert list_notes(diagram) == ["n2 logs: café", "n0 → n1 ping", "n2 logs: last \ufffd", "n2 exited"]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("value", ['"><script>&\x1b\ud800', "x" * 100_000, [{}], None], ids=range(4))
 def test_texts_of_the_program_stay_short_text(value: object) -> None:
     message = make_message(0, type=value, msg_id=value, in_reply_to=value, field=value)

@@ -62,6 +62,7 @@ def disk_error(time: int, only: str = "sync") -> FaultStep:
 CALL = CallStep(SECOND // 2, "n0", 0)
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.usefixtures("_failing_syncs")
 @pytest.mark.parametrize("program", [Syncs, Stops])
 @pytest.mark.parametrize(
@@ -92,8 +93,9 @@ def test_only_the_process_that_had_an_error_may_exit(only: str, starts: int) -> 
     assert (run.failure.kind, len(host.machines[0].programs)) == ("exit", starts)
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.usefixtures("_failing_syncs")
-@pytest.mark.sampled(10, ci=3)
 @pytest.mark.parametrize("seed", range(30))
 def test_a_drawn_plan_repeats_among_all_other_faults(seed: int) -> None:
     settings, workload = Settings(faults=FAULT_KINDS, duration=3 * SECOND), find_workload("echo")
@@ -145,8 +147,7 @@ def simulate_log(reaction: str, **options: Any) -> Simulation:
     return simulate("g-set", command, **options)
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.exhaustive
 @supervised
 @pytest.mark.parametrize("reaction", ["stop", "refuse", "hang"])
 def test_a_program_that_acknowledges_only_what_it_has_stored_passes(reaction: str) -> None:

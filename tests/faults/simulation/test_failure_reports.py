@@ -86,6 +86,7 @@ def test_log_excerpt_counts_equal_lines() -> None:
     assert quote_lines(b"cause\n" + b"retrying\n" * 30) == ["  log: cause", "  log: retrying (30 times)"]
 
 
+@pytest.mark.slow
 def test_steps_before_the_failure_are_shown_and_gaps_are_in_place() -> None:
     result = run(Exits)
     struck = FaultStep(0, "kill", 1, ("n0",))
@@ -104,18 +105,21 @@ def test_steps_before_the_failure_are_shown_and_gaps_are_in_place() -> None:
     assert list(map("".join, rows)) == ["kill", "21", *["drop"] * 9, "call", "1"]
 
 
+@pytest.mark.slow
 def test_run_knows_which_faults_struck() -> None:
     example = run(Echo, faults=["kill"], seconds=3, seed=1)._example.run
     assert len(example.struck_steps) == sum(fault.has_struck for fault in example.faults) > 0
     assert example.struck_steps <= set(example.plan.steps)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("home", ["/users/ann", "/users/an", "/"])
 def test_remedy_names_home_only_for_a_path_below_it(home: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HOME", home)
     assert ("set HOME to the node's folder" in str(run(Exits))) == (home == "/users/ann")
 
 
+@pytest.mark.slow
 def test_name_server_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "resolv.conf").write_text("nameserver 192.0.2.53\n", "utf-8")
     monkeypatch.setattr(tally, "_RESOLVER_FILE", tmp_path / "resolv.conf")
@@ -145,6 +149,7 @@ def test_node_that_does_not_recover_is_named_with_its_log() -> None:
     assert "echo" not in faults
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("function", "ok", "unknown", "warns"),
     [
@@ -165,6 +170,7 @@ def test_few_acknowledged_writes_give_a_warning(function: str, ok: int, unknown:
         assert ("only 3 of 43 writes succeeded" in "".join(runs.build_account(runner).warnings)) == warns
 
 
+@pytest.mark.slow
 def test_shrinking_follows_the_anomaly_that_the_requested_level_forbids() -> None:
     def check(*calls: tuple[str, int | None]) -> RunCheck:
         history = build_sequential(
@@ -184,6 +190,7 @@ def test_shrinking_follows_the_anomaly_that_the_requested_level_forbids() -> Non
     assert not check(*duplicate, *lost).is_same_violation(check(*duplicate, *phantom))
 
 
+@pytest.mark.slow
 def test_progress_shows_no_shrinking_if_that_is_off() -> None:
     calls: list[Any] = []
     assert run(Exits, progress=calls.append).failure

@@ -33,6 +33,7 @@ def short_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(half_open, "_FURTHER_EVENTS", 50)
 
 
+@pytest.mark.exhaustive
 def test_replica_without_any_timer_does_not_converge() -> None:
     result = simulate("never")
     assert result.verdict is Verdict.VIOLATED
@@ -64,6 +65,7 @@ def test_same_replica_converges_in_a_longer_wait() -> None:
     assert simulate("timeout busy", recovery_timeout=601).verdict is Verdict.HOLDS
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("short_wait")
 def test_write_that_no_final_read_has_may_be_behind_the_connection() -> None:
     result = simulate("timeout busy forgetful", recovery_timeout=2)

@@ -316,7 +316,7 @@ def test_the_first_system_call_that_differs_is_reported(field):
     assert f"first in a system call of n0 at {difference['time'] / SECOND:.6f} s" in str(result)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_replay_reports_the_first_difference_from_the_saved_files(tmp_path):
     def replay(statement):
         command = python(ECHO.format(prelude="", statement=statement))

@@ -35,12 +35,14 @@ def replay(folder, into=None):
     return str(replay_folder(folder, lambda _: None, command=(), workload=None, into=into))
 
 
+@pytest.mark.slow
 @with_and_without_namespaces
 def test_a_program_reads_the_fixed_files(isolate):
     command = ["sh", "-c", "cd /etc; cat ./resolv.conf; stat -c '%s %a %F' /etc/machine-id"]
     assert supervise(command, 0, isolate=isolate) == ["nameserver 127.0.0.1\n33 644 regular file"]
 
 
+@pytest.mark.slow
 def test_an_earlier_plan_has_the_files_and_the_name_of_the_host():
     command = ["sh", "-c", "uname -n; cat /etc/passwd"]
     assert supervise(command, 0, rules=find_rules(4)) == [run_natively(command, "/")]
@@ -103,7 +105,7 @@ def test_a_replay_has_the_saved_users(tmp_path, monkeypatch):
     assert "differs from the saved run" in replay(tmp_path / "run")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @needs_compiler
 def test_a_replay_names_the_first_program_or_library_that_differs(tmp_path):
     program, library = tmp_path / "program", tmp_path / "library.so"

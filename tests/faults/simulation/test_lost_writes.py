@@ -13,6 +13,8 @@ from dscheck.simulation.workloads import find_workload
 from faults.simulation.fake_machines import Echo, FakeHost, Json
 from faults.simulation.servers import Server
 
+pytestmark = pytest.mark.slow
+
 
 class Volatile(Echo):
     """Each node keeps its own lists, and never replicates them."""
@@ -45,7 +47,6 @@ def attempt(node: type[Echo], fault: str, level: str, nodes: int = 3) -> Trial:
     return Runner(setup, FakeHost(node), "").attempt(plan, Budget(Limits()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("node", "fault", "anomalies"),
     [(Volatile, "kill", {"lost write"}), (Durable, "kill", set()), (Volatile, "pause", set())],
@@ -55,7 +56,6 @@ def test_a_crash_must_not_lose_a_write(node: type[Echo], fault: str, anomalies: 
     assert (trial.status, trial.check.signature) == ("failed" if anomalies else "passed", anomalies)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("node", "status"), [(Volatile, "failed"), (Durable, "passed")])
 def test_durable_can_be_requested_alone(node: type[Echo], status: str) -> None:
     assert attempt(node, "kill", "durable", nodes=1).status == status

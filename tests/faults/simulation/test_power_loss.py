@@ -110,7 +110,7 @@ OUTCOMES = {
 }
 
 
-@pytest.mark.sampled(ci=9)
+@pytest.mark.sampled(ci=18)
 @pytest.mark.parametrize("case", OUTCOMES)
 def test_the_possible_outcomes(case):
     script, outcomes = OUTCOMES[case]

@@ -183,7 +183,7 @@ def test_every_workload_has_a_promise() -> None:
     assert {workload for promise in PROMISES for workload in promise.workloads.split()} == set(WORKLOADS)
 
 
-@pytest.mark.sampled(20, ci=2)
+@pytest.mark.sampled(120, ci=2)
 @pytest.mark.parametrize(("workload", "promise"), CASES)
 def test_broken_promise_is_caught(workload: str, promise: Promise) -> None:
     checks = check_runs(workload, promise.flaw, MAX_RUNS)
@@ -215,6 +215,7 @@ def test_committed_offsets_may_be_stale() -> None:
     assert next(check_runs("kafka", flaw, 1)).verdict is Verdict.HOLDS
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("is_stale", "signature"), [(False, set()), (True, {"forgotten-commit"})])
 def test_durable_acks_forbids_stale_committed_offsets(is_stale: bool, signature: set[str]) -> None:
     settings = Settings(rate=5, records_offsets=True)
@@ -228,6 +229,7 @@ def test_durable_acks_forbids_stale_committed_offsets(is_stale: bool, signature:
     assert check.verdict is (Verdict.VIOLATED if is_stale else Verdict.HOLDS)
 
 
+@pytest.mark.slow
 def test_only_new_plans_poll_from_the_newest_record() -> None:
     flaw = change_polls(stall_at_newest)
     assert next(check_runs("kafka", flaw, 1)).signature == {"lost-write"}

@@ -19,6 +19,7 @@ class Slow(Gossip):
     interval = 15 * SECOND
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("level", ["convergent", "lossless"])
 def test_a_run_that_ends_before_its_final_reads_has_lost_nothing(level: str) -> None:
     calls = [CALL, *(CallStep(number * SECOND, "n1", number) for number in range(1, 9))]
@@ -45,6 +46,7 @@ def test_some_runs_read_before_a_further_write_repairs_a_loss() -> None:
     assert all(run.outcomes["add"]["ok"] > 1 for run in runs)
 
 
+@pytest.mark.slow
 def test_the_account_names_the_option_for_slow_replicas() -> None:
     short, long = (FakeHost(Slow).run(CALL, workload="broadcast", settle=time * SECOND) for time in (10, 20))
     assert [check_run(run, BROADCAST).verdict for run in (short, long)] == [Verdict.VIOLATED, Verdict.HOLDS]
@@ -77,6 +79,7 @@ def test_heartbeats_do_not_make_up_for_replies(workload: str, ignored: int, doub
     assert [f"n0 answered no {workload}" in doubt.reason for doubt in run.recovery_doubts] == [True] * doubts
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("service", "is_named"), [("seq-kv", True), ("lin-kv", False)])
 def test_the_account_names_a_stale_service_behind_a_final_read(service: str, is_named: bool) -> None:
     class Storing(Slow):
@@ -96,6 +99,7 @@ def test_the_account_names_a_stale_service_behind_a_final_read(service: str, is_
     assert any("stale" in text for text in run.account.assumptions) == is_named
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("offset", [-20 * SECOND, 20 * SECOND])
 def test_a_clock_that_was_off_extends_the_time_to_converge(offset: int) -> None:
     run = FakeHost(Slow).run(
@@ -131,6 +135,7 @@ def test_nodes_get_the_time_to_recover_only_once(outage: int, verdict: Verdict) 
     assert run.simulated_time < 40 * SECOND
 
 
+@pytest.mark.slow
 def test_final_reads_are_counted_but_test_nothing_alone() -> None:
     run = FakeHost(Gossip).run(workload="broadcast")
     assert run.outcomes == {"read": {"ok": 3, "failed": 0, "unknown": 0}}
@@ -176,6 +181,7 @@ def test_a_step_may_wait_until_the_system_has_recovered_from_the_last() -> None:
     assert "no operation succeeded after the fault kill" in unrecovered.recovery_doubts[0].reason
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("is_silent", "warning"), [(False, "every echo failed"), (True, "let 6 echo requests")]
 )

@@ -75,6 +75,7 @@ def test_only_whole_folders_at_the_start_of_a_path_are_replaced() -> None:
     assert replace_paths("/a:/a/b/c --in=/a/bc /ab /c/a", moves) == "/x:/y/c --in=/x/bc /ab /c/a"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("current", "folder", "file", "named", "expected"),
     [

@@ -118,6 +118,7 @@ def test_rounds_isolate_one_new_leader_after_another_and_call_it_first() -> None
     assert len(calls) == 30
 
 
+@pytest.mark.slow
 def test_restarts_wait_for_events_that_the_node_has_and_keep_to_their_budget() -> None:
     rule = FaultRule((Action("kill", duration=MS, trigger_share=1),), 100 * MS, restarts=8)
     faults = list_faults(run_seed(Echo, 2, rule, nodes=1))
@@ -125,6 +126,7 @@ def test_restarts_wait_for_events_that_the_node_has_and_keep_to_their_budget() -
     assert {step.trigger for step in faults} <= {"time", "reply"}
 
 
+@pytest.mark.slow
 def test_calls_reach_the_target_before_and_after_its_fault() -> None:
     run = run_seed(Echo, 1, FaultRule((Action("partition"),), 100 * MS, calls=2), rate=2, drawn=("rate",))
     *calls, _ = (step for step in run.plan.steps if isinstance(step, CallStep))
@@ -133,6 +135,7 @@ def test_calls_reach_the_target_before_and_after_its_fault() -> None:
     assert {call.time > fault.time for call, fault in zip(calls, nearest, strict=True)} == {False, True}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("drawn", "keeps_rate"), [(("rate",), False), (("duration",), True)])
 def test_rounds_keep_a_rate_that_the_user_gave(drawn: tuple[str, ...], keeps_rate: bool) -> None:
     run = run_seed(Echo, 1, FaultRule((Action("partition"),), 100 * MS, calls=2), rate=2, drawn=drawn)
@@ -149,6 +152,7 @@ def test_a_round_gives_each_callee_a_call_at_the_same_moment() -> None:
     assert len(pairs) > 40
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("is_at_risk", "sender"), [(False, ""), (True, ""), (True, "n1"), (True, "n2")])
 def test_power_is_cut_when_data_is_at_risk_and_only_then(is_at_risk, sender, monkeypatch) -> None:
     take_turn = FakeMachine.run
@@ -165,6 +169,7 @@ def test_power_is_cut_when_data_is_at_risk_and_only_then(is_at_risk, sender, mon
     assert all(any(abs(fault.begin - time) < MS / 10 for time in replies) for fault in run.faults)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("fault", "revision", "stops"), [("power:all", 3, True), ("kill", 3, False), ("power", 2, False)]
 )
@@ -174,6 +179,7 @@ def test_only_new_plans_with_power_losses_stop_at_tearable_writes(fault, revisio
     assert {machine.stops_at_tearable_write for machine in host.machines} == {stops}
 
 
+@pytest.mark.slow
 def test_one_style_ends_with_a_restart_of_all_nodes_just_before_the_last_call() -> None:
     run = run_seed(Elects, 1, faults=("partition", "kill"), duration=2 * SECOND)
     [restart] = [step for step in list_faults(run) if step.kind == "kill"]
@@ -192,6 +198,7 @@ def test_a_single_node_gets_no_style_for_leaders() -> None:
     assert list_styles(1) == {"_mix", "_contend", "_crash_during_work"}
 
 
+@pytest.mark.slow
 def test_a_clock_may_return_to_the_time_of_an_earlier_call() -> None:
     run = run_seed(Echo, 0, FaultRule((Action("clock"),), 300 * MS), nodes=1)
     times = {step.time for step in run.plan.steps if isinstance(step, CallStep)}
@@ -255,7 +262,8 @@ def test_a_variation_repeats_its_parent_up_to_its_start() -> None:
     assert execute(FakeHost(Elects), find_workload("echo"), settings, run.plan).digest == run.digest
 
 
-@pytest.mark.sampled(35)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=8)
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("duration", [5 * MS, 2 * SECOND])
 def test_a_run_has_the_chosen_fault_and_no_other(fault: str, duration: int) -> None:
@@ -266,7 +274,7 @@ def test_a_run_has_the_chosen_fault_and_no_other(fault: str, duration: int) -> N
         assert all(step.time + step.duration <= duration + 10 * MS for step in faults)
 
 
-@pytest.mark.sampled(41, ci=3)
+@pytest.mark.sampled(82, ci=9)
 @pytest.mark.parametrize("program", [Elects, Exits])
 @pytest.mark.parametrize("seed", range(40))
 def test_the_stored_plan_gives_each_machine_the_same_turns(

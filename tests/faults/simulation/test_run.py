@@ -89,6 +89,7 @@ def test_a_correct_program_passes_and_repeats_under_all_faults() -> None:
     assert (struck, len(digests)) == (set(FAULT_KINDS) - {"disk-error"}, 30)  # the program has no files
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("distribution", "is_ordered"), [(None, True), ("exponential", False), ("uniform", False)]
 )
@@ -99,12 +100,14 @@ def test_links_keep_their_order_by_default(distribution: str | None, is_ordered:
     assert (times == sorted(times)) == is_ordered
 
 
+@pytest.mark.slow
 def test_removing_a_call_leaves_later_messages_alone() -> None:
     rest = LATE_CALL, FaultStep(0, "drop", 2 * SECOND, ALL, amount=50)
     full, shrunk = FakeHost(Pinger).run(CALL, *rest), FakeHost(Pinger).run(*rest)
     assert between(full, "n0", "n1")[20:] == between(shrunk, "n0", "n1")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "fate"),
     [("partition", "partitioned"), ("drop", "dropped"), ("delay", "delayed"), ("duplicate", "duplicated")],
@@ -115,12 +118,14 @@ def test_network_faults_affect_only_links_between_nodes(fault: str, fate: str) -
     assert run.faults[0].has_struck
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("fault", ["partition", "drop", "pause", "clock"])
 def test_a_fault_without_an_effect_has_not_struck(fault: str) -> None:
     run = FakeHost(Echo).run(FaultStep(0, fault, SECOND, ("n1",), amount=100), CALL)
     assert [one.has_struck for one in run.faults] == [False]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "description"),
     [
@@ -136,6 +141,7 @@ def test_the_busiest_node_counts_as_the_leader(fault: str, description: str) -> 
     assert run.step_descriptions[1] == f"{description} for 1.0 s"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("trigger", "count", "receivers"),
     [("reply", 1, ["c1"]), ("message", 1, ["c1", "n1"]), ("message", 2, ["c1", "n1", "n2"])],
@@ -208,6 +214,7 @@ def test_a_request_may_be_forwarded_under_its_client_s_name() -> None:
     assert FakeHost(Forwarder).run(CALL).outcomes["echo"]["ok"] == 1
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("line", "problem"),
     [
@@ -250,6 +257,7 @@ def test_an_exit_is_a_finding_with_its_log() -> None:
     assert run.faults[0].end == run.simulated_time
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("handler", ["on_init", "on_echo"])
 def test_a_silent_node_hangs(handler: str) -> None:
     assert_failure(FakeHost(type("Silent", (Echo,), {handler: None})).run(CALL), "hang", "flush")
@@ -264,6 +272,7 @@ def test_one_ignored_request_is_no_hang() -> None:
     assert FakeHost(Forgetful).run(CALL).failure is None
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("refusals", "doubts"), [(3, 0), (1000, 1)])
 def test_final_reads_are_retried(refusals: int, doubts: int) -> None:
     class Busy(Gossip):

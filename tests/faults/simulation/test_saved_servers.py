@@ -76,6 +76,7 @@ def test_failed_start_is_saved_by_the_commands_but_by_a_function_only_on_request
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @supervised
 @pytest.mark.parametrize(("faults", "verdict"), [((), "holds"), (("--fault", "kill"), "violated")])
 def test_durable_can_be_requested_and_the_result_printed_as_json(faults: tuple[str], verdict: str) -> None:

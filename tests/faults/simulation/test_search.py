@@ -82,6 +82,7 @@ def test_the_number_of_calls_spans_orders_of_magnitude_but_is_mostly_small() -> 
     assert max(shape.key_lifetime for shape in shapes) == 16
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("options", [{}, {"rate": 10}, {"seconds": 10}])
 def test_a_larger_run_gives_a_slow_node_as_much_time_for_each_call(options: dict[str, Any]) -> None:
     """The usual run has 20 s for 100 calls, so a correct node may need 0.2 s for each."""
@@ -89,6 +90,7 @@ def test_a_larger_run_gives_a_slow_node_as_much_time_for_each_call(options: dict
         assert shape.duration + shape.settle + shape.backlog >= (shape.calls - 1) * SECOND // 5
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("options", "fixed"),
     [
@@ -120,7 +122,7 @@ def test_the_first_seed_and_each_cycle_of_styles_have_all_chosen_faults(
     assert all(set(faults) in mixes[first : first + 21] for first in range(19))
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_bug_behind_a_threshold_is_found_and_its_folder_replays() -> None:
     command = [sys.executable, "RepeatsAnId"]
     result = simulate("unique-ids", command, nodes=1, seed=6, runs=2, workers=1, shrink=3, into="saved")
@@ -130,6 +132,7 @@ def test_a_bug_behind_a_threshold_is_found_and_its_folder_replays() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("allow_vacuous", [False, True])
 def test_a_drawn_size_that_reaches_a_limit_is_left_out(
     allow_vacuous: bool, monkeypatch: pytest.MonkeyPatch
@@ -142,6 +145,7 @@ def test_a_drawn_size_that_reaches_a_limit_is_left_out(
     assert not simulate("echo", [sys.executable, "Chatty"], seed=7, runs=1, **options)
 
 
+@pytest.mark.slow
 def test_features_include_what_a_node_did_around_a_crash() -> None:
     crash = FaultStep(0, "kill", 10 * MS, ("n1",), "message")
     run = FakeHost(Elects).run(crash, CallStep(2 * SECOND, "n0", 0), latency=MS)
@@ -169,6 +173,7 @@ def take_all(seeds: Seeds) -> dict[int, Any]:
     return plans
 
 
+@pytest.mark.slow
 def test_variations_prefer_the_run_with_a_rare_feature() -> None:
     plans = take_all(Seeds(SMALL, range(50), varies=True))
     origins = Counter((plan.origin, plan.start, plan.target) for plan in plans.values() if plan.start)
@@ -209,7 +214,7 @@ def test_the_time_limit_keeps_a_failure_that_follows_an_unfinished_run() -> None
     assert tally.has_failure
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_variations_do_not_depend_on_the_workers() -> None:
     common = {"faults": ["kill", "partition"], "seconds": 1, "rate": 5, "seed": 5, "runs": 20}
     results = [
@@ -220,6 +225,7 @@ def test_variations_do_not_depend_on_the_workers() -> None:
     assert results[0].statistics == results[1].statistics == results[2].statistics
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("late_replies", "fate"), [(False, "down"), (True, "delivered")])
 def test_late_replies_reach_a_restarted_node_on_request(late_replies: bool, fate: str) -> None:
     steps = CallStep(0, "n0", 0), FaultStep(10 * MS, "kill", MS, ("n0",))
@@ -227,6 +233,7 @@ def test_late_replies_reach_a_restarted_node_on_request(late_replies: bool, fate
     assert [(one.kind, one.fate) for one in run.messages if one.is_late_reply] == [("ask_ok", fate)]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("revision", "has_started"), [(1, False), (2, True)])
 def test_a_kill_frees_the_clients_that_wait_for_the_node(revision: int, has_started: bool) -> None:
     steps = CallStep(0, "n0", 0), FaultStep(10 * MS, "kill", MS, ("n0",)), CallStep(500 * MS, "n0", 1)

@@ -36,6 +36,7 @@ def test_lin_kv_compares_json_values() -> None:
     assert store.request("read", msg_id=4) == {"type": "read_ok", "value": None, "in_reply_to": 4}
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("name", "verdict"), [("lin-kv", Verdict.HOLDS), ("seq-kv", Verdict.VIOLATED)])
 def test_only_lin_kv_is_linearizable(name: str, verdict: Verdict) -> None:
     store, random, history = Store(name), Random(0), []

@@ -36,6 +36,7 @@ def create_handshake(request: str) -> type[Gossip]:
     return type("Handshake", (Handshake,), {f"on_{request}": Handshake.ask_peers})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("revision", "fate"), [(1, "down"), (2, "delivered")])
 def test_a_message_waits_for_the_first_start(revision: int, fate: str) -> None:
     run = FakeHost(Gossip).run(workload="broadcast", latency=0, settle=0, revision=revision)
@@ -49,6 +50,7 @@ def test_topology_follows_every_init_and_does_not_hold_up_peers() -> None:
     assert list_types(host.machines[1].programs[0])[:2] == ["init", "gossip"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setup", ["init", "topology"])
 def test_a_node_may_need_its_peers_for_any_setup(setup: str) -> None:
     kills = FaultStep(0, "kill", MS, ("n1",)), FaultStep(SECOND, "kill", MS, ALL)

@@ -220,6 +220,7 @@ def test_failure_begins_with_one_anomaly_and_its_replay_claims_no_fault() -> Non
     assert "not shown" not in verbose.partition("Steps of run 0")[2]
 
 
+@pytest.mark.slow
 def test_counter_that_counts_twice_has_a_wrong_result() -> None:
     result = simulate("g-counter", [sys.executable, "CountsTwice"], nodes=1, runs=1, into="saved")
     assert result.sentence().startswith("run 0 has a wrong result")
@@ -275,6 +276,8 @@ def test_failure_is_shrunk_to_the_fault_that_it_needs() -> None:
     assert result.sentence().endswith("shrunk to 2, and it repeats exactly")
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("program", "fault", "nodes", "steps", "needed"),
     [
@@ -284,7 +287,6 @@ def test_failure_is_shrunk_to_the_fault_that_it_needs() -> None:
         (ExitsOnRestart, "kill", 1, [FaultStep], ("kill",)),
     ],
 )
-@pytest.mark.slow
 def test_shrunk_plan_has_the_calls_and_faults_that_cause_the_failure(
     program: type[Echo], fault: str, nodes: int, steps: list[type], needed: tuple[str, ...]
 ) -> None:
@@ -335,6 +337,7 @@ def test_maelstrom_s_other_options_are_explained() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(("concurrency", "code"), [("10n", 3), ("9n", 1), ("1n", 0)])
 def test_default_number_of_clients_does_not_make_a_node_unavailable(concurrency: str, code: int) -> None:
     options = {"nodes": 1, "runs": 1, "reply_timeout": 1, "consistency": ["available:total"]}
@@ -403,7 +406,7 @@ def test_interrupted_shrinking_keeps_the_best_plan(error: BaseException) -> None
     assert result.exit_code == dscheck("replay", "saved").exit_code == 1
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "runs", "code"),
     [(KeyboardInterrupt(), None, 3), (LimitReached("time"), 9, 3), (LimitReached("time"), None, 0)],
@@ -427,7 +430,7 @@ def expire_after(executions: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(trial, "execute", execute_and_expire)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize("finished", [0, 1])
 def test_time_limit_says_how_far_a_run_got_and_needs_no_repetition(
     finished: int, monkeypatch: pytest.MonkeyPatch
@@ -439,6 +442,7 @@ def test_time_limit_says_how_far_a_run_got_and_needs_no_repetition(
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("executions", [11, 99])
 def test_command_saves_the_undecided_run(executions: int, monkeypatch: pytest.MonkeyPatch) -> None:
     expire_after(executions, monkeypatch)
@@ -462,8 +466,7 @@ def test_lowest_failure_wins_and_an_interrupt_keeps_a_later_one(order: list[int]
     assert (tally.has_failure, tally.total) == (True, total)
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("program", [SendsOnce, Gossip])
 def test_result_does_not_depend_on_the_workers(program: type[Echo]) -> None:
     results = [
@@ -531,7 +534,7 @@ def test_runs_that_differ_are_reported() -> None:
     assert (failure.repeats, failure.needed_faults) == (False, ())
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize(
     ("program", "code", "text"),
     [
@@ -597,6 +600,7 @@ def test_folder_is_verified_replayed_and_never_overwritten() -> None:
     assert dscheck("replay", folder, "--step").exit_code == 2
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("change", "text"),
     [
@@ -635,6 +639,7 @@ def test_a_mistyped_option_does_not_become_an_argument_of_the_program() -> None:
     assert (completed.exit_code, "-nemesis' is not an option" in completed.output) == (2, True)
 
 
+@pytest.mark.slow
 def test_accepted_runs_that_tested_nothing_say_so_first() -> None:
     result = run(Refuses, runs=1, allow_vacuous=True)
     assert result.sentence().startswith("no violation in 1 run, but nothing was tested")

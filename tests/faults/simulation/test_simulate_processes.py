@@ -31,6 +31,7 @@ def arguments(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return write_ticket_files(tmp_path / "mine")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("needs_supervisor")
 def test_failure_of_a_worker_repeats_in_another_process(arguments: list[str]) -> None:
     result = dscheck(

@@ -53,7 +53,7 @@ def test_the_other_styles_miss_that_bug_and_shrinking_keeps_the_stall():
     assert "while a thread of n0 is stalled before clock read" in str(result)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @supervised
 def test_a_correct_server_holds_and_repeats():
     result = search("atomic", seed=5, runs=1, seconds=4, rate=40)

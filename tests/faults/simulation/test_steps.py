@@ -94,6 +94,7 @@ def test_steps_are_inherited_and_must_be_plain_methods_of_a_node() -> None:
         simulate(type("Pausing", (Stepping,), {"pause": step(lambda self, node: None)}))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("mode", [(), ("--simulate",)])
 @pytest.mark.parametrize(("fault", "advice"), [("snapshto", "snapshot"), ("insist", "mark it with @step")])
 def test_unknown_fault_is_a_usage_error(mode: tuple[str, ...], fault: str, advice: str) -> None:
@@ -206,7 +207,7 @@ OUTCOMES = [
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=6)
 @supervised
 @pytest.mark.parametrize(("action", "verdict", "text"), OUTCOMES)
 def test_outcome_of_a_simulated_step(action: Action, verdict: Verdict, text: str) -> None:

@@ -144,6 +144,7 @@ def test_an_offset_moves_only_the_wall_clock(boot):
     assert finish(machine, b"\n") == "-60 0"
 
 
+@pytest.mark.slow
 def test_input_and_output_may_exceed_a_pipe(boot):
     assert finish(boot(["sh", "-c", "head -n 1 | cat"]), b"x" * 500_000 + b"\n") == "x" * 500_000
 
@@ -251,6 +252,7 @@ def test_a_search_for_a_cycle_leaves_no_trace(boot):
     assert finish(boot(code.format("5 * 10**6"))) == finish(boot(code.format("5 * 10**0")))
 
 
+@pytest.mark.slow
 def test_a_kill_can_come_between_a_truncation_and_the_write(boot):
     machine = boot(["sh", "-c", "test -f data && echo [$(cat data)]; echo new > data"])
     assert machine.run(0, SECOND, stop_at_file_change=True).has_changed_file
@@ -326,6 +328,7 @@ def test_a_write_outside_the_nodes_folders_is_listed(boot, tmp_path, isolate):
     assert (tmp_path / "state").exists() != isolate
 
 
+@pytest.mark.slow
 def test_a_refused_write_to_a_cache_folder_is_listed(boot, tmp_path):
     machine = boot(["mkdir", f"{tmp_path}/.cache"], isolate=True)
     assert machine.run(0, SECOND).exit_status == 1

@@ -11,6 +11,8 @@ import pytest
 from faults.recording.available import require_network
 from faults.simulation.two_hosts import CONNECTED, Line, read_scenarios, run_for_real, run_simulated
 
+pytestmark = pytest.mark.slow
+
 SCENARIOS = read_scenarios()
 
 
@@ -27,7 +29,6 @@ def test_linux_has_the_recorded_results(name: str) -> None:
     assert run_for_real(SCENARIOS[name]) == SCENARIOS[name]
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("needs_supervisor")
 @pytest.mark.parametrize("name", SCENARIOS)
 @pytest.mark.parametrize(
@@ -37,7 +38,6 @@ def test_simulation_has_the_recorded_results(seed: int, name: str) -> None:
     assert simulate_all(seed)[name] == SCENARIOS[name]
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("needs_supervisor")
 def test_power_loss_ends_connections_in_plans_of_earlier_revisions() -> None:
     lines = [Line(action, "") for action in (*CONNECTED, "power b", "a: s.recv(9)")]

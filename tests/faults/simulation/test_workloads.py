@@ -41,6 +41,7 @@ def test_correct_server_passes_despite_errors_and_timeouts(workload: str) -> Non
     assert Exchange(workload, make_unreliable(Server(workload), 1)).check().verdict is Verdict.HOLDS
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("workload", "request_type", "fields", "problem"),
     [
@@ -66,6 +67,7 @@ def run_server(workload: str, handle: Handler, **settings: Any) -> Run:
     return FakeHost(create_program(handle)).run(*calls, workload=workload, nodes=1, **settings)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("workload", "request_type", "fields", "problem", "functions"),
     [
@@ -113,6 +115,7 @@ def test_zero_for_a_missing_register_is_explained() -> None:
         Exchange("txn-rw-register", server)
 
 
+@pytest.mark.slow
 def test_ids_are_compared_as_json() -> None:
     def check(*ids: Any) -> Verdict:
         replies = ({"type": "generate_ok", "id": one} for one in ids)
@@ -124,11 +127,13 @@ def test_ids_are_compared_as_json() -> None:
     assert check("", "") is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_set_may_list_an_element_twice() -> None:
     server = Server("g-set")
     assert Exchange("g-set", lambda *call: server(*call) and server(*call)).check().verdict is Verdict.HOLDS
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("workload", [name for name in WORKLOADS if name != "unique-ids"])
 def test_run_without_steps_is_vacuous(workload: str) -> None:
     check = Exchange(workload, Server(workload), ()).check()
@@ -177,6 +182,7 @@ def test_level_names() -> None:
         resolve_levels(find_workload("lin-kv"), ["eventual"])
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("workload", "level"),
     [

@@ -131,6 +131,7 @@ def test_suggests_reentrancy_only_without_a_successful_release(outcome: int) -> 
     assert bool(suggest_reentrant_lock(builder.build(), "mutex", [0, 2])) == (outcome != OK)
 
 
+@pytest.mark.slow
 def test_reacquiring_is_undecided_unless_the_lock_type_is_named() -> None:
     builder = Builder()
     for process, function in ((0, "acquire"), (0, "acquire"), (0, "release"), (1, "acquire")):
@@ -146,6 +147,7 @@ def test_reacquiring_is_undecided_unless_the_lock_type_is_named() -> None:
     assert verify(contended).verdict is Verdict.VIOLATED, "no lock type lets process 1 acquire it"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("function", "argument", "result", "model"),
     [
@@ -162,6 +164,7 @@ def test_warns_of_unchecked_results(function: str, argument: Any, result: Any, m
     assert not any("not checked" in warning for warning in warnings)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("results", "expected", "warning"),
     [
@@ -183,7 +186,7 @@ def test_interprets_the_results_of_increments(results: list[Any], expected: Verd
     assert warning in " ".join(result.warnings)
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize("answer", ["after", "before", "rows", "revision", "nothing"])
 def test_a_correct_counter_holds_under_every_result_convention(answer: str) -> None:
     random = Random(answer)
@@ -235,6 +238,7 @@ def test_interprets_each_kind_of_result(value: Any, kind: ResultKind, expected: 
     assert interpret_result(value, kind) is expected
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize(
     ("change", "argument"),
     [("add", 5), ("remove", 5), ("zadd", ("a", 5)), ("zrem", "a"), ("zincrby", ("a", 5))],
@@ -300,6 +304,7 @@ def test_warns_of_an_element_left_after_a_failed_dequeue() -> None:
     assert "1 was never removed, although a dequeue failed later" in result.warnings[0]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("pops", "is_warned"),
     [

@@ -27,6 +27,7 @@ def test_names_both_writes_when_a_read_goes_back():
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "operations",
     [

@@ -32,6 +32,7 @@ def with_unused_column(history: History, *keys: str) -> History:
     return replace(history, alternatives=(Alternative("the unused column nx", "use a mapping", codes),))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("transactions", [False, True])
 def test_a_violation_on_an_affected_key_is_undecided(transactions: bool) -> None:
     history = stale_reads("x", transactions=transactions)
@@ -74,6 +75,7 @@ def test_selected_rows_keep_their_steps_and_marks() -> None:
     assert np.array_equal(selected.final, [False, True])
 
 
+@pytest.mark.slow
 def test_a_violation_stands_only_if_the_other_reading_has_one_too() -> None:
     history = stale_reads("x")
 
@@ -85,6 +87,7 @@ def test_a_violation_stands_only_if_the_other_reading_has_one_too() -> None:
     assert (check(1), check(3)) == (Verdict.UNDECIDED, Verdict.VIOLATED)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("disk", [None, "partitions"])
 @pytest.mark.parametrize(("key", "verdict"), [("x", Verdict.UNDECIDED), ("z", Verdict.VIOLATED)])
 def test_alternatives_survive_saving(key: str, verdict: Verdict, disk: str | None, tmp_path: Path) -> None:

@@ -43,6 +43,7 @@ def check(request: pytest.FixtureRequest, tmp_path: Path) -> Any:
     return check_steps
 
 
+@pytest.mark.slow
 def test_a_clock_that_orders_no_clients_is_undecided(check: Any) -> None:
     assert "orders no operations of different clients" in check(STALE).sentence()
     assert check(STALE, allow_vacuous=True)
@@ -62,6 +63,7 @@ def test_levels_without_real_time_need_no_clock() -> None:
     assert verify(build(STALE, transactions=True), consistency=["serializable"])
 
 
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize(
     "steps",
     [
@@ -83,6 +85,7 @@ def test_writes_alone_and_ids_need_no_order() -> None:
     assert verify([(client, "generate", None, client, 5, 5) for client in (1, 2)])
 
 
+@pytest.mark.slow
 def test_a_clock_that_orders_few_says_how_few(check: Any) -> None:
     steps = [*STALE, ("b", "read", 2, 6, 6)]
     result = check(steps)
@@ -100,6 +103,7 @@ def draw_correct_run(rng: random.Random, tick: int) -> list[Step]:
     return steps
 
 
+@pytest.mark.slow
 def test_the_measurement_follows_its_definition() -> None:
     rng = random.Random(1)
     for _ in range(scale_count(500)):

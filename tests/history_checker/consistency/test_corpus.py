@@ -56,7 +56,7 @@ def verify_file(file: str, **options: Any) -> Verification:
     return verify(read(CORPUS / file), model=MODELS.get(file), **options)
 
 
-@pytest.mark.sampled(7, ci=2)
+@pytest.mark.sampled(14, ci=2)
 @needs_corpus
 @pytest.mark.parametrize("source", sorted({row["file"].split("/")[0] for row in entries()}))
 def test_verdicts_match_the_labels(source: str) -> None:

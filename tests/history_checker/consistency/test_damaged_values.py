@@ -68,7 +68,7 @@ def test_every_data_type_has_a_history():
     assert SPECIFICATIONS.keys() <= HISTORIES.keys()
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize("name", HISTORIES)
 def test_the_undamaged_histories_hold(name):
     operations = [

@@ -60,6 +60,7 @@ def test_explains_misleading_level_names() -> None:
     assert "PostgreSQL" not in str(verify(SKEW, consistency=["postgres:serializable"]))
 
 
+@pytest.mark.slow
 def test_suggests_snapshot_isolation_only_if_it_holds_but_repeatable_read_fails() -> None:
     unrepeatable = overlapping(["x+1"], ["x=[] x=[1]"])
     advice = "if the system promises only snapshot isolation"

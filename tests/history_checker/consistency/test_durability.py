@@ -305,6 +305,7 @@ def test_a_missing_write_is_lost_only_without_another_explanation(
     assert summarize(check(write_story(tmp_path, datatype, story, one_node=True), level)) == expected
 
 
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize("level", ["eventual", "causal-consistency", "read-committed", SEQUENTIAL])
 @pytest.mark.parametrize(
     ("datatype", "story"),
@@ -320,6 +321,7 @@ def test_one_final_reader_does_not_show_that_there_is_one_node(level, datatype, 
     assert check(write_story(tmp_path, datatype, story, one_node=True), level).violation
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("expected", "level", "processes"),
     [
@@ -337,6 +339,7 @@ def test_replicas_may_reorder_writes_unless_the_level_orders_them(expected, leve
     assert summarize(check(path, level)) == expected
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("expected", "acknowledged", "indeterminate", "text"),
     [
@@ -370,6 +373,7 @@ def test_a_recent_update_of_a_total_may_be_late_among_replicas(tmp_path: Path) -
     assert summarize(check(write_story(tmp_path, "counter", story, one_node=True), "eventual")) == "lost"
 
 
+@pytest.mark.slow
 def test_a_written_key_without_a_final_read_leaves_the_run_undecided(tmp_path: Path) -> None:
     story = [on("x", W1), on("y", W2), on("z", W1 | UNKNOWN), final(1, key="x")]
     result = verify(write_story(tmp_path, "register", story))
@@ -441,6 +445,7 @@ def test_the_bounds_for_long_histories_allow_every_total_that_lost_updates_leave
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("workload", DATA_TYPES)
 def test_runs_of_a_simulated_store_get_the_verdict_of_the_definition(workload: str, tmp_path: Path) -> None:
     seeds = range(scale_count(300))
@@ -487,6 +492,7 @@ def draw_story(random: Random, datatype: str) -> tuple[list[Any], bool]:
     return [*story, KILL, access("read", kept) | {"final": True}], kept != states[-1]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "datatype",
     ["register", "kv", "kv appends", "versioned-kv", "multi-register", "append-list", "list-append"],
@@ -508,6 +514,7 @@ def test_a_key_that_cannot_be_checked_is_a_doubt_and_hides_no_other(tmp_path: Pa
     assert check(path, "sequentially-consistent").violation
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("datatype", "write", "removal", "last"),
     [
@@ -534,6 +541,7 @@ def test_records_that_the_final_reads_do_not_reach_are_a_doubt(tmp_path: Path) -
     assert "sent b" in doubt.reason
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("is_lost", [False, True])
 def test_scans_and_tests_of_membership_are_final_reads(is_lost: bool, tmp_path: Path) -> None:
     scan = txn(["scan", "*", {"x": 1} if is_lost else {"x": 1, "y": 2}], final=True)
@@ -558,6 +566,7 @@ def test_a_check_that_does_not_apply_is_a_doubt(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("options", "expected"), [([], "lost"), (["NX"], "lost"), (["XX"], "kept"), (["xx"], "kept")]
 )
@@ -591,6 +600,7 @@ DELETE = call("delete", None, True, key="d/b")
 IS_ABSENT = final(None, "get", key="d/b")
 
 
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize(
     ("expected", "story"),
     [

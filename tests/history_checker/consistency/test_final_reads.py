@@ -32,6 +32,7 @@ def build(*steps: tuple[Any, ...], is_timed: bool = True) -> History:
     return builder.build()
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("datatype", CASES)
 def test_without_times_a_stale_final_read_is_a_violation(datatype: str) -> None:
     updates, function, right, stale = CASES[datatype]
@@ -44,6 +45,7 @@ def test_without_times_a_stale_final_read_is_a_violation(datatype: str) -> None:
     assert check(right, FINAL) is Verdict.HOLDS
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("is_timed", [True, False])
 @pytest.mark.parametrize(
     ("datatype", "level"),
@@ -66,6 +68,7 @@ def test_only_the_marked_reads_are_final(datatype: str, level: str, is_timed: bo
     assert check(right, stale) is Verdict.HOLDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("datatype", ["set", "counter"])
 def test_a_final_read_need_not_see_an_update_that_began_later(datatype: str) -> None:
     (first, second), function, right, earlier = CASES[datatype]
@@ -85,6 +88,7 @@ def test_a_marked_empty_dequeue_shows_a_lost_element() -> None:
     assert verify(build((*empty, FINAL), *puts, take, is_timed=False)).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("check", [verify, verify_partitioned])
 def test_a_marked_write_is_an_error(check: Any, tmp_path: Path) -> None:
     writes = [("a", "write", value, None) for value in range(20)]

@@ -23,6 +23,8 @@ from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.specification import Call, Specification
 from dscheck.testing.strategies.results import list_responses
 
+pytestmark = pytest.mark.slow
+
 ARGUMENTS: dict[ArgumentKind, Callable[[Random, int], Any]] = {
     ArgumentKind.VALUE: lambda random, _: random.choice(["p", "q", "s"]),
     ArgumentKind.TEXT: lambda random, _: random.choice(["t", "u"]),
@@ -212,8 +214,7 @@ def load(name: str, content: Any, folder: Path) -> Any:
     return folder / name
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=93)
+@pytest.mark.sampled(ci=279)
 @pytest.mark.parametrize(("datatype", "name"), NAMES)
 def test_a_name_gives_one_verdict_in_every_format(datatype: str, name: str, tmp_path: Path) -> None:
     functions = {

@@ -36,6 +36,7 @@ SYNONYM_HISTORIES = {
 }
 
 
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize("datatype", SYNONYM_HISTORIES)
 def test_detects_data_types_by_synonyms(datatype: str) -> None:
     result = verify(build_sequential(*SYNONYM_HISTORIES[datatype]))
@@ -59,6 +60,7 @@ def test_ambiguous_synonyms_require_a_model() -> None:
         verify(build_sequential(("tryAcquire", None, True)))
 
 
+@pytest.mark.slow
 def test_every_synonym_maps_to_its_function() -> None:
     for datatype, cls in SPECIFICATIONS.items():
         for function in cls.declarations:
@@ -82,6 +84,7 @@ def test_rejects_calls_that_lack_a_result_or_name_an_object(
         verify(build_sequential(*operations), model=model)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("datatype", "operations"),
     [

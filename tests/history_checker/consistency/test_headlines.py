@@ -72,6 +72,7 @@ def test_an_overdraft_is_a_violation_by_default() -> None:
     assert verify(history, consistency=["strict-serializable"]).exit_code == 0
 
 
+@pytest.mark.slow
 def test_several_violated_levels_are_not_joined_after_is_not() -> None:
     builder = Builder(name="stale")
     builder.respond(builder.invoke(0, "write", 1))

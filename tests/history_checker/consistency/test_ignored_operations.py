@@ -72,6 +72,7 @@ def test_harmless_functions_are_counted_and_synonyms_still_apply(tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_out_of_core_reports_the_same_account(tmp_path):
     file = save_history(tmp_path, [op("insert", 1, True), op("insert", 1, True), op("has", 1, True)])
     result = verify(file, disk=tmp_path / "partitions")
@@ -115,6 +116,7 @@ def generate_serial(random, kind, *, stale):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("kind", ["w", "append", "add"])
 def test_a_transaction_without_steps_explains_only_what_it_could_have_written(kind):
     random, verdicts = Random(kind), set()
@@ -127,6 +129,7 @@ def test_a_transaction_without_steps_explains_only_what_it_could_have_written(ki
 BLANK = {"f": "txn", "type": "info"}
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("level", ["strict-serializable", "linearizable", "causal-consistency"])
 def test_a_transaction_without_steps_explains_no_earlier_read(level, tmp_path):
     write, read = op([["w", "x", 1]]), op([["r", "x", 7]])
@@ -138,6 +141,7 @@ def test_a_transaction_without_steps_explains_no_earlier_read(level, tmp_path):
     )
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("before", "observed"),
     [
@@ -159,6 +163,7 @@ def test_a_jepsen_transaction_with_value_nil_has_unknown_steps(tmp_path):
     assert verify(tmp_path / "run.edn").verdict is Verdict.UNDECIDED
 
 
+@pytest.mark.slow
 def test_detects_causal_reverse_as_a_set(tmp_path):
     file = save_history(tmp_path, [op("write", 1), op("write", 2), op("read", None, [1, 2])])
     assert verify(file)

@@ -43,6 +43,7 @@ def list_implied_pairs(
     )
 
 
+@pytest.mark.sampled(48)
 @pytest.mark.parametrize("seed", range(scale_count(150)))
 def test_isolation_implications_agree_with_brute_force(seed: int) -> None:
     history = generate_history(Random(seed), transactions=4)
@@ -143,6 +144,7 @@ def assert_sound_under_limits(history: History, rng: Random, consistency: tuple[
                 assert entry.verdict is not Verdict.VIOLATED or entry.anomalies, entry
 
 
+@pytest.mark.sampled(16, ci=2)
 @pytest.mark.parametrize("seed", range(scale_count(30)))
 def test_transactional_verdicts_survive_a_limit_at_any_moment(seed: int) -> None:
     assert_sound_under_limits(

@@ -12,6 +12,7 @@ from dscheck.histories.errors import HistoryError
 HOLDS, VIOLATED = Verdict.HOLDS, Verdict.VIOLATED
 
 
+@pytest.mark.sampled(18)
 @pytest.mark.parametrize(
     ("verdict", "operations"),
     [
@@ -34,6 +35,7 @@ def test_arguments_become_keys_if_every_operation_has_one(verdict: Verdict, oper
     assert has_warning is any(isinstance(operation[2], str) for operation in operations)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "operations",
     [

@@ -94,8 +94,7 @@ def build_sequential(operations: list[tuple[int, CallTuple]], **hints: Any) -> H
     return builder.build()
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=4)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("name", SESSIONS)
 def test_session_verdicts_do_not_depend_on_the_initial_value(name: str) -> None:
     """Each history is generated twice: with an initial value, and starting empty."""

@@ -98,6 +98,7 @@ def build(*calls: tuple[str, Any, Any]) -> list[Record]:
     ]
 
 
+@pytest.mark.slow
 def test_get_put_cas_and_delete_are_a_key_value_store() -> None:
     calls = [("put", 1, None), ("cas", [1, 2], True), ("get", None, 2), ("delete", None, None)]
     result = verify(build(*calls))
@@ -106,7 +107,7 @@ def test_get_put_cas_and_delete_are_a_key_value_store() -> None:
     assert verify(build(*calls, ("cas", [2, 3], True))).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize(
     ("first", "second", "verdict"),
     [

@@ -56,7 +56,7 @@ def test_every_data_type_and_every_level_has_cells():
         assert set(row.almost) <= set(row.faults), datatype
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize("datatype", DATA_TYPE_NAMES)
 def test_a_supported_level_passes_only_a_correct_history_that_tests_it(datatype, save):
     row = ROWS[datatype]
@@ -76,7 +76,8 @@ def test_a_supported_level_passes_only_a_correct_history_that_tests_it(datatype,
     assert not wrong, str(wrong)
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize("datatype", DATA_TYPE_NAMES)
 def test_any_other_level_is_refused_or_undecided(datatype, save):
     row = ROWS[datatype]
@@ -85,6 +86,7 @@ def test_any_other_level_is_refused_or_undecided(datatype, save):
     assert [level for level in others if decide(correct, level) not in ("refused", "undecided")] == []
 
 
+@pytest.mark.sampled(30)
 @pytest.mark.parametrize("datatype", DATA_TYPE_NAMES)
 def test_a_lost_write_is_found_or_the_check_is_listed_as_left_out(datatype, save):
     def check(calls):
@@ -100,7 +102,7 @@ def test_a_lost_write_is_found_or_the_check_is_listed_as_left_out(datatype, save
     assert check(row.lost[:-1]).verdict is Verdict.UNDECIDED
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(40)
 @pytest.mark.parametrize("datatype", DATA_TYPE_NAMES)
 def test_durable_on_request_passes_only_whole_final_reads_that_follow_a_write(datatype, save):
     def check(calls):

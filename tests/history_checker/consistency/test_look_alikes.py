@@ -9,6 +9,7 @@ import pytest
 from dscheck import Verdict, verify
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize(
     ("written", "read", "advice"),
     [

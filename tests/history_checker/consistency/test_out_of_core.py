@@ -158,6 +158,7 @@ def test_agrees_on_the_corpus() -> None:
         verify_both_ways(path, 10_000)
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize(
     ("operations", "verdict"),
     [
@@ -191,6 +192,7 @@ def test_interprets_results_using_all_keys(operations: list[Any], verdict: str, 
     assert str(verify_both_ways(write_file(tmp_path, make_sequential_lines(*operations))).verdict) == verdict
 
 
+@pytest.mark.slow
 def test_1_is_a_token_if_another_lock_has_tokens(tmp_path: Path) -> None:
     twice = [("acquire", "x", None, 1), ("release", "x", None, None)] * 2
     for token, verdict in ((1, Verdict.HOLDS), (2, Verdict.VIOLATED)):
@@ -214,6 +216,7 @@ def test_is_undecided_if_keys_need_different_tie_orders(tmp_path: Path) -> None:
 WRITES = [("write", "x", value, None) for value in range(20)]
 
 
+@pytest.mark.slow
 def test_an_indeterminate_write_prevents_all_cuts(tmp_path: Path) -> None:
     for f, verdict in (("read", Verdict.HOLDS), ("write", Verdict.UNDECIDED)):
         path = write_file(
@@ -224,6 +227,7 @@ def test_an_indeterminate_write_prevents_all_cuts(tmp_path: Path) -> None:
     assert "1 key that cannot be split to fit a partition" in result.level_results[0].covered
 
 
+@pytest.mark.slow
 def test_witnesses_have_the_line_numbers_of_the_file(tmp_path: Path) -> None:
     result = verify_both_ways(write_file(tmp_path, make_sequential_lines(*WRITES, ("read", "x", None, 3))))
     assert [operation["line"] for operation in result.to_json()["operations"].values()] == [20, 21]
@@ -366,6 +370,7 @@ def test_vacuity_agrees_with_the_check_in_memory(model: Any, tmp_path: Path) -> 
     assert len(headlines) > 2
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("size", [0, 1])
 def test_a_users_function_without_a_key_may_concern_other_partitions(size: int, tmp_path: Path) -> None:
     class Names(Specification):

@@ -116,6 +116,7 @@ def write_edn(path: Path, calls: list[tuple[str, str, str, str]], seconds_apart:
 COUNTER = [("add", "3", "ok", "3"), ("read", "nil", "ok", "0"), ("read", "nil", "ok", "3")]
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("name", "calls", "seconds_apart"),
     [
@@ -142,6 +143,7 @@ def test_a_counter_of_another_test_is_checked(tmp_path: Path) -> None:
     assert assert_agreement(write_edn(tmp_path / "run.edn", COUNTER)) == "violated"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("drained", "verdict"), [("[1 2]", "holds"), ("[2]", "violated")])
 def test_a_drained_queue_agrees(drained: str, verdict: str, tmp_path: Path) -> None:
     calls = [("enqueue", "1", "ok", "1"), ("enqueue", "2", "ok", "2"), ("drain", "nil", "ok", drained)]
@@ -202,6 +204,7 @@ def test_watched_calls_agree() -> None:
     assert len(verdicts) > 1
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("key", "verdict"), [("x", "undecided"), ("y", "holds")])
 def test_errors_of_watched_reads_agree(key: str, verdict: str) -> None:
     with record_error(ABSENT[0], key) as recorder:

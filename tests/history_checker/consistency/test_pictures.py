@@ -167,8 +167,7 @@ def test_a_level_with_an_unchecked_equivalent_is_linked() -> None:
     assert svg.count('class="implies"') == 1
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.exhaustive
 @needs_browser
 @pytest.mark.parametrize(
     ("dark", "bad", "paper"), [(False, "#c0332b", "#fbfbf9"), (True, "#ff8a80", "#14171c")]

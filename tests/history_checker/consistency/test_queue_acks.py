@@ -33,6 +33,7 @@ def build(text: str, *, ordered_in_time: bool = True, **hints: Any) -> History:
     return builder.build()
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("calls", "verdict"),
     [
@@ -92,6 +93,7 @@ def test_the_default_level_is_at_least_once(calls: str, verdict: Verdict) -> Non
     assert (result.verdict, result.requested_levels[0]) == (verdict, "at-least-once")
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("calls", "verdict"),
     [
@@ -144,6 +146,7 @@ def test_without_real_time_only_processes_and_marks_order_calls(
     assert verify(build(calls, ordered_in_time=False), consistency=[level]).verdict is verdict
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("reply", "verdict"), [(False, UNDECIDED), (0, UNDECIDED), (1, VIOLATED)])
 def test_an_ack_that_returns_false_is_not_confirmed(reply: object, verdict: Verdict) -> None:
     builder = Builder()
@@ -161,6 +164,7 @@ def test_a_pass_that_spare_acks_may_explain_has_a_warning() -> None:
     assert verify(build(f"{sent} nack: ack: dequeue:a ack: dequeue:"), strict=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("level", ["at-most-once", "exactly-once"])
 def test_a_redelivery_is_a_duplicate(level: str) -> None:
     result = verify(build("enqueue:1 dequeue:1 dequeue:1 ack:1"), consistency=[level])
@@ -190,6 +194,7 @@ def test_an_ack_does_not_make_other_functions_a_queue(calls: str) -> None:
         verify(build(calls))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("calls", "verdict"),
     [
@@ -204,6 +209,7 @@ def test_a_drain_that_waited(calls, verdict):
     assert verify(build(calls, whole_final_reads=True), consistency="at-least-once").verdict is verdict
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("argument", [["a", "b"], [1, 2], {"tag": 2, "multiple": True}])
 @pytest.mark.parametrize(
     ("sent", "later", "level", "verdict"),

@@ -45,6 +45,7 @@ def forgetting(history, row):
     return Alternative(f"row {row}", change=partial(forget_outcomes, np.arange(len(history)) == row))
 
 
+@pytest.mark.slow
 def test_two_guesses_may_explain_violations_only_together():
     history = stale_reads("x", "y")
     alone = verify(replace(history, alternatives=(forgetting(history, 2),)))
@@ -94,6 +95,7 @@ def conditional(row):
     return Op("put", argument, {"version": row.get("version")}, **call)
 
 
+@pytest.mark.sampled(20)
 @pytest.mark.parametrize("options", [{}, {"mapping": conditional}], ids=["table", "mapping"])
 @pytest.mark.parametrize(
     ("status", "error", "if_true"),
@@ -122,11 +124,13 @@ def test_the_advice_for_an_unknown_error_settles_it(tmp_path, error):
     ]
 
 
+@pytest.mark.slow
 def test_the_unknown_error_of_a_plain_cas_may_be_a_refusal(tmp_path):
     rows = ("a,write,1,", 'b,cas,"[1, 2]",Nope', "a,read,1,")
     assert follow_advice(write_table(tmp_path, "client,op,value,error", *rows)) == [1, 0]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("last", "verdict"), [("v3,c07e55b1", VIOLATED), ("v2,41ab07de", UNDECIDED)])
 def test_a_write_in_a_log_without_refusals_succeeded_or_was_refused(tmp_path, last, verdict):
     value, etag = last.split(",")
@@ -161,6 +165,7 @@ def test_push_and_pop_may_be_those_of_a_queue(tmp_path):
     assert verify(write_table(tmp_path, *rows, "a,pop,1")).verdict is VIOLATED
 
 
+@pytest.mark.slow
 def test_a_tag_of_digits_may_be_no_counter(tmp_path):
     rows = [f"a,{op},k,v{at},{tag},200" for at, tag in enumerate((812, 456, 812)) for op in ("PUT", "GET")]
     assert follow_advice(write_table(tmp_path, "client,op,key,value,etag,status", *rows)) == [1, 0]
@@ -185,6 +190,7 @@ def test_versions_that_look_like_one_counter_may_have_to_rise():
     assert verify_calls(calls, hints, model="versioned-kv:versions=tags").verdict is HOLDS
 
 
+@pytest.mark.slow
 def test_a_map_with_a_ttl_may_be_the_argument_of_a_versioned_store():
     calls = [("put", "k", {"value": 1, "ttl": 60}, None), ("get", "k", None, 1)]
     assert "the guess that it is a kv" in verify_calls(calls, {}).sentence()
@@ -199,12 +205,14 @@ def push_and_pop(singles, pairs):
     return rows
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("put", "take"), [("insert", "poll"), ("push", "pop")])
 def test_a_heap_that_returns_its_least_element_is_not_accused(tmp_path, put, take):
     rows = [*(f"a,{put},{value}" for value in (5, 3, 9)), *(f"b,{take},{value}" for value in (3, 5, 9))]
     assert follow_advice(write_table(tmp_path, "client,op,value", *rows)) == [1, 0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("unset", [0, -1])
 def test_a_single_read_of_an_unset_key_may_return_a_number(tmp_path, unset):
     before, after = [f"a,get,k,{unset}", "a,put,k,5", "b,get,k,5"], ["a,put,k,5", f"b,get,k,{unset}"]
@@ -216,6 +224,7 @@ def test_a_shallow_queue_with_one_reordering_does_not_pass_as_a_stack(tmp_path):
     assert follow_advice(write_table(tmp_path, "client,op,value", *push_and_pop(6, 1))) == [0, 1]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("singles", "pairs"), [(0, 1), (20, 3), (499, 3), (6, 0)])
 def test_a_guessed_stack_holds_if_it_clearly_is_one_or_if_a_queue_would(tmp_path, singles, pairs):
     assert verify(write_table(tmp_path, "client,op,value", *push_and_pop(singles, pairs))).verdict is HOLDS
@@ -229,12 +238,14 @@ def variants(monkeypatch):
     return checked
 
 
+@pytest.mark.slow
 def test_distinct_tags_of_digits_need_no_second_check(tmp_path, variants):
     rows = [f"a,{op},k,v{at},{tag},200" for at, tag in enumerate((812, 456, 999)) for op in ("PUT", "GET")]
     assert verify(write_table(tmp_path, "client,op,key,value,etag,status", *rows)).verdict is HOLDS
     assert not variants
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("reader", "count"), [("a", 0), ("b", 1)])
 def test_missing_writes_cost_only_the_checks_that_they_need(tmp_path, variants, reader, count):
     rows = ("a,put,j,u", "a,put,k,v", "a,put,k,w", f"{reader},get,k,v")
@@ -247,6 +258,7 @@ def test_a_counter_may_restart_after_a_deletion(tmp_path):
     assert verify(write_table(tmp_path, "client,op,key,value,etag,status", *rows)).verdict is HOLDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("header", "write", "usual", "weak"),
     [
@@ -265,6 +277,7 @@ def test_a_cell_of_reads_may_select_a_past_version_or_a_weaker_level(tmp_path, h
     assert verify(path, ignore=header).verdict is VIOLATED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", ["b'{}'", "Some({})", '"[""k"", ""{}""]"', "value={}"])
 def test_a_written_value_in_a_wrapper_is_no_violation(tmp_path, form):
     path = write_table(tmp_path, "client,op,key,value", "a,put,k,s1", f"b,get,k,{form.format('s1')}")
@@ -273,6 +286,7 @@ def test_a_written_value_in_a_wrapper_is_no_violation(tmp_path, form):
     assert verify(path).verdict is VIOLATED
 
 
+@pytest.mark.slow
 def test_a_parameter_without_a_value_may_select_a_weaker_level():
     calls = [("PUT", "/k", 1), ("PUT", "/k", 2), ("GET", "/k", 2), ("GET", "/k?stale", 1)]
     records = [{"op": op, "url": url, "value": value, "at": at} for at, (op, url, value) in enumerate(calls)]
@@ -285,18 +299,21 @@ def test_a_parameter_without_a_value_may_select_a_weaker_level():
     assert "may be due to the unused field url.stale" in verify(records, mapping=convert).sentence()
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("found", ["v", "w"])
 def test_the_query_of_a_url_may_be_no_part_of_the_key(tmp_path, found):
     rows = ("a,put,/k,v", "a,put,/k?cas=7,w", f"b,get,/k,{found}")
     assert "keys such as /k?cas=7" in verify(write_table(tmp_path, "client,op,key,value", *rows)).sentence()
 
 
+@pytest.mark.slow
 def test_results_were_misread_if_no_read_returns_a_value(tmp_path):
     path = write_table(tmp_path, "client,op,key,value", "a,put,k,v", *["b,get,k,"] * 5)
     assert "no read returns a value" in verify(path).sentence()
     assert verify(path, allow_vacuous=True).verdict is VIOLATED
 
 
+@pytest.mark.slow
 def test_a_check_that_can_give_no_verdict_has_a_time_limit(monkeypatch):
     def check(**options):
         convert = mapping(**options)(lambda row: Op(row["op"], value=1, process="a"))
@@ -307,11 +324,13 @@ def test_a_check_that_can_give_no_verdict_has_a_time_limit(monkeypatch):
     assert "time limit" in json.dumps(check(unanswered=["Is it?"]).to_json())
 
 
+@pytest.mark.slow
 def test_values_were_misread_if_no_read_returns_a_written_one(tmp_path):
     rows = [row for at in range(5) for row in (f"a,put,k,s{at}", f"b,get,k,x{f's{at}'.encode().hex()}")]
     assert "no read returns one" in verify(write_table(tmp_path, "client,op,key,value", *rows)).sentence()
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("first", "total", "exit_codes"), [("ok", 7, [0, 1]), ("timeout", 12, [1, 0])], ids=["once", "twice"]
 )
@@ -320,6 +339,7 @@ def test_a_request_id_that_occurs_twice_may_be_one_call(tmp_path, first, total, 
     assert follow_advice(write_table(tmp_path, "client,op,value,status,request_id", *rows)) == exit_codes
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("found", "verdict"), [(4, HOLDS), (1, UNDECIDED)])
 def test_calls_that_overlap_throughout_may_have_misread_times(found, verdict):
     calls = [*(("write", value) for value in range(5)), ("read", found)]
@@ -359,6 +379,7 @@ class Store(Swap):
         return super().step(state, call)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("model", "header", "verdict"),
     [(Swap, "", UNDECIDED), (DeclaredSwap, '{"dscheck": 1, "exact": true}\n', VIOLATED), (Store, "", HOLDS)],

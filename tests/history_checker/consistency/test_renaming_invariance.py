@@ -22,6 +22,8 @@ from history_checker.linearizability.simulated import (
 )
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 Rename = Callable[[Any], Any]
 
 

@@ -38,6 +38,7 @@ def generate(random: Random, datatype: str):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("datatype", "level", "definition"),
     [
@@ -87,6 +88,7 @@ def test_each_counter_converges_to_its_own_total(second, verdict):
     assert verify(history, model="counter", consistency=["convergent"]).verdict is verdict
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("function", ["add", "dec"])
 @pytest.mark.parametrize(
     ("span", "outcome", "counts"),

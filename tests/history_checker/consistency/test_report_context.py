@@ -18,6 +18,7 @@ def in_sequence(*calls: dict[str, Any]) -> list[dict[str, Any]]:
     return [{"process": n, "call": 2 * n, "return": 2 * n + 1, **call} for n, call in enumerate(calls)]
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("model", "update", "results", "ending"),
     [
@@ -38,6 +39,7 @@ def test_client_with_a_duplicate_id_is_named_once() -> None:
     assert "two calls of ann (line 1 and line 2) both returned 7" in str(verify(calls, model="unique-ids"))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("begin", "end", "text"),
     [
@@ -54,6 +56,7 @@ def test_faults_near_the_witness_are_named(begin: int, end: int, text: str | Non
     assert re.findall(r"events +(.*)", str(replace(result, history=history))) == ([text] if text else [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("header", "ok", "row", "option"),
     [

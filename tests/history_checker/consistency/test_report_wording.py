@@ -40,6 +40,7 @@ def test_any_other_state_is_quoted(tmp_path: Path) -> None:
     assert "is impossible: at its completion, the only possible state was `" in str(verify(file))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "functions", "override"), [("set", None, ""), ("zap", "zap=put", "--functions")]
 )
@@ -52,6 +53,7 @@ def test_a_renaming_is_printed_as_its_option_takes_it(
     assert {"name": "put", "value": name, "override": override} in result.account.to_json()["guesses"]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("read", "verdict"), [("a", Verdict.UNDECIDED), ("b", Verdict.VIOLATED)])
 def test_allow_vacuous_is_not_offered_for_a_violation(tmp_path: Path, read: str, verdict: Verdict) -> None:
     history = verify(write_history(tmp_path, ("put", "a", None), ("get", None, read))).history
@@ -62,6 +64,7 @@ def test_allow_vacuous_is_not_offered_for_a_violation(tmp_path: Path, read: str,
         assert ("--allow-vacuous" in text) is (verdict is Verdict.UNDECIDED)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("options", "phrase"),
     [

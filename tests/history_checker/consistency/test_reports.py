@@ -53,6 +53,7 @@ def test_the_explanation_precedes_the_table() -> None:
 STALE_READ = (*BACK_IN_TIME[:2], ("bob", "read", None, 1))
 
 
+@pytest.mark.slow
 def test_levels_that_were_not_requested_take_one_line() -> None:
     *_, requested, others = str(verify(overlapping(["x= x1"], ["x= x2"]))).split("\n")
     assert requested.split()[:2] == ["strict-serializable", "violated"]
@@ -157,6 +158,7 @@ def test_names_every_violated_key() -> None:
     assert "also found: 2 more of the same kind, on key b and key c\n" in report
 
 
+@pytest.mark.slow
 def test_reports_both_anomalies_if_they_violate_different_levels() -> None:
     forgotten = [("eve", "write", 3, None), ("eve", "write", 4, None), ("eve", "read", None, 3)]
     sessions = verify(build_sequential(*BACK_IN_TIME, *forgotten))
@@ -170,6 +172,7 @@ def test_a_passing_report_is_short() -> None:
     assert len(str(verify(build_sequential(*BACK_IN_TIME[:3]))).split("\n")) == 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "sentence"),
     [
@@ -232,6 +235,7 @@ def test_a_cycle_has_a_summary_and_then_its_edges() -> None:
     ]
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("transactions", "sentence"),
     [
@@ -253,6 +257,7 @@ def test_summaries_of_two_transaction_cycles_are_accurate(transactions: str, sen
     assert re.sub(r"process (\d) \(line \d\)", r"\1", summary) == f"{sentence}."
 
 
+@pytest.mark.slow
 def test_explains_a_fractured_read_without_a_version_order() -> None:
     lines = str(verify(overlapping(["x1 y1"], ["x2 y2"], ["x=1 y=2"]))).split("\n")
     assert lines[2] == (
@@ -283,6 +288,7 @@ def test_mentions_more_cycles_only_if_there_are_some() -> None:
     assert "; there are more such cycles\n" in str(verify(overlapping(*skewed, ["a=[] b+1"], ["b=[] a+1"])))
 
 
+@pytest.mark.slow
 def test_longer_cycles_start_by_naming_their_members() -> None:
     forked = str(verify(overlapping(["x1"], ["y1"], ["x=1 y="], ["x= y=1"])))
     assert (
@@ -302,6 +308,7 @@ def test_a_group_names_every_anomaly_behind_its_levels() -> None:
     assert "G2-item (write skew), G-single: violates repeatable-read, snapshot-isolation" in report
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("level", "first"), [("at-least-once", "lost"), ("at-most-once", "duplicate")])
 def test_only_the_anomalies_of_requested_levels_are_shown(level: str, first: str) -> None:
     calls = [("enqueue", 1, None), ("enqueue", 2, None), *(("dequeue", None, job) for job in (1, 1, None))]

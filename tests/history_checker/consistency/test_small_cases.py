@@ -42,12 +42,14 @@ def find_anomaly(history, level: str, **options):
     return anomaly
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("result", "verdict"), [(None, Verdict.HOLDS), (3, Verdict.VIOLATED)])
 def test_without_updates_even_the_first_read_is_final(result, verdict):
     history = build((0, "read", None, result))
     assert verify(history, model="counter", consistency=["convergent"], allow_vacuous=True).verdict is verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "calls", "contradiction"),
     [
@@ -129,6 +131,7 @@ def test_a_stale_read_of_a_register_is_an_rw_edge_to_the_write_that_it_missed():
     }
 
 
+@pytest.mark.slow
 def test_an_undecided_level_is_open_only_if_it_could_move_the_boundary():
     result = verify(build((0, "write", 1, None), (0, "write", 2, None), (1, "read", None, 1)))
     verdicts = {
@@ -186,6 +189,7 @@ def test_the_name_of_an_anomaly_gives_the_levels_that_it_violates(name, levels):
     assert find_violated_levels(name, "") == levels
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("level", ["sequentially-consistent", "coherent"])
 @pytest.mark.parametrize(("read", "implied_by"), [(2, "linearizable"), (1, None)])
 def test_a_level_is_implied_by_linearizability_only_if_that_holds(level, read, implied_by):
@@ -203,6 +207,7 @@ def test_a_causal_anomaly_has_the_key_of_the_stale_read():
     assert (anomaly.key, anomaly.witness.operations) == ("x", (0, 1, 2, 3))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kept", "count"), [([1, 2], 1), ([1], 2)])
 def test_each_final_read_that_lacks_an_element_is_counted(kept, count):
     history = build((0, "add", 1, None), (0, "add", 2, None), (1, "read", None, kept), (2, "read", None, [1]))
@@ -212,6 +217,7 @@ def test_each_final_read_that_lacks_an_element_is_counted(kept, count):
     assert (anomaly.key, anomaly.count) == ("x", count)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("is_minimal", [True, False])
 def test_a_witness_says_if_its_minimisation_was_cut_short(is_minimal, monkeypatch):
     monkeypatch.setattr(witness, "minimize", lambda is_violation, rows: (rows, is_minimal))

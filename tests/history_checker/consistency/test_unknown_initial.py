@@ -194,7 +194,7 @@ def draw_transactions(rng: random.Random, *, is_list: bool) -> list[Op]:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("is_list", [False, True], ids=["registers", "lists"])
 @pytest.mark.parametrize(
     "levels",
@@ -266,6 +266,7 @@ MID_RUN = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("datatype", MID_RUN)
 def test_a_value_from_before_the_log_gets_the_advice(datatype: str) -> None:
     history = build_sequential(*MID_RUN[datatype])
@@ -287,6 +288,7 @@ def test_a_transaction_that_reads_an_earlier_value_gets_the_advice(
     assert verify(history, initial="unknown").verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_a_stale_read_gets_no_advice() -> None:
     history = build_sequential(("a", "put", 1, None), ("a", "put", 2, None), ("b", "get", None, 1))
     assert "mid-run" not in str(verify(history))
@@ -387,8 +389,7 @@ def simulate(rng: random.Random, datatype: str) -> list[Op]:
     return sorted(operations, key=lambda one: one.end)
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=4)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("datatype", ["register", "counter"])
 @pytest.mark.parametrize("time", ["begin", "end"])
 def test_calls_that_the_cut_has_lost_cause_no_false_alarm(datatype: str, time: str) -> None:
@@ -401,6 +402,7 @@ def test_calls_that_the_cut_has_lost_cause_no_false_alarm(datatype: str, time: s
     assert explained
 
 
+@pytest.mark.slow
 def test_a_partition_allows_for_calls_that_the_cut_has_lost(tmp_path: Path) -> None:
     operations = [Op(0, "read", None, 1, "x", 0, 4, "ok"), Op(1, "read", None, 2, "x", 5, 9, "ok")]
     write(build(operations), path := tmp_path / "run.jsonl")
@@ -420,6 +422,7 @@ def test_without_real_time_reads_may_return_several_earlier_versions(model: str,
     assert [result.level_result(level).verdict for level in levels] == [Verdict.VIOLATED, Verdict.UNDECIDED]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("result", "verdict"), [(7, Verdict.UNDECIDED), (1, Verdict.VIOLATED), (None, Verdict.VIOLATED)]
 )
@@ -442,6 +445,7 @@ def test_the_last_test_of_an_element_may_see_an_add_that_ended_after_the_log() -
     assert EXPLAINED in str(verify(build(operations), model="set", initial="unknown"))
 
 
+@pytest.mark.slow
 def test_a_violation_after_the_beginning_gets_its_own_witness() -> None:
     operations = [
         Op(0, "read", None, 1, "x", 0, 4, "ok"),

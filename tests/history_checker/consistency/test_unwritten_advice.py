@@ -21,6 +21,7 @@ def write_history(folder: Path, *calls: dict[str, Any]) -> Path:
     return path
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "is_transaction", "advice"),
     [
@@ -43,6 +44,7 @@ def test_the_advised_initial_value_is_accepted(
     assert dscheck("verify", path, *options).exit_code == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("level", ["linearizable", "causal-consistency"])
 def test_a_value_of_another_key_was_never_written_to_this_key(level: str, tmp_path: Path) -> None:
     path = write_history(
@@ -54,6 +56,7 @@ def test_a_value_of_another_key_was_never_written_to_this_key(level: str, tmp_pa
     assert "never written to this key" in str(verify(path, consistency=[level]))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("repeats", [1, 2])  # a repeated value needs the search
 @pytest.mark.parametrize(("failures", "words"), [(1, "the only write"), (2, "every write")])
 def test_a_failed_write_is_named(failures: int, words: str, repeats: int, tmp_path: Path) -> None:

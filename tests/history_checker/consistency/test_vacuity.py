@@ -54,7 +54,8 @@ def with_outcome(operation, outcome):
     return {**operation, "type": outcome, **({"result": None} if "f" in operation else {})}
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("outcome", ["fail", "info"])
 @pytest.mark.parametrize("datatype", PAIRS)
 def test_failures_that_leave_nothing_to_check_are_undecided(datatype, outcome, tmp_path):
@@ -74,13 +75,14 @@ def test_failures_that_leave_nothing_to_check_are_undecided(datatype, outcome, t
     assert verify(save_history(tmp_path, [write, with_outcome(initial, outcome), seen]), model=datatype)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("datatype", PAIRS)
 def test_a_write_that_timed_out_counts_once_it_was_seen(datatype, tmp_path):
     write, seen, _ = PAIRS[datatype]
     assert verify(save_history(tmp_path, [with_outcome(write, "info"), seen]), model=datatype)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("datatype", PAIRS)
 def test_a_read_after_a_failed_write_tests_the_rollback(datatype, tmp_path):
     write, seen, initial = PAIRS[datatype]
@@ -101,6 +103,7 @@ def test_a_failed_transaction_without_writes_is_no_rollback(tmp_path):
     assert verify(save_history(tmp_path, operations)).verdict is Verdict.UNDECIDED
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("operations", [[], [op("write", 1), op("write", 2)]], ids=["empty", "write-only"])
 def test_a_history_without_results_passes_only_on_request(operations, tmp_path):
     history = save_history(tmp_path, operations) if operations else Builder().build()
@@ -126,6 +129,7 @@ def test_a_level_that_was_not_tested_leaves_the_others_as_they_are():
     )
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "operations",
     [
@@ -189,6 +193,7 @@ class Seat(Specification):
         return state if call.returned(state) else REFUSED
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("pure", [(), ("look",)])
 @pytest.mark.parametrize("outcome", ["fail", "info"])
 def test_detects_vacuity_for_a_user_specification(pure, outcome, tmp_path, monkeypatch):
@@ -206,6 +211,7 @@ def test_detects_vacuity_for_a_user_specification(pure, outcome, tmp_path, monke
     assert verify(save_history(tmp_path, [with_outcome(book, "info"), taken]), model=Seat())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--disk", "partitions"]], ids=["in memory", "on disk"])
 def test_the_command_reports_vacuity_unless_it_is_allowed(options, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -222,6 +228,7 @@ def test_the_command_reports_vacuity_unless_it_is_allowed(options, tmp_path, mon
     assert "accepted  nothing was tested" in accepted.output
 
 
+@pytest.mark.slow
 def test_doubts_survive_saving_and_merging(tmp_path):
     history = read(save_history(tmp_path, PAIRS["register"][:2]))
     write(
@@ -252,6 +259,7 @@ def test_unchecked_results_of_delete_are_listed(tmp_path):
     assert [omission.what for omission in result.account.left_out] == ["results of delete"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("datatype", ["kv", "list-append"])
 @pytest.mark.parametrize("padding", [0, 1200])
 def test_a_read_of_another_key_tests_nothing(datatype, padding, tmp_path):
@@ -269,6 +277,7 @@ def test_omitted_operations_are_not_counted_and_test_nothing(tmp_path):
     assert (result.account.exercised[0].count, result.account.left_out[0].count) == (2, 1)
 
 
+@pytest.mark.slow
 def test_an_unknown_function_explains_a_violation_unless_it_is_accepted(tmp_path):
     write, _, stale = PAIRS["list-append"]
     assert verify(save_history(tmp_path, [write, op("compact"), stale])).verdict is Verdict.VIOLATED
@@ -283,6 +292,7 @@ def test_a_single_unique_id_tests_nothing(tmp_path):
     assert verify(save_history(tmp_path, [generated, failed, op("generate", None, 2)]))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("observed", "verdict"), [(None, Verdict.UNDECIDED), ("b", Verdict.HOLDS)])
 def test_a_read_after_a_timed_out_write_tests_it_only_if_it_observes_it(observed, verdict, tmp_path):
     operations = [
@@ -296,6 +306,7 @@ def test_a_read_after_a_timed_out_write_tests_it_only_if_it_observes_it(observed
     assert result or result.sentence().endswith("no read succeeded after a confirmed write of its key")
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize("disk", [None, "partitions"])
 @pytest.mark.parametrize(
     ("operations", "reason"),
@@ -316,6 +327,7 @@ def test_transactions_without_values_are_undecided(tmp_path):
     assert verify(file).sentence().endswith("all values are empty")
 
 
+@pytest.mark.slow
 def test_operations_that_need_no_values_hold(tmp_path):
     assert verify(save_history(tmp_path, [op("acquire"), op("release")]))
     assert verify(save_history(tmp_path, [op("delete"), op("get")], initial=1))

@@ -55,6 +55,7 @@ def test_selects_micro_operations_by_key_if_there_are_no_edges() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_keeps_the_relevant_element_of_a_long_list() -> None:
     long = tuple(range(1000, 1500))
     history = build_concurrent(
@@ -68,6 +69,7 @@ def test_keeps_the_relevant_element_of_a_long_list() -> None:
     assert max(map(len, (writer, reader))) < 400
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("missing", [3, 250, 499])
 def test_shows_where_a_long_string_differs(missing: int) -> None:
     words = [f"<{index}>" for index in range(500)]
@@ -82,6 +84,7 @@ def test_shows_where_a_long_string_differs(missing: int) -> None:
     assert len(sentence) < 600
 
 
+@pytest.mark.slow
 def test_names_the_unexpected_element_of_a_large_set() -> None:
     history = build_sequential(
         *(("add", element, None) for element in range(300)), ("read", None, frozenset({*range(300), 777}))

@@ -85,6 +85,7 @@ def test_consecutive_session_edges_are_merged() -> None:
     assert len(result.anomalies[0].witness.edges) < 8
 
 
+@pytest.mark.slow
 def test_suggests_info_for_a_failed_write_that_was_read() -> None:
     """Clients often record a timeout as a failure."""
     written = {"process": 1, "f": "write", "argument": 2, "type": "fail", "call": 1, "return": 2}

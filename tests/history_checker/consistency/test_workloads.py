@@ -46,6 +46,7 @@ def assign(key):
 STALE_TRANSACTION = [(0, "txn", "[[:w 1 1]]", "[[:w 1 1]]"), (1, "txn", "[[:r 1 nil]]", "[[:r 1 nil]]")]
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("workload", "operations", "verdict"),
     [

@@ -7,8 +7,10 @@ import pytest
 from history_checker.deliveries.log_comparison import LEVELS, compare
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("level", LEVELS)
 def test_small_runs_get_the_verdict_of_the_brute_force_check(level: str) -> None:
     results = [compare(seed, level, is_small=True) for seed in range(scale_count(1000))]
@@ -20,7 +22,6 @@ def test_small_runs_get_the_verdict_of_the_brute_force_check(level: str) -> None
     )  # a small sample
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("level", LEVELS)
 def test_large_runs_violate_only_what_their_fault_can(level: str) -> None:
     results = [compare(seed, level, is_small=False) for seed in range(scale_count(200))]

@@ -213,6 +213,7 @@ LINE_FORMATS = {
 }
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("name", LINE_FORMATS)
 @pytest.mark.parametrize(("outcome", "names"), [("fail", ["G1a"]), ("info", []), ("ok", [])])
 def test_reads_jepsens_transactions(outcome: str, names: list[str], name: str, tmp_path: Path) -> None:

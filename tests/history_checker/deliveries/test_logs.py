@@ -104,6 +104,7 @@ def test_finds_and_explains_each_anomaly(name: str) -> None:
     assert sentence in anomaly.witness.sentence
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("results", [("OK", "OK"), (None, None), (1, None), (None, 0)])
 def test_polls_show_the_order_of_sends_that_returned_no_offset(results: tuple[Any, Any]) -> None:
     sends = [(0, "send", value, result) for value, result in zip("ba", results, strict=True)]
@@ -168,6 +169,7 @@ def test_records_that_were_polled_without_offsets_prove_no_order(values: str, at
     assert verdicts == [Verdict.HOLDS, at_most_once, Verdict.UNDECIDED]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("operations", "is_vacuous"),
     [
@@ -183,6 +185,7 @@ def test_session_ordered_says_if_it_compared_nothing(operations: Any, is_vacuous
     assert ("nothing was tested" in str(result)) is is_vacuous
 
 
+@pytest.mark.slow
 def test_assign_and_subscribe_reset_the_position() -> None:
     again = [make_poll(1, A, B), make_poll(1, A)]
     assert not verify(build_sequential(*SENT, *again))
@@ -190,6 +193,7 @@ def test_assign_and_subscribe_reset_the_position() -> None:
     assert verify(build_sequential((1, "subscribe", None, None), *SENT[:2], *again))
 
 
+@pytest.mark.slow
 def test_a_record_that_no_consumer_passed_is_not_lost() -> None:
     result = verify(build_sequential(*SENT, make_poll(1, A), make_poll(2, C)))
     assert result.sentence().startswith(
@@ -203,6 +207,7 @@ def test_a_record_that_no_consumer_passed_is_not_lost() -> None:
     assert "no message was received" in verify(build_sequential(*SENT)).warnings[0]
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("value", [(7, "x"), ()])
 @pytest.mark.parametrize("reply", [0, None, ()])
 def test_a_value_or_reply_may_look_like_jepsens_encoding(value: Any, reply: Any) -> None:

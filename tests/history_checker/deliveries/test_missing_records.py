@@ -21,6 +21,7 @@ def check(script: str, level: str = "at-least-once") -> Verdict:
     return verify(build(script), model="log", consistency=[level]).verdict
 
 
+@pytest.mark.sampled(16)
 @pytest.mark.parametrize(
     ("script", "verdict"),
     [
@@ -65,6 +66,7 @@ def test_a_jump_over_an_offset(script: str, verdict: Verdict) -> None:
     assert check(script) is verdict
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize(
     ("script", "verdict"),
     [
@@ -140,6 +142,7 @@ def test_a_member_may_poll_again_after_a_rebalance_but_another_consumer_may_not(
     assert check(f"{SENT} d:subscribe c:assign c:[abc] c:[a]", "in-order") is VIOLATED
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("script", "verdict"),
     [

@@ -45,6 +45,7 @@ def test_a_drained_queue_agrees_with_brute_force_counting() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("name", ["queue", "unordered-queue"])
 def test_a_lost_or_duplicated_element_is_not_linearizable(name: str) -> None:
     random, violations = Random(2), 0
@@ -58,6 +59,7 @@ def test_a_lost_or_duplicated_element_is_not_linearizable(name: str) -> None:
     assert violations > scale_count(200)
 
 
+@pytest.mark.slow
 def test_explains_lost_duplicated_and_unexpected_elements() -> None:
     lost = verify(build_sequential(("enqueue", 1), ("dequeue", None)), consistency=["at-least-once"])
     assert "`enqueue 1` (line 1) was acknowledged, but 1 was never removed, although" in str(lost)
@@ -116,6 +118,7 @@ def test_delivery_levels_do_not_apply_to_registers() -> None:
         verify(builder.build(), consistency=["exactly-once"])
 
 
+@pytest.mark.slow
 def test_at_least_once_holds_only_if_every_acknowledged_element_was_delivered() -> None:
     random, verdicts = Random(2), set()
     for _ in range(scale_count(400)):
@@ -133,6 +136,7 @@ def test_at_least_once_holds_only_if_every_acknowledged_element_was_delivered() 
     assert len(verdicts) == 2
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("before", "gap"),
     [

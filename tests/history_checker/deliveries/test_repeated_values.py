@@ -44,6 +44,7 @@ def build(script: str, *, is_one_producer: bool = False) -> History:
     return builder.build()
 
 
+@pytest.mark.sampled(15)
 @pytest.mark.parametrize(
     ("script", "verdict"),
     [
@@ -137,6 +138,7 @@ def test_an_undecided_order_names_the_sends_and_the_fix() -> None:
     assert "send unique values, or record the offset of each send" in sentence
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("script", "unread"),
     [
@@ -196,6 +198,7 @@ def test_lossless_is_undecided_if_an_unread_record_has_no_offset() -> None:
     assert verify(build("a0 b1 [a]"), consistency=["lossless"]).verdict is HOLDS
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("retry", ["a0", "a", "a?"])
 def test_a_later_retry_does_not_explain_the_poll_of_a_failed_send(retry: str) -> None:
     [anomaly] = verify(build(f"a! [a] {retry}")).level_result("at-most-once").anomalies
@@ -212,6 +215,7 @@ def test_lossless_requires_each_send_at_its_own_offset() -> None:
     assert verify(build("a0 a1 b2 [a] [__b]"), consistency=["lossless"]).verdict is VIOLATED
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("script", "verdict"),
     [
@@ -278,6 +282,7 @@ def test_a_correct_log_that_was_read_to_its_end_holds() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("level", ["in-order", "session-ordered"])
 def test_the_order_of_a_damaged_log_agrees_with_brute_force(level: str) -> None:
     random, verdicts = Random(2), []

@@ -24,6 +24,7 @@ def check(history: History | str) -> str:
     return "untested" if result.level_result("durable-acks").vacuous else str(result.verdict)
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize(
     ("script", "verdict"),
     [
@@ -161,6 +162,7 @@ def write(folder: Path, commit: Any, listed: Any) -> Path:
     return folder / "run.jsonl"
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("commit", "listed", "verdict", "text"),
     [

@@ -17,8 +17,10 @@ with pytest.MonkeyPatch.context() as patch:
     from benchmarks.detection.queues.broker import Run, Settings, simulate
     from benchmarks.detection.queues.comparison import LEVELS, build_history, check, compare, generate
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
+@pytest.mark.exhaustive
 def test_no_verdict_is_wrong_and_few_are_undecided() -> None:
     comparisons = list(compare(range(scale_count(800))))
     assert [(one.seed, one.level) for one in comparisons if one.is_wrong] == []
@@ -37,7 +39,6 @@ def with_ack_threads(run: Run) -> Run:
     return replace(run, calls=calls)
 
 
-@pytest.mark.slow
 def test_less_information_causes_no_false_alarm() -> None:
     for seed in range(scale_count(300)):
         run = generate(seed)
@@ -47,7 +48,6 @@ def test_less_information_causes_no_false_alarm() -> None:
                 assert check(history, level) != "violated", (seed, level)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("values", ["numbers", "repeated"])
 @pytest.mark.parametrize("acks", ["element", "tag", "bare"])
 def test_a_long_run_with_prefetch_and_crashes_is_decided(acks: str, values: str) -> None:

@@ -17,7 +17,8 @@ def list_calls(word, written=4):
     return [Call("read", None, word), Call("write", written), Call("read", None, written)]
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("word", WORDS)
 def test_a_word_is_in_question_until_it_is_declared(word, form, tmp_path):
@@ -70,7 +71,7 @@ SHAPES = {
 DECLARED = "null=absent,none=absent,missing=absent,empty=absent"
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("shape", SHAPES)
 def test_other_data_types(shape, tmp_path):
     path = save(tmp_path, SHAPES[shape])
@@ -82,6 +83,7 @@ def test_other_data_types(shape, tmp_path):
     assert verify(path, outcomes=DECLARED).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "calls",
     [
@@ -98,6 +100,7 @@ def test_a_violation_that_nil_does_not_explain_stands(calls, tmp_path):
     assert verify(path).verdict is verify(path, outcomes="nil=absent").verdict is Verdict.VIOLATED
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("calls", "meaning", "reason"),
     [
@@ -109,6 +112,7 @@ def test_a_declaration_without_effect_gets_a_warning(calls, meaning, reason, tmp
     assert reason in " ".join(str(verify(save(tmp_path, calls), outcomes={"nil": meaning})).split())
 
 
+@pytest.mark.slow
 def test_a_pattern_for_statuses_warns_of_no_value(tmp_path):
     path = tmp_path / "calls.csv"
     path.write_text(
@@ -117,6 +121,7 @@ def test_a_pattern_for_statuses_warns_of_no_value(tmp_path):
     assert verify(path, outcomes="200=ok,5*=unknown", strict=True).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_a_declared_number_is_nil_unless_it_may_be_a_sum(tmp_path):
     assert verify(save(tmp_path, list_calls(-1)), outcomes="-1=absent").verdict is Verdict.HOLDS
     path = save(tmp_path, [Call("poll", None, -1), Call("add", 4), Call("poll", None, 4)])

@@ -32,6 +32,7 @@ def get_verdict(path, **options):
     return str(verify(read(path, **options)).verdict)
 
 
+@pytest.mark.slow
 def test_unrelated_column_of_bits_is_listed_and_not_used(save_file):
     run = dscheck("verify", save_file(make_csv("op,key,value,node", "put,a,1,0", "put,a,2,0", "get,a,1,1")))
     assert run.exit_code == 1
@@ -39,7 +40,7 @@ def test_unrelated_column_of_bits_is_listed_and_not_used(save_file):
     assert "\n  left out  column node (not used)\n" in run.output
 
 
-@pytest.mark.sampled(15)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("column", "rows", "expected"),
     [
@@ -67,6 +68,7 @@ def test_ambiguous_status_holds_only_under_every_reading(column, rows, expected,
     assert get_verdict(save_file(make_csv(f"op,key,value,{column}", *rows))) == expected
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("key", "expected"), [("k", "violated"), ("j", "holds")])
 def test_delete_that_found_nothing_is_checked_among_events(key, expected, save_file):
     rows = f"call,a,put,k,1,\nreturn,a,put,k,,200\ncall,a,delete,{key},,\nreturn,a,,,,404\n"
@@ -81,7 +83,7 @@ def test_empty_role_declares_that_no_column_has_it(save_file):
     assert dscheck("verify", path, "--columns", "outcome=health").exit_code == 0
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "message", "columns"),
     [
@@ -110,6 +112,7 @@ def test_column_that_may_change_the_verdict_is_refused_until_named(text, message
     assert all(doubt.is_vacuity for doubt in result.account.doubts)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rows", "role"),
     [(("write,1,x", "write,2,y", "read,1,x", "read,2,y"), "key"), (("write,1,", "read,,1"), "result")],
@@ -121,6 +124,7 @@ def test_column_whose_data_suggest_a_role_leaves_no_verdict_until_named(rows, ro
     assert get_verdict(path, columns=f"{role}=z") == "holds"
 
 
+@pytest.mark.slow
 def test_unrecognised_times_make_the_verdict_undecided(save_file):
     path = save_file("n,client,op,value,t0,t1\n2,a,write,1,10,20\n3,b,read,,30,40\n")
     assert all(word in str(verify(path).account.doubts[0]) for word in ("t0", 'columns="invoked='))
@@ -130,12 +134,14 @@ def test_unrecognised_times_make_the_verdict_undecided(save_file):
     )
 
 
+@pytest.mark.slow
 def test_rows_of_transactions_keep_their_times(save_file):
     text = "txn_id,client,op,key,value,start_ms,end_ms\n1,a,write,x,1,10,20\n1,a,write,y,1,21,{}\n"
     text += "2,b,read,x,,50,60\n"
     assert [get_verdict(save_file(text.format(end))) for end in (30, 55)] == ["violated", "holds"]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("header", ["request_id", "response_ms", "input_size"])
 def test_extra_column_is_not_a_misspelling(header, save_file):
     assert get_verdict(save_file(make_csv(f"op,key,value,{header}", "put,a,1,7", "get,a,1,8"))) == "holds"
@@ -172,6 +178,7 @@ def format_events(*calls):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "calls",
     [
@@ -186,6 +193,7 @@ def test_jepsen_pairs_are_recognised_without_reads(calls, save_file):
     assert list(map(str, result.account.left_out)) == ["field node (not used)"]
 
 
+@pytest.mark.slow
 def test_skipped_log_lines_are_counted_and_unparsed_operations_make_it_undecided(save_file):
     text = "INFO jepsen.core: starting\n  at a.b\nINFO jepsen.util: :nemesis\t:info\t:start\tnil\n"
     text += "INFO jepsen.util: 0\t:invoke\t:write\t1\nINFO jepsen.util: 0\t:ok\t:write\t1\n"
@@ -210,6 +218,7 @@ def test_empty_array_of_a_span_is_an_empty_list(tmp_path):
     assert export(tmp_path, read_span).operation(0).result == ()
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("state", "expected"), [("ot=th:8", "undecided"), ("ot=th:0", "violated")])
 def test_sampled_spans_are_undecided(state, expected, tmp_path):
     spans = span("a", "", (0, 1), **PUT), span("b", "", (2, 3), **GET, app__value=8)
@@ -236,6 +245,7 @@ def test_table_describes_its_roles_and_cautious_outcomes(tmp_path):
     assert rows.outcomes() == [OK, INFO, FAIL]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("outcome", ["ok", "info"])
 def test_a_client_whose_name_ends_in_nemesis_is_a_client(outcome, save_file):
     events = [

@@ -23,6 +23,7 @@ def save(folder, name, first="b", second="a"):
     return path
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("name", ["ack", "ACK", "basic_ack", "nack", "heartbeat", "subscribe", "settle_up"])
 def test_only_an_unknown_function_gets_the_advice_to_rename_it(name, tmp_path):
     with pytest.raises(HistoryError, match="'queue' may be the key") as raised:

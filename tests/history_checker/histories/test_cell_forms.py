@@ -47,7 +47,7 @@ def read_rows(
     return read(folder / "run.csv", **options)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(45)
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("start", ["2024-03-05T23:59:55", "2024-03-31T00:59:55"], ids=["midnight", "dst"])
 def test_time_formats_keep_all_intervals(form: str, start: str, tmp_path: Path) -> None:
@@ -92,6 +92,7 @@ def test_decimal_option_resolves_the_separator(decimal: str, start: int, tmp_pat
     assert f"decimal separator={decimal}" in dict(history.account.rows())["read as"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("other", "times", "expected"),
     [
@@ -107,6 +108,7 @@ def test_values_have_decimal_commas_only_in_numeric_tables(
     assert read_rows(tmp_path, f"a;put;k;1,5;{times}", f"b;{other};3;4").operation(0).argument == expected
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("rows", [("put;k;1", "get;k;1,0"), ("write;k;1.0", "cas;k;[1, 2]")])
 def test_whole_floats_equal_integers(rows: tuple[str, str], tmp_path: Path) -> None:
     history = read_rows(tmp_path, f"a;{rows[0]};1,5;2", f"b;{rows[1]};3;4")
@@ -114,6 +116,7 @@ def test_whole_floats_equal_integers(rows: tuple[str, str], tmp_path: Path) -> N
     assert verify(history).verdict is Verdict.HOLDS
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("duration", ["1.5s", "1500ms", "PT1.5S", "0:00:01.500000", "1s500000µs"])
 def test_durations_with_their_own_units(duration: str, tmp_path: Path) -> None:
     history = read_rows(tmp_path, f"a;put;k;1;0;{duration}", header="client;op;key;value;start_ns;took")

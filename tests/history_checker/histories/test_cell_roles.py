@@ -14,6 +14,7 @@ def list_values(history) -> list[tuple]:
     return [(operation.argument, operation.result) for operation in operations]
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(("digits", "nanoseconds"), [(10, 10**9), (13, 10**6), (16, 10**3), (19, 1), (5, 1)])
 def test_the_digits_of_a_unix_time_give_its_unit(digits, nanoseconds, tmp_path):
     start = 17 * 10 ** (digits - 2)
@@ -21,6 +22,7 @@ def test_the_digits_of_a_unix_time_give_its_unit(digits, nanoseconds, tmp_path):
     assert (history.return_time - history.invoke_time).tolist() == [2 * nanoseconds]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("rows", "problem"),
     [
@@ -43,6 +45,7 @@ def test_timestamps_of_a_database_keep_their_fractions(begin, commit, difference
     assert (history.commit_stamp - history.begin_stamp).tolist() == [difference]
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("written", "returned", "values"),
     [
@@ -61,12 +64,14 @@ def test_a_word_means_nil_only_if_nothing_writes_it(written, returned, values, t
     assert repr((argument, result)) == repr(values)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("other", "values"), [("2", [1.5, 2]), ("x", ["1,5", "x"])])
 def test_a_decimal_comma_in_the_times_applies_to_values_unless_some_are_text(other, values, tmp_path):
     history = read_rows(tmp_path, "1;put;a;1,5;0,5;1,5", f"1;put;a;{other};2,5;3,5")
     assert [argument for argument, _ in list_values(history)] == values
 
 
+@pytest.mark.slow
 def test_events_are_paired_by_a_call_id_which_must_not_be_empty(tmp_path):
     rows = ["7;invoke;put;a;1;1", "07;invoke;get;a;;2", "07;ok;get;a;1;3", "7;ok;put;a;;4"]
     header = "request_id;type;op;key;value;time"
@@ -75,6 +80,7 @@ def test_events_are_paired_by_a_call_id_which_must_not_be_empty(tmp_path):
         read_rows(tmp_path, *rows, ";invoke;get;a;;5", header=header)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("column", ["client", "request_id", "key"])
 def test_an_id_must_not_be_both_a_number_and_a_string(column, tmp_path):
     row = {"client": 7, "request_id": 7, "op": "put", "key": 7, "value": 1}

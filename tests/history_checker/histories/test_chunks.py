@@ -50,6 +50,7 @@ def split_at(text: bytes, offsets: list[int]) -> list[bytes]:
     return [text[begin:end] for begin, end in zip([0, *ends], ends, strict=False)]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("shape", SAMPLES)
 def test_samples_parse_the_same_at_every_split(shape: str) -> None:
     text = SAMPLES[shape].encode()

@@ -49,6 +49,7 @@ def write_events(folder: Path, *events: str) -> Path:
     return path
 
 
+@pytest.mark.slow
 def test_unused_forms_are_skipped(tmp_path: Path) -> None:
     events = []
     for number, form in enumerate(FORMS):
@@ -64,12 +65,14 @@ def test_unused_forms_are_skipped(tmp_path: Path) -> None:
     assert not [omission for omission in history.account.left_out if "line" in omission.what]
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("form", ["1/0", '#{:a "a"}', "[[1e999]]", "#?(:clj 1)", "#:a 1"])
 def test_a_used_value_is_still_validated(tmp_path: Path, form: str) -> None:
     with pytest.raises(HistoryError, match="line 1"):
         read(write_events(tmp_path, f":type :invoke, :f :write, :process 0, :value {form}"))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("form", ["[1", "#<A", '"a', "(1]", "#_"])
 def test_a_damaged_unused_form_does_not_swallow_operations(tmp_path: Path, form: str) -> None:
     events = [f":type :invoke, :f :read, :process {process}" for process in range(3)]
@@ -92,6 +95,7 @@ def test_the_nemesis_of_a_log_may_print_anything(tmp_path: Path) -> None:
     ]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("is_edn", "lines"),
     [

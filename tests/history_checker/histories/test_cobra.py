@@ -21,6 +21,7 @@ def encode_hash_log(transaction: int, *reads: int) -> bytes:
     return record("S", transaction) + b"".join(records) + write + record("C", transaction)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("count", [1, 2])
 def test_hash_with_a_possibly_missing_writer_is_undecided(count: int, tmp_path: Path) -> None:
     """This holds even if only one recorded transaction wrote it, since a missing file may have another."""
@@ -48,6 +49,7 @@ def test_hashes_identify_their_writers_in_a_complete_folder(tmp_path: Path) -> N
     assert verify(read(tmp_path)).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 @needs_corpus
 @pytest.mark.parametrize("name", ["T28", "T29", "T34"])
 def test_corpus_log_with_missing_writers_is_undecided(name: str) -> None:

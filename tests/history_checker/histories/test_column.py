@@ -41,6 +41,7 @@ def encode_in_engine(cells: list[Any], folder: Path) -> Column:
     return column
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("in_engine", [False, True])
 def test_operations_agree_with_lists(in_engine: bool, tmp_path: Path) -> None:
     chance = random.Random(1)

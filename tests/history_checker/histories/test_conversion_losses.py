@@ -161,7 +161,7 @@ def test_every_field_is_classified() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("format", FORMATS)
 def test_a_format_keeps_each_feature_or_reports_its_loss(format: str, tmp_path: Path) -> None:
     example, path = build_example(format), tmp_path / "written"
@@ -183,7 +183,7 @@ def test_a_format_keeps_each_feature_or_reports_its_loss(format: str, tmp_path: 
     assert silently_lost == []
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize("format", ["jsonl", "csv", "jepsen-edn", "jepsen-json"])
 def test_the_marks_of_final_reads_are_kept(format: str, tmp_path: Path) -> None:
     builder = Builder()
@@ -229,6 +229,7 @@ class SilentSum(Sum):
         return state + (call.argument or 0) if call.returned(expected) else REFUSED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("format", ["jsonl", "csv", "jepsen-edn", "jepsen-json"])
 def test_a_result_that_repeats_its_argument_is_kept(format: str, tmp_path: Path) -> None:
     (tmp_path / "run.jsonl").write_text(

@@ -13,6 +13,7 @@ def rewrite(*texts: str) -> list[str | None]:
     return list(map(rewrite_dates(texts)[0].get, texts))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "form",
     [

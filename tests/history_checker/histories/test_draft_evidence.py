@@ -30,6 +30,7 @@ def test_an_unknown_status_of_reads_and_deletes_may_mean_not_found(tmp_path):
     assert asks(check(tmp_path, timed(calls)), "may have found nothing")
 
 
+@pytest.mark.slow
 def test_an_unknown_error_of_reads_in_a_table_may_mean_not_found(tmp_path):
     path = write(tmp_path, timed(with_lost_write(error="KeyVacant")))
     assert asks(verify(path), "may have found nothing")
@@ -40,11 +41,13 @@ def test_a_result_of_a_table_that_looks_like_nil_is_no_violation(tmp_path):
     assert verify(write(tmp_path, timed(with_lost_write(value="(none)")[:-1]))).exit_code == 3
 
 
+@pytest.mark.slow
 def test_a_table_without_results_is_not_accused(tmp_path):
     calls = [{"client": 0, "op": op, "total": 1} for op in ("increment", "read")]
     assert asks(verify(write(tmp_path, timed(calls))), "the lack of a column for the results")
 
 
+@pytest.mark.slow
 def test_a_key_that_differs_in_each_call_is_a_question(tmp_path):
     calls = timed({**call, "doc": call["key"], "key": f"i{at}"} for at, call in enumerate(list_calls()))
     assert asks(check(tmp_path, calls), "written under one and read under another")
@@ -52,6 +55,7 @@ def test_a_key_that_differs_in_each_call_is_a_question(tmp_path):
         verify(write(tmp_path, calls))
 
 
+@pytest.mark.slow
 def test_the_author_of_a_value_is_not_taken_for_the_key(tmp_path):
     calls = [
         {"client": number % 2 if op == "put" else 2, "op": op, "value": number, "author": f"n{number % 2}"}
@@ -69,6 +73,7 @@ def test_an_amount_is_not_taken_for_the_count(tmp_path):
     assert check(tmp_path, timed(calls)).exit_code != 1
 
 
+@pytest.mark.slow
 def test_a_fixed_schedule_does_not_confirm_the_unit_of_a_duration(tmp_path):
     chance = random.Random(0)
     calls = [
@@ -109,6 +114,7 @@ def list_events(*, is_stale):
     return [{**event, "time": EPOCH_MS + at} for at, event in enumerate(events)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_stale", [False, True])
 def test_events_pair_up_without_known_words(tmp_path, is_stale):
     assert check(tmp_path, list_events(is_stale=is_stale)).exit_code == int(is_stale)
@@ -143,6 +149,7 @@ def test_results_in_other_words_than_true_and_false(tmp_path):
     assert asks(check(tmp_path, timed(calls)), "What does the result 'busy' mean")
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("is_lost", [False, True])
 def test_the_reply_of_an_increment_may_be_the_new_count(tmp_path, is_lost):
     amounts = [3, 7, 2, 9, 4, 8, 6, 1, 5, 11, 13, 10]
@@ -162,6 +169,7 @@ def test_a_range_of_one_key_is_a_read(tmp_path):
     assert check(tmp_path, timed(calls)).exit_code == verify(write(tmp_path, timed(calls))).exit_code == 1
 
 
+@pytest.mark.slow
 def test_a_mapping_may_give_the_outcome_refused():
     calls = [
         Op("write", 1, invoked=0, returned=1),

@@ -150,6 +150,7 @@ def draft(folder, text):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("is_stale", [False, True])
 @pytest.mark.parametrize("shape", SHAPES)
 def test_an_unedited_draft_gives_the_right_verdict(tmp_path, shape, is_stale):
@@ -225,6 +226,7 @@ def test_a_draft_replaces_no_file(tmp_path):
     assert "def read_record" in dscheck("stats", log, "--draft-mapping", "-").stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("shape", ["the end, and microseconds", "words without names"])
 def test_a_refusal_points_to_the_draft(tmp_path, shape):
     (tmp_path / "service.log").write_text(SHAPES[shape](simulate(is_stale=False)) + "\n")
@@ -232,6 +234,7 @@ def test_a_refusal_points_to_the_draft(tmp_path, shape):
     assert (result.exit_code, "--draft-mapping" in result.output) == (4, True), result.output
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("header", "rows", "field"),
     [
@@ -321,6 +324,7 @@ def check_draft(folder, text):
     return verify(log, mapping=code)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("status", "exit_code"), [(200, 0), (404, 1)])
 def test_a_log_without_contents_is_a_set_of_paths(tmp_path, status, exit_code):
     rows = ["HEAD,/b/x,404", "PUT,/b/x,200", "PUT,/b/y,200", "DELETE,/b/y,204", f"HEAD,/b/x,{status}"]
@@ -350,6 +354,7 @@ def test_offer_and_poll_are_a_queue_unless_the_elements_leave_sorted(tmp_path, t
     assert check_draft(tmp_path, as_table("op,value", rows)).exit_code == exit_code
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("second", "exit_code"), [("b", 0), ("c", 1)])
 def test_records_with_offsets_are_those_of_a_log(tmp_path, second, exit_code):
     messages = [{"offset": 0, "body": "a"}, {"offset": 1, "body": second}]
@@ -359,13 +364,14 @@ def test_records_with_offsets_are_those_of_a_log(tmp_path, second, exit_code):
     assert check_draft(tmp_path, lines(json.dumps)(records)).exit_code == exit_code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reads", [["get,b,2,200", "get,c,,404"], ["get,b,2,200", "get,a,3,200"]])
 def test_a_key_with_the_name_of_a_value_causes_no_false_alarm(tmp_path, reads):
     rows = ["put,a,1,200", "put,b,2,200", "put,a,3,200", *reads]
     assert check_draft(tmp_path, as_table("op,item,content,status", rows)).exit_code in (0, 3)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("header", ["path", "zzz", "ClientRequestURI"])
 def test_a_key_that_few_reads_show_causes_no_false_alarm(tmp_path, header):
     rows = ["put,/a,1", "get,/b,", "put,/b,2", "get,/c,", "put,/a,3", "get,/b,2"]
@@ -412,7 +418,7 @@ def test_a_field_that_repeats_a_used_one_is_ignored(tmp_path):
     assert verify(log, mapping=code)
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize(
     ("rows", "question"),
     [

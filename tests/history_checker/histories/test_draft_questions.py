@@ -47,7 +47,7 @@ def timed(calls, start="start_ms", end="end_ms", origin=EPOCH_MS):
     ]
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize("is_stale", [False, True])
 @pytest.mark.parametrize(
     "names", [("sent_ms", "acked_ms"), ("issued_us", "acked_us"), ("t_ms", "elapsed_ms")]
@@ -57,6 +57,7 @@ def test_a_number_that_grows_with_the_start_is_the_end(tmp_path, names, is_stale
     assert result.exit_code == int(is_stale)
 
 
+@pytest.mark.slow
 def test_in_a_few_records_a_number_that_is_never_below_the_start_is_a_question(tmp_path):
     calls = [{"op": op, "value": value} for op, value in (("put", 1), ("put", 2), ("get", 1))]
     assert asks(check(tmp_path, timed(calls, "sent_ms", "acked_ms", 7)), "Is acked_ms a duration")
@@ -68,6 +69,7 @@ def test_a_duration_that_grows_with_a_time_of_another_origin_is_a_question(tmp_p
     assert asks(check(tmp_path, records), "Is acked_ms a duration")
 
 
+@pytest.mark.slow
 def test_two_durations_that_grow_together_are_no_times(tmp_path):
     records = [
         {**call, "start_ms": EPOCH_MS + 100 * number, "took_ms": took, "upstream_ms": took - 1}
@@ -76,10 +78,12 @@ def test_two_durations_that_grow_together_are_no_times(tmp_path):
     assert check(tmp_path, records).exit_code == 0
 
 
+@pytest.mark.slow
 def test_a_field_of_nothing_but_nan_is_no_duration(tmp_path):
     assert check(tmp_path, timed({**call, "took_ms": float("nan")} for call in list_calls())).exit_code == 0
 
 
+@pytest.mark.slow
 def test_calls_of_a_client_that_overlap_throughout_are_a_question(tmp_path):
     records = [{**one, "end_ms": one["end_ms"] + 900} for one in timed(list_calls(is_stale=True))]
     assert asks(check(tmp_path, records), "Most calls overlap")
@@ -96,6 +100,7 @@ def test_a_record_with_a_field_of_an_operation_is_never_passed_over_in_silence(t
     assert asks(check(tmp_path, [*timed(list_calls()), other]), "op is 'probe'")
 
 
+@pytest.mark.slow
 def test_an_unknown_record_after_the_sample_is_an_error_if_it_has_a_client(tmp_path):
     records = [{"op": "listening", "start_ms": EPOCH_MS}, *timed(list_calls())]
     assert check(tmp_path, records, later=[{"op": "stopping", "start_ms": EPOCH_MS}]).exit_code == 0
@@ -115,6 +120,7 @@ def with_argument_lists(calls):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_stale", [False, True])
 def test_a_list_of_arguments_is_split_into_the_key_and_the_value(tmp_path, is_stale):
     assert check(tmp_path, timed(with_argument_lists(list_calls(is_stale=is_stale)))).exit_code == int(
@@ -131,13 +137,14 @@ def test_the_order_of_old_and_new_comes_from_the_data(tmp_path):
     assert check(tmp_path, timed(records)).exit_code == 0
 
 
+@pytest.mark.slow
 def test_pairs_in_a_log_without_a_key_are_a_question(tmp_path):
     calls = [("put", "a", 1), ("put", "b", 2), ("get", "a", 1)]
     records = [{"op": op, "value": [key, value]} for op, key, value in calls]
     assert asks(check(tmp_path, timed(records)), "Is the list in value one value?")
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
 @pytest.mark.parametrize("wrapper", ["b'{}'", "Some({})", "'{}'", '["{}"]'])
 @pytest.mark.parametrize(("op", "count"), [("get", 4), ("get", 1), ("put", 4)])
 def test_a_wrapper_around_some_values_is_a_question(tmp_path, wrapper, op, count):
@@ -166,11 +173,13 @@ def test_clients_may_each_number_their_own_requests(tmp_path):
     assert check(tmp_path, list_increments("request_id", [1, 2, 3, 1])).exit_code == 1
 
 
+@pytest.mark.slow
 def test_a_copied_line_is_a_question(tmp_path):
     first, second, _, read = list_increments("note", "xxxx")
     assert asks(check(tmp_path, [first, second, second, read]), "agree in all fields")
 
 
+@pytest.mark.slow
 def test_a_retry_among_events_is_a_question(tmp_path):
     events = []
     for call in list_increments("request_id", "abbc"):
@@ -180,7 +189,7 @@ def test_a_retry_among_events_is_a_question(tmp_path):
     assert asks(check(tmp_path, events), "share their request_id")
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize("placeholder", ["MISS", -1])
 @pytest.mark.parametrize("is_first", [False, True])
 def test_a_result_that_may_stand_for_nothing_is_a_question(tmp_path, placeholder, is_first):
@@ -190,6 +199,7 @@ def test_a_result_that_may_stand_for_nothing_is_a_question(tmp_path, placeholder
     assert asks(check(tmp_path, timed(calls)), "mean that nothing was found")
 
 
+@pytest.mark.slow
 def test_a_value_out_of_thin_air_is_a_violation_if_the_key_exists(tmp_path):
     calls = [*list_calls(), {"client": 0, "op": "get", "key": "a", "value": "MISS"}]
     assert check(tmp_path, timed(calls)).exit_code == 1
@@ -202,6 +212,7 @@ def test_a_function_with_a_further_word_is_a_question(tmp_path, op, value):
     assert asks(check(tmp_path, timed(calls)), f"Is {op!r} a plain")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "question"), [("took", "Is took in s?"), ("queued_s", "the duration of the whole operation")]
 )
@@ -214,6 +225,7 @@ def test_a_duration_that_neither_its_name_nor_the_data_confirm_is_a_question(tmp
     assert asks(check(tmp_path, records), question)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "exit_code"), [(2, 1), (7, 3)])
 def test_the_length_of_the_result_is_no_option_of_a_read(tmp_path, size, exit_code):
     calls = [{**call, "n": size if call["op"] == "get" else 0} for call in list_calls(is_stale=True)]
@@ -241,12 +253,14 @@ def list_replacements(status):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("status", "exit_code"), [(412, 0), (200, 1)])
 def test_a_log_with_etags_is_a_versioned_store(tmp_path, status, exit_code):
     result = check(tmp_path, parse_rows("value if_match etag status", list_replacements(status)))
     assert (result.exit_code, "versioned-kv" in str(result)) == (exit_code, True)
 
 
+@pytest.mark.slow
 def test_a_refusal_of_the_right_version_is_a_violation(tmp_path):
     rows = [*list_replacements(412), "put,k,v4,41ab,,412"]
     assert check(tmp_path, parse_rows("value if_match etag status", rows)).exit_code == 1
@@ -268,6 +282,7 @@ def test_what_may_be_a_refusal_of_the_right_version_does_not_hold(tmp_path, head
     assert check(tmp_path, records).exit_code == 3
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("status", "exit_code"), [(412, 0), (200, 1)])
 def test_the_calls_and_returns_of_a_store_may_be_separate_records(tmp_path, status, exit_code):
     events = []
@@ -312,24 +327,27 @@ def test_an_uncertain_role_in_a_store_is_a_question(tmp_path, header, rows, ques
     assert asks(check(tmp_path, parse_rows(header, rows.split())), question)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(("ttl", "found", "exit_code"), [(5, "", 0), (900, "a", 0), (900, "", 1)])
 def test_a_key_may_be_gone_only_after_its_time_to_live(tmp_path, ttl, found, exit_code):
     rows = ["put,j,b,", "get,j,b,", f"put,k,a,{ttl}", f"get,k,{found},"]
     assert check(tmp_path, parse_rows("value ttl_ms", rows)).exit_code == exit_code
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("status", "exit_code"), [(200, 0), (404, 1)])
 def test_head_beside_get_reads_whether_the_key_exists(tmp_path, status, exit_code):
     rows = ["HEAD,k,,404", "PUT,k,a,200", "GET,k,a,200", f"HEAD,k,,{status}"]
     assert check(tmp_path, parse_rows("value status", rows)).exit_code == exit_code
 
 
+@pytest.mark.slow
 def test_the_version_of_the_program_is_no_version_of_a_key(tmp_path):
     result = check(tmp_path, timed({**call, "version": "2.1"} for call in list_calls()))
     assert (result.exit_code, "versioned-kv" in str(result)) == (0, False)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("is_stale", [False, True])
 def test_a_status_of_reads_that_return_written_values_is_a_success(tmp_path, is_stale):
     calls = [
@@ -338,12 +356,14 @@ def test_a_status_of_reads_that_return_written_values_is_a_success(tmp_path, is_
     assert check(tmp_path, timed(calls)).exit_code == int(is_stale)
 
 
+@pytest.mark.slow
 def test_an_unknown_status_of_writes_may_be_a_success(tmp_path):
     calls = [{**call, "status": "ok"} for call in list_calls(is_stale=True)]
     calls[-2]["status"] = "replaced"
     assert asks(check(tmp_path, timed(calls)), "What does status mean")
 
 
+@pytest.mark.slow
 def test_the_members_of_a_set_are_no_wrapper(tmp_path):
     calls = [{"op": "SADD", "key": "s", "member": f"m{number}"} for number in range(3)]
     calls.append({"op": "SMEMBERS", "key": "s", "reply": ["m0", "m1", "m2"]})
@@ -361,6 +381,7 @@ def test_replies_to_writes_that_vary_in_the_field_of_the_results_are_a_question(
     assert asks(check(tmp_path, timed(calls)), "What does reply mean for delete")
 
 
+@pytest.mark.slow
 def test_a_conditional_write_without_any_reply_is_a_question(tmp_path):
     calls = [*list_calls(), {"client": 0, "op": "put", "key": "a", "value": "v9", "mode": "NX"}]
     assert asks(check(tmp_path, timed(calls)), "What shows that such a put was refused")
@@ -398,6 +419,7 @@ def test_a_write_that_needs_an_absent_key_is_drafted(tmp_path, command):
         assert answer(tmp_path, timed([*list_calls(), {**create, "applied": applied}])).exit_code == applied
 
 
+@pytest.mark.slow
 def test_a_value_with_spaces_is_not_split(tmp_path):
     calls = [{**call, "value": f"x {call['value']} y"} for call in list_calls(is_stale=True)]
     result = check(tmp_path, timed(calls))
@@ -411,6 +433,7 @@ def test_an_unknown_function_that_returns_lists_reads_a_set(tmp_path):
     assert answer(tmp_path, timed([*calls, {"client": 0, "op": "list", "elements": [2]}])).exit_code == 1
 
 
+@pytest.mark.slow
 def test_a_function_that_does_not_fit_gets_the_choices(tmp_path):
     with pytest.raises(DscheckError, match="no data type"):
         check(tmp_path, timed([*list_calls(), {"client": 0, "op": "swizzle", "key": "a", "value": "v9"}]))
@@ -436,18 +459,20 @@ def renamed(calls, **names):
     return timed({**call, "op": names.get(call["op"], call["op"])} for call in calls)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize("is_stale", [False, True])
 def test_a_word_that_all_functions_share_is_not_their_meaning(tmp_path, is_stale):
     records = renamed(list_calls(is_stale=is_stale), get="GetValue", put="SetValue")
     assert check(tmp_path, records).exit_code == int(is_stale)
 
 
+@pytest.mark.slow
 def test_a_deletion_of_a_range_of_one_key_is_no_read(tmp_path):
     calls = [*list_calls(), *({"client": 0, "op": op, "key": "a"} for op in ("DeleteRange", "get"))]
     assert check(tmp_path, renamed(calls, get="Range")).exit_code == 0
 
 
+@pytest.mark.slow
 def test_a_name_with_two_meanings_is_a_question(tmp_path):
     records = renamed(list_calls(), put="peek_push", get="pop")
     assert asks(check(tmp_path, records), "two meanings")
@@ -477,5 +502,6 @@ def test_a_key_that_drops_a_varying_part_of_its_path_is_a_question(tmp_path):
     assert asks(check(tmp_path, timed(calls)), "Calls that share it differ")
 
 
+@pytest.mark.slow
 def test_a_shared_word_counts_if_it_is_a_whole_name(tmp_path):
     assert asks(check(tmp_path, renamed(list_calls(), put="get_then_put")), "two meanings")

@@ -20,6 +20,7 @@ def etcd() -> Etcd:
     return Etcd()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("indent", [None, 2])
 def test_only_the_files_of_clients_are_read(etcd, tmp_path, indent):
     etcd.put("a", expected=2)
@@ -41,6 +42,7 @@ def test_two_reports_are_refused(etcd, tmp_path):
         verify(tmp_path)
 
 
+@pytest.mark.slow
 def test_a_part_of_a_report_gives_no_false_alarm(etcd, tmp_path):
     etcd.put("a")
     etcd.read("b")
@@ -54,7 +56,7 @@ def test_a_part_of_a_report_gives_no_false_alarm(etcd, tmp_path):
         assert (result.verdict, sign in str(result)) == (Verdict.UNDECIDED, True)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(("write", "revision"), [(False, 2), (True, 3), (True, 5)])
 def test_a_wrong_revision_is_cited_with_its_file(etcd, tmp_path, write, revision):
     (etcd.put if write else etcd.read)("a")["Output"]["Revision"] = revision
@@ -64,6 +66,7 @@ def test_a_wrong_revision_is_cited_with_its_file(etcd, tmp_path, write, revision
     assert verify(tmp_path, model="kv").verdict is Verdict.HOLDS
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("levels", [["sequential"], ["linearizable", "sequential"]])
 def test_other_levels_do_not_hide_a_wrong_revision(etcd, tmp_path, levels):
     assert verify(etcd.write(tmp_path), consistency=levels).verdict is Verdict.HOLDS
@@ -71,17 +74,20 @@ def test_other_levels_do_not_hide_a_wrong_revision(etcd, tmp_path, levels):
     assert verify(etcd.write(tmp_path), consistency=levels).verdict is Verdict.UNDECIDED
 
 
+@pytest.mark.slow
 def test_a_watch_response_is_cited_with_its_own_line(etcd, tmp_path):
     etcd.watch(2, etcd.events(3))
     assert "line 10 of client-3/watch.json" in str(verify(etcd.write(tmp_path, indent=2)))
 
 
+@pytest.mark.slow
 def test_a_false_condition_must_not_pass(etcd, tmp_path):
     etcd.put("a", expected=2)
     etcd.put("a", expected=4)["Input"]["Txn"]["Conditions"][0]["ExpectedRevision"] = 2
     assert verify(etcd.write(tmp_path)).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("end", ["", "z"])
 @pytest.mark.parametrize("wrong", [{"KVs": []}, {"Count": 3}])
 def test_the_keys_and_count_of_a_read_are_checked(etcd, tmp_path, end, wrong):
@@ -89,6 +95,7 @@ def test_the_keys_and_count_of_a_read_are_checked(etcd, tmp_path, end, wrong):
     assert verify(etcd.write(tmp_path)).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("revision", "verdict"), [(2, Verdict.HOLDS), (3, Verdict.VIOLATED)])
 def test_a_refused_compaction_is_checked(etcd, tmp_path, revision, verdict):
     etcd.compact(2)
@@ -103,6 +110,7 @@ def test_a_range_with_unsorted_keys_does_not_hold(etcd, tmp_path):
     assert "line 2 of client-0/operations.json" in str(result)
 
 
+@pytest.mark.slow
 def test_creations_must_be_marked_except_in_old_reports(etcd, tmp_path):
     watch = etcd.watch(2, etcd.events(2))
     del watch["Responses"][0]["Events"][0]["IsCreate"]
@@ -149,7 +157,7 @@ def run_randomly(etcd: Etcd, random: Random, *, loses_replies: bool) -> None:
     etcd.watch(start, *map(etcd.events, range(start, len(etcd.stores))))
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(80, ci=4)
 @pytest.mark.parametrize("seed", range(scale_count(100)))
 def test_correct_runs_hold_and_no_changed_revision_does(etcd, tmp_path, seed):
     random = Random(seed)

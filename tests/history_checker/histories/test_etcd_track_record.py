@@ -107,7 +107,7 @@ BUGS = {
 }
 
 
-@pytest.mark.sampled(21)
+@pytest.mark.slow
 @pytest.mark.parametrize("has_bug", [True, False])
 @pytest.mark.parametrize("issue", BUGS)
 def test_the_bug_is_found_and_its_twin_holds(issue, has_bug, tmp_path):

@@ -25,7 +25,7 @@ def detect_format(tmp_path: Path, text: str | bytes) -> str:
     return read(file).format
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [
@@ -48,6 +48,7 @@ def test_native_format_is_detected(text: str, tmp_path: Path) -> None:
     assert detect_format(tmp_path, gzip.compress(text.encode())) == "jsonl"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("value", ["b", LONG, "\\\\", '\\"argument\\":'])
 def test_jepsen_json_is_detected(value: str, tmp_path: Path) -> None:
     assert detect_format(tmp_path, JEPSEN % value) == "jepsen-json"
@@ -55,6 +56,7 @@ def test_jepsen_json_is_detected(value: str, tmp_path: Path) -> None:
     assert detect_format(tmp_path, (JEPSEN % value).replace(",", ",\n")) == "jepsen-json"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("value", ["b", LONG])
 def test_json_table_is_detected(value: str, tmp_path: Path) -> None:
     line = f'{{"client":1,"op":"write","value":"{value}"}}\n'

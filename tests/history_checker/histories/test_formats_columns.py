@@ -52,6 +52,7 @@ def test_columns_option_assigns_roles(tmp_path: Path) -> None:
         read_table(tmp_path, text)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("separator", [",", ";", "\t"])
 def test_reads_one_event_per_row(tmp_path: Path, separator: str) -> None:
     text = (
@@ -233,6 +234,7 @@ def test_different_cells_are_different_keys(tmp_path: Path) -> None:
     assert {(type(None), None), (str, "null"), (bool, True), (str, "True")} <= set(keys)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "header", ["process,op,value", "type,process,op", "process,txn,op,key", "txn,process,op,key"]
 )
@@ -266,6 +268,7 @@ def test_spaces_after_separators_are_stripped_if_the_header_has_them(tmp_path: P
     assert rows(history)[0][1:6] == (1, "write", "ok", "x", 5)
 
 
+@pytest.mark.slow
 def test_unused_columns_are_reported(tmp_path: Path) -> None:
     history = read_table(tmp_path, "client,op,value,start,end,color,region\n1,write,5,1,2,red,eu\n")
     assert dict(history.account.rows()) == {

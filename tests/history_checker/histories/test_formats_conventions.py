@@ -229,6 +229,7 @@ def test_errors_name_the_line(tmp_path: Path, content: str, line: int | None, me
     assert error.value.fix
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("content", "byte", "message"),
     [

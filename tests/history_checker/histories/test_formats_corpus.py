@@ -109,7 +109,8 @@ def test_the_corpus_has_all_these_formats() -> None:
     assert len(FOREIGN_ENTRIES) > 370
 
 
-@pytest.mark.sampled(7, ci=3)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=6)
 @needs_corpus
 @pytest.mark.parametrize("name", sorted(REFERENCE_PARSERS))
 def test_format_is_detected_and_counts_match(name: str) -> None:

@@ -84,7 +84,7 @@ def is_accepted(name: str | None, content: bytes) -> bool:
     return True
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(21)
 @pytest.mark.parametrize(("name", "sample"), ALL)
 def test_samples_are_histories(name: str, sample: bytes) -> None:
     assert is_accepted(name, sample)
@@ -126,7 +126,7 @@ def test_mutated_samples_never_crash(name: str, sample: bytes) -> None:
     assert accepted < scale_count(400), "some mutations must be rejected"
 
 
-@pytest.mark.sampled(7, ci=3)
+@pytest.mark.sampled(14, ci=3)
 @pytest.mark.parametrize("name", SAMPLES)
 @settings(max_examples=scale_count(60), deadline=None)
 @given(
@@ -171,6 +171,7 @@ def test_deep_nesting_is_rejected(opening: bytes) -> None:
     assert not is_accepted("csv", header + b'"' + b"[" * 100_000 + b"]" * 100_000 + b'"\n')
 
 
+@pytest.mark.sampled(2)
 @needs_corpus
 @pytest.mark.parametrize(
     ("name", "file"),

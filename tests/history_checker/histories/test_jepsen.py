@@ -71,6 +71,7 @@ def test_parses_edn_values(tmp_path: Path) -> None:
     assert parsed == [6, (1, 4), frozenset({(1,), (2,)})]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "text",
     [
@@ -239,6 +240,7 @@ def test_drain_is_expanded_into_dequeues(tmp_path: Path) -> None:
     assert history.events[0].begin == 6
 
 
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize("model", ["queue", "unordered-queue"])
 @pytest.mark.parametrize(
     ("drained", "verdict"),
@@ -258,12 +260,14 @@ def format_calls(*calls: tuple[str, str, str]) -> str:
     )
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("result", "verdict"), [(1, Verdict.HOLDS), (2, Verdict.VIOLATED)])
 def test_the_argument_of_a_read_may_be_its_key(tmp_path: Path, result: int, verdict: Verdict) -> None:
     puts = [("put", pair, pair) for pair in ('["a" 1]', '["b" 2]')]
     assert verify(read_text(tmp_path, format_calls(*puts, ("get", '"a"', str(result))))).verdict is verdict
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("arguments", [('"?"', '"?"'), ('"x"', '"y"'), ("3", "4")])
 def test_a_placeholder_or_an_echo_in_a_read_is_no_key(tmp_path: Path, arguments: tuple[str, str]) -> None:
     calls = []

@@ -60,6 +60,7 @@ def surround_error(error: str, prefix: str = "") -> str:
     return "".join(f"{prefix}{event}\n" for event in [*events, "1\t:ok\t:read\t1"])
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("prefix", ["", "INFO [2018-06-07 18:28:29,139] jepsen worker 0 - jepsen.util "])
 @pytest.mark.parametrize(
     "error",
@@ -76,6 +77,7 @@ def test_an_error_may_span_several_lines(prefix: str, error: str, tmp_path: Path
     assert not history.account.doubts
 
 
+@pytest.mark.sampled(20)
 @pytest.mark.parametrize("before", ["timed out", "timed out\nERROR no reply"])
 @pytest.mark.parametrize(
     "line",

@@ -28,7 +28,7 @@ def check(calls: list[Call], time_unit: str | None = "s", **options: Any) -> Ver
     return verify([{"at": at} for at in range(len(calls))], mapping=operation).verdict
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("before", "function", "argument", "correct", "buggy"),
     [
@@ -67,7 +67,7 @@ def check_412(
     return verify([{}], mapping=operations, **options).verdict
 
 
-@pytest.mark.sampled(35)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "reply", [{}, {"outcome": "412"}, {"error": "Precondition Failed"}, {"result": {"version": None}}]
 )
@@ -86,12 +86,14 @@ def test_412_is_a_checked_refusal(function: str, false: Any, true: Any, role: st
     assert verdicts == [Verdict.HOLDS, Verdict.VIOLATED]
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("ok", ["ok", 200, True])
 def test_412_among_explicit_outcomes(ok: Any) -> None:
     verdicts = [check_412({"function": "cas", "argument": [old, 2]}, ok=ok) for old in (0, 1)]
     assert verdicts == [Verdict.HOLDS, Verdict.VIOLATED]
 
 
+@pytest.mark.slow
 def test_other_412s_are_not_refusals() -> None:
     unconditional = {"value": 2, "if_absent": False, "if_version": None}
     assert check_412({"function": "put", "argument": unconditional}) is Verdict.HOLDS

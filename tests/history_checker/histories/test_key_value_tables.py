@@ -191,7 +191,7 @@ def test_errors(header: str, rows: str, options: dict[str, Any], message: str, t
         verify(write_table(tmp_path, header, rows), **options)
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
     [
@@ -206,7 +206,7 @@ def test_the_plain_reading_remains(options: dict[str, Any], tmp_path: Path) -> N
     assert verify(write_table(tmp_path, *TWO_CREATES), **options).datatype == "kv"
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("header", "rows", "verdict"),
     [

@@ -42,7 +42,7 @@ def list_operations(result):
     return [(row.function, row.key, row.argument, row.result, row.outcome) for row in rows]
 
 
-@pytest.mark.sampled(9, ci=3)
+@pytest.mark.sampled(126, ci=9)
 @pytest.mark.parametrize("seed", range(120))
 def test_triples_mean_the_same_as_nested_pairs(seed, tmp_path):
     calls, nested = generate(seed)
@@ -50,12 +50,14 @@ def test_triples_mean_the_same_as_nested_pairs(seed, tmp_path):
     assert (list_operations(result), result.verdict) == (list_operations(expected), expected.verdict)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("key", "open", "declared"), [("x", 3, 1), ("y", 0, 0)])
 def test_a_read_that_found_nothing_keeps_its_key(key, open, declared, tmp_path):
     path = save(tmp_path, [*CALLS, Call("read", [key, None], type="fail", error="not-found")])
     assert (verify(path).exit_code, verify(path, outcomes="not-found=absent").exit_code) == (open, declared)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["get put compare-and-set", "r w cas"])
 def test_synonyms_and_results_of_cas(name, tmp_path):
     get, put, cas = name.split()
@@ -63,6 +65,7 @@ def test_synonyms_and_results_of_cas(name, tmp_path):
     assert verify(save(tmp_path, [*calls, Call(get, ["x", None], ["x", 2])])).verdict is Verdict.HOLDS
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize(
     "calls",
     [
@@ -102,6 +105,7 @@ def test_a_users_type_gets_the_triples(tmp_path):
     assert ("x", 1, 2) in arguments
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("format", ["jsonl", "jepsen-edn"])
 def test_a_history_that_was_read_or_converted_before(format, tmp_path):
     history = read(save(tmp_path, CALLS))

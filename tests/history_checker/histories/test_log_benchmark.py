@@ -9,8 +9,9 @@ import pytest
 from dscheck.histories.reading import read
 from support.source_tree import ROOT
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_every_case_is_the_same_history(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.syspath_prepend(ROOT)
     from benchmarks.histories.logs import CASES, MAPPING

@@ -12,10 +12,11 @@ from dscheck.histories.reading import read
 from history_checker.histories.log_styles import IRRELEVANT, write_random_log
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 CASES = scale_count(500)
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=8)
 @pytest.mark.parametrize(("right", "wrong"), [("holds", "violated"), ("violated", "holds")])
 @pytest.mark.parametrize("batch", [0, *(pytest.param(n, marks=pytest.mark.slow) for n in (1, 2, 3))])

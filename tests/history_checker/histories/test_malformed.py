@@ -147,16 +147,19 @@ def test_malformed_jsonl_is_rejected(tmp_path: Path, text: str, message: str) ->
     assert_rejected(tmp_path / "history.jsonl", text, message, "jsonl" if text.strip() else None)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("text", "message"), EDN)
 def test_malformed_edn_is_rejected(tmp_path: Path, text: str, message: str) -> None:
     assert_rejected(tmp_path / "history.edn", text, message, "jepsen-edn")
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(("text", "message"), JSON)
 def test_malformed_json_is_rejected(tmp_path: Path, text: str, message: str) -> None:
     assert_rejected(tmp_path / "history.json", text, message, "jepsen-json")
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(("text", "message"), LOGS)
 def test_malformed_logs_are_rejected(tmp_path: Path, text: str, message: str) -> None:
     assert_rejected(tmp_path / "etcd.log", text, message)
@@ -302,6 +305,7 @@ def test_arbitrary_bytes_never_crash(file: Path, text: bytes, data: st.DataObjec
     assert_valid_or_rejected(file, text, data.draw(st.sampled_from([*sorted(SAMPLES), None])))
 
 
+@pytest.mark.slow
 @needs_corpus
 @settings(max_examples=scale_count(150))
 @given(data=st.data())

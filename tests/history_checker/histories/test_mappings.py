@@ -61,6 +61,7 @@ def test_the_verdict_is_the_same_from_the_command_a_function_a_file_name_and_rec
     assert verify(records, mapping=calls).exit_code == exit_code
 
 
+@pytest.mark.slow
 def test_convert_and_stats_take_a_mapping(tmp_path):
     log, code = save(tmp_path / "log.jsonl", STALE), tmp_path / "calls.py"
     code.write_text(SOURCE)
@@ -69,6 +70,7 @@ def test_convert_and_stats_take_a_mapping(tmp_path):
     assert json.loads(dscheck("stats", log, "--mapping", code, "--json", "-").stdout)["operations"] == 3
 
 
+@pytest.mark.slow
 def test_an_output_does_not_replace_the_mapping(tmp_path):
     log, code = save(tmp_path / "log.jsonl", STALE), tmp_path / "calls.py"
     code.write_text(SOURCE)
@@ -101,12 +103,14 @@ def test_notes_are_kept_between_records():
     assert [one.argument for one in list_operations(history)] == [1, 3]
 
 
+@pytest.mark.slow
 def test_a_read_without_a_result_is_not_a_read_of_nil():
     write = Op("write", 1, invoked=1, returned=2)
     assert verify(build(write, Op("read", None, None, invoked=3, returned=4))).verdict is Verdict.VIOLATED
     assert verify(build(write, Op("read", invoked=3, returned=4))).verdict is Verdict.UNDECIDED
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("keywords", "expected"),
     [
@@ -125,6 +129,7 @@ def test_outcomes(keywords, expected):
 START = datetime(2026, 3, 2, 9, tzinfo=UTC)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("times", "options"),
     [
@@ -142,6 +147,7 @@ def test_times_and_units(times, options):
     assert history.return_time[0] == pytest.approx(start + 1_500_000, abs=3_000, rel=0)
 
 
+@pytest.mark.slow
 def test_events_are_paired_by_process_and_their_order_is_real_time():
     write = [Invoke("write", 1, process="ann"), Return(process="ann")]
     call, end = Invoke("read", process="bob"), Return(None, process="bob")
@@ -184,6 +190,7 @@ def test_a_final_read_is_marked():
     assert history.final.tolist() == [False, True]
 
 
+@pytest.mark.slow
 def test_several_files_keep_their_lines(tmp_path):
     save(tmp_path / "a.jsonl", STALE[:2])
     (tmp_path / "b.jsonl.gz").write_bytes(gzip.compress(json.dumps(STALE[2]).encode()))
@@ -192,6 +199,7 @@ def test_several_files_keep_their_lines(tmp_path):
     assert verify(history).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_records_nested_in_one_value(tmp_path):
     log = tmp_path / "export.json"
     log.write_text(json.dumps({"data": [{"rows": STALE[:1]}, {"rows": STALE[1:]}]}, indent=2))
@@ -233,7 +241,7 @@ def test_each_way_to_read_a_field_counts(use):
     assert not describe_left_out([{**one, "extra": 1} for one in FRESH], function)
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize("copy", [dict, lambda r: {**r}, lambda r: r.copy(), lambda r: dict(r.items())])
 def test_a_copy_of_the_record_does_not_hide_a_correlated_field(copy):
     conditional = [{**one, "if_absent": True} if one["verb"] == "put" else one for one in FRESH]
@@ -250,6 +258,7 @@ def test_a_loop_over_a_nested_object_reads_it():
     assert not describe_left_out([{"balances": {"a": "1", "b": "2"}}], function)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("option", "is_read", "exit_code"), [("", False, 0), ("NX", False, 3), ("NX", True, 0)]
 )
@@ -279,6 +288,7 @@ def test_the_pairs_of_logfmt_are_not_listed_again_as_text(tmp_path):
         assert list(map(str, read(log, mapping=function).account.left_out)) == ["field text.0 (not used)"]
 
 
+@pytest.mark.slow
 def test_an_unread_field_that_correlates_with_the_operations_is_a_doubt():
     records = [{**one, "if_absent": True} if one["verb"] == "put" else one for one in FRESH]
     result = verify(records, mapping=calls)
@@ -404,6 +414,7 @@ def test_errors_in_the_file_name_their_place(tmp_path, code, message):
     assert (result.exit_code, message in result.output) == (4, True), result.output
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("option", [("--columns", "key=at"), ("--format", "csv"), ("--order", "time")])
 def test_options_that_a_mapping_replaces_are_refused(tmp_path, option):
     (tmp_path / "m.py").write_text(SOURCE)

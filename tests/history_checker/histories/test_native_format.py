@@ -21,6 +21,7 @@ def read_jsonl(folder: Path, text: str) -> History:
     return read(folder / "run.jsonl")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("function", "argument", "result"),
     [("add_and_get", "5", 5), ("zrank", "0", 0), ("acquire", "5", 5), ("zscore", "1", 1), ("mine", "7", 7)],
@@ -34,6 +35,7 @@ def test_result_that_happens_to_equal_the_argument_is_kept(
     assert read(path).operation(0).result == result
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("function", ["write", "add", "enqueue", "push_back", "transfer"])
 def test_update_that_echoes_its_argument_has_no_result(function: str, tmp_path: Path) -> None:
     path = tmp_path / "one.jsonl"
@@ -43,6 +45,7 @@ def test_update_that_echoes_its_argument_has_no_result(function: str, tmp_path: 
     assert read(path).operation(0).result is None
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("process", ["true", "null", "[1]", '{"$bytes":"00"}'])
 def test_process_must_be_a_number_or_a_string(process: str, tmp_path: Path) -> None:
     with pytest.raises(HistoryError, match="line 2: a process must be a number or a string, not"):

@@ -43,7 +43,7 @@ def generate_rows(random: Random, *, is_stale: bool) -> list[dict]:
     return rows
 
 
-@pytest.mark.sampled(41, ci=7)
+@pytest.mark.sampled(82, ci=14)
 @pytest.mark.parametrize("seed", range(120))
 def test_verdict_does_not_depend_on_the_form(seed, tmp_path, monkeypatch):
     random = Random(seed)
@@ -61,7 +61,8 @@ def test_verdict_does_not_depend_on_the_form(seed, tmp_path, monkeypatch):
     assert verify(history).verdict == (Verdict.VIOLATED if seed % 2 else Verdict.HOLDS)
 
 
-@pytest.mark.sampled(27)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("seed", range(24))
 def test_streaming_formats_are_normalised_out_of_core(seed, tmp_path):
     random, lines = Random(seed), []
@@ -81,6 +82,7 @@ def test_streaming_formats_are_normalised_out_of_core(seed, tmp_path):
     assert verify(file).verdict == verify(file, disk=tmp_path).verdict == expected
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("text", "lines", "dropped"),
     [
@@ -134,6 +136,7 @@ def test_mixed_encodings_are_refused(tmp_path):
         read(save(tmp_path, content))
 
 
+@pytest.mark.slow
 def test_other_lines_are_found_far_into_a_file(tmp_path):
     lines = [
         f'{{"process":0,"f":"write","argument":1,"call":{2 * n},"return":{2 * n + 1}}}\n' for n in range(9000)
@@ -151,6 +154,7 @@ def test_docker_joins_split_lines(tmp_path):
 CONTAINERS = {**COMPRESSORS, "zip": lambda data: as_zip({"a": data}), "tar": lambda data: as_tar({"a": data})}
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("name", list(CONTAINERS)[1:])
 def test_every_container_is_limited_and_checked(name, tmp_path):
     packed = CONTAINERS[name]((HEADER + PUT + "\n" * 100_000).encode())
@@ -187,6 +191,7 @@ def test_each_client_may_count_its_own_transactions(tmp_path):
     assert len(read(tmp_path)) == 2
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("fields", [{"value": 1}, {"argument": 1}, {"argument": 1, "process": None}])
 def test_json_files_without_headers_share_a_clock(fields, tmp_path):
     for time, name in enumerate(["ann", "bob"]):
@@ -211,6 +216,7 @@ def test_lossy_cells_of_a_workbook_are_refused(cell, message, tmp_path):
         read(file, max_size=file.stat().st_size)
 
 
+@pytest.mark.slow
 def test_old_jepsen_folder_uses_history_txt(tmp_path):
     events = [
         "0\t:invoke\t:write\t1\n",

@@ -57,7 +57,7 @@ def path(tmp_path):
     return tmp_path / "run"
 
 
-@pytest.mark.sampled(21)
+@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("kind", ["fail", "info"])
 @pytest.mark.parametrize(
@@ -77,6 +77,7 @@ def test_failed_read_is_also_checked_as_a_read_of_nil(form, kind, key, error, ex
     assert str(verify(history).verdict) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("key", "expected"), [(1, "undecided"), (2, "holds")])
 def test_verdict_is_the_same_out_of_core_in_several_files_and_after_conversion(key, expected, path, tmp_path):
     lines = list(make_events(key))
@@ -122,6 +123,7 @@ class Store:
         self.items[key] += value
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("no_effect", [(), KeyError])
 @pytest.mark.parametrize(("key", "expected"), [("x", "violated"), ("y", "holds")])
 def test_watched_read_that_raises_key_error_returns_none(key, expected, no_effect):
@@ -144,6 +146,7 @@ def test_lookup_error_means_not_found_only_for_reads():
     assert recorder.history.outcome.tolist() == [OK, INFO]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", [":key-does-not-exist", '[:key-does-not-exist "no such key"]'])
 def test_the_advice_names_an_option_that_works(error, tmp_path):
     path = tmp_path / "history.edn"

@@ -86,6 +86,7 @@ def generate_json_number(random: Random) -> Literal:
     return text, float(text) if Decimal(repr(float(text))) == exact else exact
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("reader", "generate"),
     [(read_edn_numbers, generate_edn_number), (read_json_numbers, generate_json_number)],
@@ -129,6 +130,7 @@ def test_stale_read_of_a_high_precision_timestamp_is_detected(tmp_path: Path) ->
     assert verify(read(path)).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "text", ["08", "0x", "0xg", "2r2", "37r1", "1/0", "1/2/3", "1.5.2M", "1e99999M", "7abc"]
 )

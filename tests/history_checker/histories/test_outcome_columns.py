@@ -16,7 +16,7 @@ def verdict(tmp_path):
     return check
 
 
-@pytest.mark.sampled(35)
+@pytest.mark.sampled(70, ci=2)
 @pytest.mark.parametrize("columns", [None, "outcome=status"])
 @pytest.mark.parametrize("status", ["failed", "error", "false"])
 @pytest.mark.parametrize("header", ["error", "message", "x"])
@@ -26,7 +26,7 @@ def test_failed_read_may_have_found_nothing(header, status, columns, key, expect
     assert verdict(f"op,key,value,status,{header}", *rows, columns=columns) == expected
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(14)
 @pytest.mark.parametrize(
     ("header", "success", "problem", "expected"),
     [
@@ -58,6 +58,7 @@ def test_false_with_a_timeout_is_unknown(verdict):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("is_named", [False, True])
 @pytest.mark.parametrize(
     ("header", "success", "problem", "if_read"),
@@ -82,7 +83,7 @@ def test_codes_are_outcomes(header, success, problem, if_read, is_named, verdict
     assert verdicts == ["holds", if_read, "violated"]
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(14)
 @pytest.mark.parametrize("function", ["get", "fetch"])
 @pytest.mark.parametrize(
     "column", ["rc=0", "failed=0", "failed=no", "exit_code=0", "code=0", "sqlstate=00000", "acked=yes"]
@@ -93,13 +94,14 @@ def test_column_with_only_successes_does_not_affect_the_verdict(column, function
     assert verdict(f"op,key,input,output,{header}", *rows) == "holds"
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize("header", ["bytes", "response_size", "latency", "attempt", "bytes_written"])
 def test_measure_is_not_an_outcome(header, verdict):
     rows = ["put,a,1,200,404", "put,a,2,200,200", "get,a,1,200,500"]
     assert verdict(f"op,key,value,status,{header}", *rows) == "violated"
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("header", ["node", "attempt", "region", "server.port"])
 def test_location_column_is_not_mistaken_for_the_key(header, verdict):
     assert (
@@ -107,6 +109,7 @@ def test_location_column_is_not_mistaken_for_the_key(header, verdict):
     )
 
 
+@pytest.mark.slow
 def test_column_that_would_be_refused_is_not_advised(tmp_path):
     (tmp_path / "run").write_text(
         make_csv("op,key,value,state", "put,a,1,fine", "put,a,2,odd", "get,a,1,fine")
@@ -116,6 +119,7 @@ def test_column_that_would_be_refused_is_not_advised(tmp_path):
     assert "outcome=state" not in str(doubt)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("last", "exit_code"), [("", 3), ("1", 0)])
 def test_a_dequeue_whose_connection_was_refused_does_not_explain_a_lost_element(tmp_path, last, exit_code):
     rows = ["a,enqueue,1,,1,2", "b,dequeue,,connection refused,3,4", f"a,dequeue,{last},,5,6"]
@@ -144,6 +148,7 @@ def test_error_in_place_of_a_result(rows, columns, expected, verdict):
     assert verdict("op,key,value", "put,a,1", *rows, columns=columns) == expected
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("element", "expected"), [(1, "violated"), (2, "holds")])
 def test_contains_that_found_nothing_returned_false(element, expected, verdict):
     rows = ["add,1,,200", "contains,1,true,200", f"contains,{element},,404"]

@@ -29,6 +29,7 @@ def save_workbook(path: Path, member: str, before: str, inserted: str) -> Path:
     return path
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("member", "inserted", "message"),
     [
@@ -56,7 +57,7 @@ CALL = {"process": 0, "f": "write", "argument": 1, "call": 1, "return": 2}
 TABLE = "process,function,value,start,end,status\n0,write,1,1,2,ok\n"
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(14)
 @pytest.mark.parametrize("long", ["x" * 20_000, "x y " * 5_000], ids=["word", "words"])
 @pytest.mark.parametrize(
     ("suffix", "text"),

@@ -22,6 +22,7 @@ def rows(history: History) -> list[tuple[Any, ...]]:
     return [(op.process, op.function, op.argument, op.result, op.outcome) for op in operations]
 
 
+@pytest.mark.slow
 def test_racy_counter_is_violated_and_correct_counter_holds() -> None:
     stored, barrier = {"x": 0}, threading.Barrier(2)
 
@@ -314,6 +315,7 @@ def test_proxy_passes_unsupported_values_through() -> None:
     assert (pop[1], pop[4], append[1], get[4]) == ("pop", "info", "append", "info")
 
 
+@pytest.mark.slow
 def test_flush_returns_while_a_client_keeps_recording() -> None:
     recorder, is_over = Recorder(), threading.Event()
 

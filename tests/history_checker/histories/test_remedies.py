@@ -55,6 +55,7 @@ def test_a_draft_is_advised_unless_an_option_settles_the_doubt(
     assert ("If the log was misread" in result.output) is advises_draft
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("status", ["412", "precondition failed"])
 def test_a_status_that_is_checked_as_a_refusal_is_listed_as_one(tmp_path: Path, status: str) -> None:
     @mapping(datatype="versioned-kv", time_unit="ms")

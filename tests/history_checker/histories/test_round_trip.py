@@ -127,8 +127,7 @@ def test_list_that_looks_like_a_transaction_stays_a_list(round_trip: RoundTrip) 
     assert list_differences(history, round_trip(history, "jsonl")) == []
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.exhaustive
 @needs_corpus
 @pytest.mark.parametrize("format", ["jsonl", "jepsen-edn"])
 def test_histories_of_the_corpus_survive(round_trip: RoundTrip, format: str) -> None:

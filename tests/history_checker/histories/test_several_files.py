@@ -52,7 +52,7 @@ def write_client(path: Path, process: int, calls: list[Call]) -> None:
     path.write_text("\n".join(lines) + "\n")
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize(("suffix", "line"), [("edn", 3), ("jsonl", 2), ("csv", 3), ("parquet", 2)])
 def test_files_are_merged_and_named_in_the_witness(tmp_path: Path, suffix: str, line: int) -> None:
     write_client(tmp_path / f"ann.{suffix}", 0, WRITES)
@@ -67,6 +67,7 @@ def test_files_are_merged_and_named_in_the_witness(tmp_path: Path, suffix: str, 
     assert "the same in all files" in str(result)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("suffix", "line"), [("edn", 6), ("csv", 2)])
 def test_an_error_names_both_files(tmp_path: Path, suffix: str, line: int) -> None:
     write_client(tmp_path / f"ann.{suffix}", 0, WRITES)
@@ -104,6 +105,7 @@ def test_a_completion_keeps_the_begin_stamp_of_its_invocation(tmp_path: Path, co
     assert (history.begin_stamp.tolist(), history.commit_stamp.tolist()) == ([3] * count, [4] * count)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("on_disk", [False, True])
 def test_copies_of_independent_keys_are_part_of_their_run(tmp_path: Path, on_disk: bool) -> None:
     run, options = tmp_path / "monday", {"disk": tmp_path / "partitions"} if on_disk else {}

@@ -49,7 +49,7 @@ def read_calls(folder: Path, source: str, *calls: Call) -> History:
     return read(path, mapping=operation if source == "mapping" else None)
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize("source", SOURCES)
 @pytest.mark.parametrize("step", [1, -1])
 def test_an_instant_precedes_a_longer_call_in_any_order_of_lines(
@@ -72,6 +72,7 @@ def test_a_builder_puts_an_instant_first() -> None:
     assert verify(builder.build()).verdict is HOLDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("column", ["start_ms", "end_ms", "time_ms"])
 @pytest.mark.parametrize("step", [1, -1])
 def test_an_instant_is_recognised_by_its_duration(column: str, step: int, tmp_path: Path) -> None:
@@ -83,19 +84,21 @@ def test_an_instant_is_recognised_by_its_duration(column: str, step: int, tmp_pa
     assert verify(tmp_path / "run.csv").verdict is HOLDS
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("source", ["jsonl", "csv"])
 def test_a_real_overlap_is_still_refused(source: str, tmp_path: Path) -> None:
     with pytest.raises(HistoryError, match="two operations at once"):
         read_calls(tmp_path, source, ("read", 1, 5, 9), ("write", 1, 5, 5), ("read", 1, 5, 7))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("source", ["jsonl", "csv"])
 def test_a_timeout_stays_before_the_next_instant(source: str, tmp_path: Path) -> None:
     history = read_calls(tmp_path, source, ("read", 1, 5, 9), ("write", 1, 5, None), ("read", 1, 5, 5))
     assert verify(history).verdict is HOLDS
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("source", SOURCES)
 def test_lines_order_instants_only_if_they_are_in_time_order(source: str, tmp_path: Path) -> None:
     calls: list[Call] = [("write", 1, 1, 2), ("write", 2, 5, 5), ("read", 2, 5, 5)]
@@ -108,6 +111,7 @@ def test_lines_order_instants_only_if_they_are_in_time_order(source: str, tmp_pa
     assert verify(swapped, allow_vacuous=True).verdict is VIOLATED
 
 
+@pytest.mark.slow
 def test_a_violation_in_every_order_of_the_instants_stands(tmp_path: Path) -> None:
     calls: list[Call] = [("write", 1, 1, 2), ("read", 3, 5, 5), ("write", 2, 5, 5), ("write", 3, 5, 5)]
     assert verify(read_calls(tmp_path, "csv", *calls, ("read", 2, 6, 7))).verdict is UNDECIDED
@@ -126,6 +130,7 @@ def test_an_owner_keeps_its_lock_in_any_order_of_instants(tmp_path: Path) -> Non
     assert verify(history, model="owned-lock").verdict is UNDECIDED
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("calls", "verdict"),
     [

@@ -57,6 +57,7 @@ def test_line_limit_is_exact_however_the_file_is_split(chunks, limit):
     assert offset == (None if first is None else sum(len(line) + 1 for line in lines[:first]))
 
 
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize("pack", [bytes, gzip.compress])
 @pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS)
 def test_every_format_enforces_the_limits(tmp_path, text, pack):
@@ -69,7 +70,7 @@ def test_every_format_enforces_the_limits(tmp_path, text, pack):
         read(file, max_size=len(text) - 1)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["--max-line", "--max-size"])
 @pytest.mark.parametrize("piped", [False, True])
 @pytest.mark.parametrize("command", ["verify", "verify --disk buckets", "stats", "convert"])
@@ -99,6 +100,7 @@ def test_a_limit_is_a_positive_number(tmp_path, wrong):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.usefixtures("small_defaults")
 @pytest.mark.parametrize("piped", [False, True])
 @pytest.mark.parametrize("unit", [b"a", b"\n", LINE])
@@ -142,6 +144,7 @@ def test_parquet_is_refused_by_its_metadata(tmp_path):
         read(tmp_path / "rows.parquet", max_size=90_000)
 
 
+@pytest.mark.slow
 def test_recognition_stops_after_the_first_operation(tmp_path, monkeypatch):
     fed = []
     feed = FieldScanner.feed
@@ -150,6 +153,7 @@ def test_recognition_stops_after_the_first_operation(tmp_path, monkeypatch):
     assert sum(map(len, fed)) < 1 << 21
 
 
+@pytest.mark.slow
 def test_a_time_of_a_million_digits_is_refused(tmp_path):
     table = b"process,function,start,end\n0,read,1," + b"1" * 1_000_001 + b"\n"
     with pytest.raises(HistoryError, match="too large"):

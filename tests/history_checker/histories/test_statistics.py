@@ -127,8 +127,7 @@ def test_the_page_is_self_contained_and_small() -> None:
     )
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.exhaustive
 @needs_browser
 @pytest.mark.parametrize("dark", [False, True])
 def test_page_renders_in_a_browser(tmp_path: Path, dark: bool) -> None:

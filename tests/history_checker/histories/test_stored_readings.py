@@ -22,6 +22,7 @@ CONVERTED = {
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("case", CONVERTED)
 def test_converting_and_merging_keep_the_verdict(tmp_path: Path, case: str) -> None:
     rows, verdict = CONVERTED[case]
@@ -37,6 +38,7 @@ def test_converting_and_merging_keep_the_verdict(tmp_path: Path, case: str) -> N
     assert verify(first, disk=tmp_path / "disk").verdict is (UNDECIDED if verdict is HOLDS else verdict)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("value", "verdict"), [(2, UNDECIDED), (1, VIOLATED)])
 def test_converting_keeps_the_verdict_on_steps_without_times(
     tmp_path: Path, value: int, verdict: Verdict
@@ -47,6 +49,7 @@ def test_converting_keeps_the_verdict_on_steps_without_times(
     assert verify(tmp_path / "run.csv").verdict is verify(tmp_path / "run.jsonl").verdict is verdict
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("rows", "verdict"),
     [
@@ -68,6 +71,7 @@ def test_converting_keeps_the_reading_in_which_a_write_succeeded(
     assert verify(first).verdict is UNDECIDED
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("name", ["copy.jsonl", "copy.edn"])
 @pytest.mark.parametrize("error", ['"key does not exist"', ":enoent"])
 @pytest.mark.parametrize(("written", "verdict"), [("nil", HOLDS), ("1", UNDECIDED)])
@@ -91,12 +95,14 @@ def test_converting_keeps_a_read_that_may_have_found_nothing(
     assert verify(tmp_path / "run.edn").verdict is verify(tmp_path / name).verdict is verdict
 
 
+@pytest.mark.slow
 def test_a_format_that_cannot_store_a_suspect_reports_the_loss(tmp_path: Path) -> None:
     verify_rows(tmp_path, f"client,op,key,value,{CONVERTED['default'][0]}")
     with pytest.raises(DscheckError, match=r"would lose .*the unused column c7"):
         write(read(tmp_path / "run.csv"), tmp_path / "copy.csv")
 
 
+@pytest.mark.slow
 def test_the_doubt_of_a_converted_file_says_to_convert_again(tmp_path: Path) -> None:
     verify_rows(tmp_path, "client,op,key,value,c7 a,put,x,1,* a,get,x,1,")
     write(read(tmp_path / "run.csv"), tmp_path / "run.jsonl")

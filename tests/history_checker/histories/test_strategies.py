@@ -54,6 +54,7 @@ def test_sequentially_consistent_histories_hold(datatype: str, data: st.DataObje
     verify(history, consistency=["sequentially-consistent"]).check()
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("anomaly", EXAMPLES)
 def test_examples_violate_no_weaker_level(anomaly: str) -> None:
     example = Simulation(

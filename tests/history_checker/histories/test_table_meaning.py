@@ -69,7 +69,7 @@ def test_beside_transfers_only_reads_of_all_accounts_need_no_key(tmp_path: Path)
             read(write_table(tmp_path, header, f"a,transfer,x,1 a,write,x,1 {row}"))
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize(("value", "verdict"), [(1, HOLDS), (2, VIOLATED)])
 @pytest.mark.parametrize(
     "text",
@@ -94,7 +94,7 @@ def test_calls_with_ids_may_overlap(text: str, value: int, verdict: Verdict, tmp
         read(path)
 
 
-@pytest.mark.sampled(21)
+@pytest.mark.slow
 @pytest.mark.parametrize("has_ids", [True, False])
 @pytest.mark.parametrize(
     ("ending", "seen", "verdict"),
@@ -134,6 +134,7 @@ def test_step_outside_a_transaction_commits_by_itself(tmp_path: Path) -> None:
     assert "1 transaction (without steps)" in str(result)
 
 
+@pytest.mark.slow
 def test_numbered_functions_of_porcupine(tmp_path: Path) -> None:
     calls = [(1, "", ""), (2, "x", ""), (0, "", "xx")]
     operations = [
@@ -154,6 +155,7 @@ def test_numbered_functions_of_porcupine(tmp_path: Path) -> None:
     assert verify(path, functions={0: "get", 1: "put", 2: "append"}).verdict is HOLDS
 
 
+@pytest.mark.slow
 def test_functions_are_renamed_once_by_every_command(tmp_path: Path) -> None:
     path, option = (
         write_table(tmp_path, "client,op,value", "a,READ,1 b,write,1"),
@@ -169,7 +171,7 @@ def test_functions_are_renamed_once_by_every_command(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.sampled(15)
+@pytest.mark.slow
 @pytest.mark.parametrize("column", ["status", "error", "answer_kind"])
 @pytest.mark.parametrize(
     ("rows", "meaning", "verdict"),
@@ -188,6 +190,7 @@ def test_outcomes_option(column: str, rows: str, meaning: str, verdict: Verdict,
     assert f"odd={meaning}" in str(result)
 
 
+@pytest.mark.slow
 def test_outcomes_override_the_usual_meaning(tmp_path: Path) -> None:
     path = write_table(tmp_path, "client,op,key,value,status,error", "a,put,k,1,503,timeout b,get,k,1,200,")
     assert dscheck("verify", path).exit_code == 0
@@ -213,7 +216,7 @@ def test_invalid_vocabulary(options: dict[str, Any], message: str, tmp_path: Pat
         verify(tmp_path / "run.jsonl", **options)
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(10, ci=4)
 @pytest.mark.parametrize("name", ["run", "my.run", 'a"; DROP TABLE x; --', "it's", "select", "größe 1"])
 @pytest.mark.parametrize("engine", ["sqlite", pytest.param("duckdb", marks=pytest.mark.slow)])
 def test_database_table_may_have_any_name(name: str, engine: str, tmp_path: Path) -> None:
@@ -261,6 +264,7 @@ def test_no_message_of_the_history_checker_has_a_literal_flag() -> None:
     assert [line for line in lines if flag.search(line)] == []
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("seen", "verdict"), [(2, HOLDS), (1, VIOLATED)])
 def test_functions_are_renamed_out_of_core(seen: int, verdict: Verdict, tmp_path: Path) -> None:
     calls = [("save", 1, None), ("write", 2, None), ("look", None, seen)]

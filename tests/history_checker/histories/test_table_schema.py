@@ -60,6 +60,7 @@ def test_questions_can_be_sent_to_another_process() -> None:
     assert str(pickle.loads(pickle.dumps(error))) == "run: 2 open questions:\n  - line 1: one\n  - two; this"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("header", "end"), [("t1", 2_999_999), ("t1:ms", 2)])
 def test_option_gives_a_unit_unless_a_header_matches(header: str, end: int, tmp_path: Path) -> None:
     path = write_csv(tmp_path, f"client,op,value,t0,{header} a,write,1,1,2")
@@ -68,7 +69,7 @@ def test_option_gives_a_unit_unless_a_header_matches(header: str, end: int, tmp_
     assert history.return_time.tolist() == [end]
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize("end", ["finished_at", "ended_at", "completedAt", "end_timestamp"])
 def test_headers_of_times_may_have_a_suffix(end: str, tmp_path: Path) -> None:
     path = write_csv(tmp_path, f"client,op,value,started_at,{end} a,write,1,1,2 b,read,,3,4")
@@ -79,6 +80,7 @@ def test_suffixed_header_does_not_compete_with_a_plain_one(tmp_path: Path) -> No
     assert len(read(write_sequence(tmp_path, "op,value,started_at", "write,1,7"))) == 1
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("times", "side"), [((0, 60), "invoked"), ((50, 65), "returned"), ((0, 99), None), ((0, 1), None)]
 )
@@ -93,6 +95,7 @@ def test_one_time_is_the_side_without_overlaps(times: tuple[int, int], side: str
             read(path)
 
 
+@pytest.mark.slow
 def test_ignored_column_gets_no_role_and_no_suspicion(tmp_path: Path) -> None:
     path = write_sequence(tmp_path, "op,value,user,path,health", "write,1,u,x,ok read,2,v,y,error")
     with pytest.raises(OpenQuestions, match="2 open questions"):
@@ -114,7 +117,7 @@ def test_t_and_f_are_booleans_unless_they_may_be_values(tmp_path: Path) -> None:
     assert read(write_sequence(tmp_path, "op,value", "write,a read,t")).operation(1).result == "t"
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rows", "verdict"),
     [
@@ -130,6 +133,7 @@ def test_empty_status_beside_explicit_successes_is_ambiguous(
     assert verify(write_sequence(tmp_path, "op,key,value,ok", rows)).verdict is verdict
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("first", "verdict"), [("put,k,1,1", UNDECIDED), ("put,k,1,99", HOLDS), ("put,k,1,1 put,k,1,", HOLDS)]
 )
@@ -145,6 +149,7 @@ def test_argument_in_several_columns_needs_a_mapping(tmp_path: Path) -> None:
         read(write_sequence(tmp_path, "op,value,expected", "write,1, cas,2,1"))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("header", "rows"),
     [
@@ -159,11 +164,13 @@ def test_header_alone_does_not_make_a_column_the_result_or_key(
     assert len(read(write_sequence(tmp_path, header, rows))) == len(rows.split())
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("function", ["generate", "next"])
 def test_value_column_holds_generated_ids(function: str, tmp_path: Path) -> None:
     assert verify(write_sequence(tmp_path, "op,value", f"{function},1 {function},1")).verdict is VIOLATED
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("header", "cell", "columns", "expected"),
     [
@@ -180,6 +187,7 @@ def test_final_reads(header: str, cell: str, columns: str | None, expected: Any,
     assert (final if final is None else final.tolist()) == expected
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("text", "outcome"), [("took {} us", "ok"), ("timed out after {} us", "info")])
 def test_one_error_among_many_distinct_messages_is_found(text: str, outcome: str, tmp_path: Path) -> None:
     rows = [{"client": 1, "op": "write", "value": at, "msg": f"took {at} us"} for at in range(2100)]

@@ -35,7 +35,8 @@ TWO_LINES = """
 """
 
 
-@pytest.mark.sampled(23, ci=3)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("name", ["msg", "message", "kind", "event_type", "stage", "state", "step", "status"])
 @pytest.mark.parametrize("words", ["call return", "invoke ok", "START END", "begin commit", "enter exit"])
 def test_event_column_is_detected_by_its_values(name: str, words: str, tmp_path: Path) -> None:
@@ -47,6 +48,7 @@ def test_event_column_is_detected_by_its_values(name: str, words: str, tmp_path:
     assert verify_text(tmp_path, stale).verdict is VIOLATED
 
 
+@pytest.mark.slow
 def test_event_column_is_detected_in_csv(tmp_path: Path) -> None:
     rows = "1,call,a,write,5\n2,return,a,write,\n3,call,b,read,\n4,return,b,read,5\n"
     assert verify_text(tmp_path, f"time,phase,client,op,value\n{rows}").verdict is HOLDS
@@ -83,6 +85,7 @@ def test_call_and_return_rows_are_never_read_as_two_operations(
         verify_text(tmp_path, text)
 
 
+@pytest.mark.slow
 def test_write_without_an_argument_is_rejected(tmp_path: Path) -> None:
     """An empty or null cell is a valid argument."""
     write = '{"client":"a","op":"put","key":"k","start":1,"end":2}\n'
@@ -110,7 +113,7 @@ def format_stale_read(*times: str, per_ms: float = 1, since: int = EPOCH) -> str
     return "\n".join(rows)
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize("per_ms", [1, 1000, 1_000_000])
 @pytest.mark.parametrize("times", [("start", "duration_ms"), ("end", "duration_ms")])
 def test_unit_of_unix_timestamps_is_inferred_from_their_magnitude(
@@ -124,6 +127,7 @@ def test_unit_of_unix_timestamps_is_inferred_from_their_magnitude(
     assert f"unit of {times[0]}={unit} since 1970" in map(str, result.account.guesses)
 
 
+@pytest.mark.slow
 def test_time_columns_must_have_compatible_units(tmp_path: Path) -> None:
     assert verify_text(tmp_path, format_stale_read("start", "end_ms")).verdict is VIOLATED
     assert (
@@ -152,6 +156,7 @@ def test_time_since_boot_is_not_mistaken_for_a_unix_timestamp(tmp_path: Path) ->
     assert verify_text(tmp_path, text.replace("start", "start_ns")).verdict is VIOLATED
 
 
+@pytest.mark.slow
 def test_written_tables_name_their_unit(tmp_path: Path) -> None:
     history = verify_text(tmp_path, format_stale_read("start_ns", "end_ns", since=EPOCH)).history
     with (tmp_path / "run.csv").open("w") as file:
@@ -162,12 +167,14 @@ def test_written_tables_name_their_unit(tmp_path: Path) -> None:
     assert reread.invoke_time.tolist() == history.invoke_time.tolist() == [EPOCH, EPOCH + 10, EPOCH + 20]
 
 
+@pytest.mark.slow
 def test_bounded_staleness_uses_the_inferred_unit(tmp_path: Path) -> None:
     text = format_stale_read("start", "end").replace("170000000002", "170000000902")
     assert verify_text(tmp_path, text, "bounded-staleness:t=100ms").verdict is VIOLATED
     assert verify_text(tmp_path, text, "bounded-staleness:t=10s").level_results[0].verdict is HOLDS
 
 
+@pytest.mark.slow
 def test_operations_within_the_time_resolution_may_overlap(tmp_path: Path) -> None:
     """With whole seconds, 10:00:01 may be any time up to 10:00:02."""
     rows = [
@@ -187,6 +194,7 @@ def test_operations_within_the_time_resolution_may_overlap(tmp_path: Path) -> No
     assert verify_text(tmp_path, late).verdict is VIOLATED
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("fraction", "warning"), [("123", "resolution of 1 ms"), ("123456", "")])
 def test_only_a_coarse_resolution_gets_a_warning(fraction: str, warning: str, tmp_path: Path) -> None:
     text = f"""client,op,value,start,duration_ns
@@ -198,6 +206,7 @@ b,read,1,2026-12-23T10:00:02.{fraction}Z,2000418
     assert verify(result.history, strict=True).verdict is (Verdict.UNDECIDED if warning else HOLDS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("column", ["start_ms", "end_ms"])
 def test_widened_intervals_of_one_process_do_not_overlap(column: str, tmp_path: Path) -> None:
     """A rounded duration must not extend into the process's next operation."""
@@ -243,7 +252,7 @@ def test_other_spellings_of_null(null: str, tmp_path: Path) -> None:
     assert pending.operation(0).outcome == "info"
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize("digits", [8, 9])
 @pytest.mark.parametrize("is_text", [False, True])
 def test_fractional_seconds_keep_nanosecond_precision(digits: int, is_text: bool, tmp_path: Path) -> None:
@@ -262,6 +271,7 @@ def test_fractional_seconds_keep_nanosecond_precision(digits: int, is_text: bool
     assert int(result.history.invoke_time[0]) == 1_700_000_000 * 10**9 + 10000001 * 10 ** (9 - digits)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("start", "end"),
     [

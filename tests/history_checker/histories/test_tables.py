@@ -68,7 +68,7 @@ SOURCES: dict[str, Callable[[Path], Any]] = {
 }
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize("source", SOURCES)
 def test_the_same_rows_are_the_same_history(source: str, tmp_path: Path) -> None:
     SOURCES[source](tmp_path / "run")
@@ -125,6 +125,7 @@ RETURN = {"id": "r1", "event": "response", "time": "2026-12-23T10:00:02Z"}
 OTHER = {"id": "r2", "event": "request", "op": "get", "key": "x", "time": "2026-12-23T10:00:01Z"}
 
 
+@pytest.mark.slow
 def test_a_call_and_its_return_are_joined_by_an_id(tmp_path: Path) -> None:
     """Events are ordered by time, regardless of line order."""
     response = {**RETURN, "id": "r2", "value": 1, "time": "2026-12-23T10:00:03Z"}
@@ -154,6 +155,7 @@ def test_row_number_column_is_not_a_call_id(tmp_path: Path) -> None:
     assert [(op.process, op.result) for op in rows(history)] == [(1, 5), (1, 5)]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("role", ["key", "value", "client"])
 def test_string_and_number_that_look_alike_are_rejected(role: str, tmp_path: Path) -> None:
     line = {"client": 1, "op": "write", "key": 7, "value": 7}
@@ -179,6 +181,7 @@ def test_columns_option_maps_arbitrary_fields(tmp_path: Path) -> None:
         read_json_rows(tmp_path, line, columns="function=verb")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("text", "line", "message"),
     [
@@ -206,6 +209,7 @@ def test_truncated_last_row_needs_the_option(tmp_path: Path) -> None:
     assert (len(history), history.hints["partial"]) == (1, True)
 
 
+@pytest.mark.slow
 def test_database_table_is_detected_or_named(tmp_path: Path) -> None:
     path = tmp_path / "run"
     write_sqlite(path)
@@ -235,6 +239,7 @@ def test_missing_duckdb_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPa
         read(tmp_path / "run")
 
 
+@pytest.mark.slow
 def test_read_without_a_result_is_indeterminate(tmp_path: Path) -> None:
     write = {"client": 1, "op": "put", "key": "x", "value": 1, "start": 1, "end": 2}
     no_result = {"client": 1, "op": "get", "key": "x", "start": 3, "end": 4}
@@ -245,6 +250,7 @@ def test_read_without_a_result_is_indeterminate(tmp_path: Path) -> None:
     assert [op.outcome for op in rows(history)] == ["info", "ok"], "no column has results"
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("status", "outcome"), [(200, "ok"), (204, "ok"), (404, "info"), ("503", "info"), ("cancelled", "info")]
 )
@@ -278,6 +284,7 @@ def test_rounded_durations_are_widened(tmp_path: Path) -> None:
         read_json_rows(tmp_path, {"client": 1, "op": "write", "value": 1, "took": 2, "start": 1})
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("header", "message"),
     [
@@ -311,6 +318,7 @@ def test_cache_commands_map_to_key_value_functions(tmp_path: Path) -> None:
     assert verify(history).history.functions == ("put", "get", "delete")
 
 
+@pytest.mark.slow
 def test_operations_on_keys_need_the_key(tmp_path: Path) -> None:
     """If they were read as operations on one key, they would contradict each other."""
     put = {"client": 1, "op": "put", "start": 1, "end": 2}

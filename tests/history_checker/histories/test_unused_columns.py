@@ -44,7 +44,7 @@ def parse_options(text: str) -> dict[str, str]:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=12)
 @pytest.mark.parametrize("seed", range(35))
 def test_harmless_columns_keep_both_verdicts(tmp_path: Path, seed: int) -> None:
     for is_buggy in (False, True):
@@ -84,7 +84,8 @@ def test_in_a_longer_log_the_data_alone_show_that_a_column_is_harmless(tmp_path:
         assert result.verdict is (VIOLATED if is_buggy else HOLDS), explain(result)
 
 
-@pytest.mark.sampled(53, ci=10)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize("seed", range(14))
 @pytest.mark.parametrize("kind", logs.CORRELATED)
 def test_a_correlated_column_gives_neither_a_false_alarm_nor_a_pass(
@@ -97,7 +98,7 @@ def test_a_correlated_column_gives_neither_a_false_alarm_nor_a_pass(
         assert re.search("(hidden in|due to the unused) column extra", explain(result))
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.slow
 @pytest.mark.parametrize("size", SIZES)
 def test_a_second_part_of_the_key_explains_a_violation(tmp_path: Path, size: int) -> None:
     result = verify_calls(tmp_path, logs.run_with_tenants(Random(size), size))
@@ -105,6 +106,7 @@ def test_a_second_part_of_the_key_explains_a_violation(tmp_path: Path, size: int
     assert "may be due to the unused column extra" in explain(result)
 
 
+@pytest.mark.slow
 def test_a_namespace_that_leaks_is_a_doubt_in_a_mapping(tmp_path: Path) -> None:
     @mapping(time_unit="ms")
     def convert(row: dict[str, str]) -> Op:
@@ -126,6 +128,7 @@ def test_a_violation_on_a_key_without_the_parameter_stands(tmp_path: Path) -> No
     assert verify_rows(tmp_path, f"{lost} a,put,y,3, a,put,y,4, a,get,y,3,").verdict is VIOLATED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("read_version", ["11", ""])
 def test_a_revision_explains_no_violation(tmp_path: Path, read_version: str) -> None:
     writes = " ".join(f"a,put,x,v{number},{11 + 2 * number}" for number in range(5))
@@ -151,6 +154,7 @@ def test_a_flag_casts_doubt_only_on_what_it_would_explain(tmp_path: Path) -> Non
     assert verify_rows(tmp_path, rows).verdict is VIOLATED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("value", "verdict"), [(1, HOLDS), (2, VIOLATED)])
 def test_the_advice_for_a_flag_works(tmp_path: Path, value: int, verdict: Verdict) -> None:
     rows = f"client,op,key,value,c7 a,put,x,1,Y b,put,x,2,N a,get,x,{value},Y"
@@ -164,11 +168,13 @@ def test_a_log_level_that_marks_the_failed_writes_explains_a_violation(tmp_path:
     assert "marks writes that no read sees" in explain(result)
 
 
+@pytest.mark.slow
 def test_a_node_that_loses_writes_is_a_violation(tmp_path: Path) -> None:
     rounds = (f"a,put,x,{n},n1 b,put,x,-{n},n2 a,get,x,{n},n1" for n in range(1, 20))
     assert verify_rows(tmp_path, f"client,op,key,value,node {' '.join(rounds)}").verdict is VIOLATED
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "rows", ["a,get,x,0,false a,put,x,5, a,get,x,5,true", "a,put,x,5, a,get,x,5,true b,get,x,5,false"]
 )
@@ -178,6 +184,7 @@ def test_a_flag_may_say_that_a_read_found_nothing(tmp_path: Path, rows: str) -> 
     assert "found nothing" in explain(result)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("column", ["hit,,true,false", "c7,,true,false", "c7,20,20,44"])
 def test_a_column_that_restates_a_miss_does_not_explain_a_lost_write(tmp_path: Path, column: str) -> None:
     header, put, found, missed = column.split(",")
@@ -185,6 +192,7 @@ def test_a_column_that_restates_a_miss_does_not_explain_a_lost_write(tmp_path: P
     assert verify_rows(tmp_path, rows).verdict is VIOLATED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("header", ["c7", "lease_ms", "hold_duration"])
 def test_a_lease_explains_a_second_holder(tmp_path: Path, header: str) -> None:
     result = verify_rows(tmp_path, f"client,op,key,{header} a,acquire,x,5 b,acquire,x,5 b,release,x,")
@@ -192,6 +200,7 @@ def test_a_lease_explains_a_second_holder(tmp_path: Path, header: str) -> None:
     assert result.verdict is UNDECIDED
 
 
+@pytest.mark.slow
 def test_amounts_under_the_header_of_a_measure_explain_a_violation(tmp_path: Path) -> None:
     rows = "client,op,key,value,bytes a,inc,x,,50 a,inc,x,,30 a,inc,x,,7 b,get,x,"
     assert verify_rows(tmp_path, rows + "87,").verdict is UNDECIDED
@@ -219,11 +228,13 @@ def test_a_remark_in_any_words_may_explain_an_empty_read(tmp_path: Path, rows: s
     assert verify_rows(tmp_path, f"client,op,key,value,note a,put,x,v, b,get,x,v, {rows}").verdict is verdict
 
 
+@pytest.mark.slow
 def test_a_column_that_names_other_keys_casts_doubt_on_those_too(tmp_path: Path) -> None:
     rows = "client,op,key,value,c7 a,put,old,v, a,delete,old,,new b,get,new,v,"
     assert "names other keys" in explain(verify_rows(tmp_path, rows))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("header", "plain", "conditional"), [("url", "/kv/x", "/kv/x?cas=0"), ("c7", "SET x 1", "SET x 2 NX")]
 )
@@ -235,17 +246,20 @@ def test_options_inside_a_text_are_a_doubt(tmp_path: Path, header: str, plain: s
     assert "has options for put" in explain(verify_calls(tmp_path, calls))
 
 
+@pytest.mark.slow
 def test_error_codes_on_writes_and_empty_reads_explain_a_violation(tmp_path: Path) -> None:
     rows = "client,op,key,value,c7 a,put,x,1, b,put,x,2,111 a,get,x,1, a,get,x,,110"
     assert "may be due to the unused column c7" in explain(verify_rows(tmp_path, rows))
 
 
+@pytest.mark.slow
 def test_a_step_in_the_middle_of_a_transaction_is_examined(tmp_path: Path) -> None:
     rows = "txn,client,op,key,value,c7 1,a,w,x,1, 2,b,r,x,1, 2,b,w,x,2,* 2,b,r,y,, 3,a,r,x,2,"
     assert verify_rows(tmp_path, rows, ignore="c7").verdict is HOLDS
     assert "hidden in column c7" in explain(verify_rows(tmp_path, rows))
 
 
+@pytest.mark.slow
 def test_a_harmless_column_does_not_explain_a_violation_in_several_files(tmp_path: Path) -> None:
     random = Random(0)
     calls = logs.add_columns(random, logs.run_store(random, 90, is_buggy=True), {"c7": logs.HARMLESS["host"]})
@@ -262,6 +276,7 @@ def test_ids_that_were_not_read_are_named(tmp_path: Path) -> None:
     assert verify_rows(tmp_path, rows, **parse_options(explain(result))).verdict is VIOLATED
 
 
+@pytest.mark.slow
 def test_ignored_columns_are_listed_and_pass_a_strict_check(tmp_path: Path) -> None:
     rows = "client,op,key,value,opt.nx,host a,put,x,1,*,n1 b,get,x,1,,n1"
     assert 'use ignore="host"' in explain(verify_rows(tmp_path, rows, ignore="opt", strict=True))
@@ -296,7 +311,7 @@ def test_a_long_log_is_sampled_but_a_single_correlated_cell_is_found(tmp_path: P
     assert ids.decoded < 2_000
 
 
-@pytest.mark.sampled(10)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(10))
 def test_no_cell_raises_an_exception(tmp_path: Path, seed: int) -> None:
     random = Random(seed)
@@ -324,10 +339,12 @@ def test_no_cell_raises_an_exception(tmp_path: Path, seed: int) -> None:
         assert any("column" in omission.what for omission in result.account.left_out)
 
 
+@pytest.mark.slow
 def test_a_constant_is_not_set_only_for_writes_if_no_read_found_anything(tmp_path: Path) -> None:
     assert verify_rows(tmp_path, "client,op,key,value,c7 a,put,x,1,5 b,get,x,,5").verdict is VIOLATED
 
 
+@pytest.mark.slow
 def test_a_command_in_which_every_write_has_the_same_option_explains_a_violation(tmp_path: Path) -> None:
     def check(option: str) -> Verdict:
         rows = [f"a,set,x,1,SET x 1{option},1,2", f"b,set,x,2,SET x 2{option},3,4", "a,get,x,1,GET x,5,6"]
@@ -366,6 +383,7 @@ def test_a_checksum_is_no_version(tmp_path: Path) -> None:
     assert verify_rows(tmp_path, f"client,op,key,value,c7 {rows}e1 a,put,x,p,9f").verdict is HOLDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("column", ["fsync_us,412,388,", "sql,INSERT,INSERT,SELECT"])
 def test_a_measurement_or_a_statement_keeps_both_verdicts(tmp_path: Path, column: str) -> None:
     rows = "client,op,key,value,{} a,put,x,1,{} b,put,x,2,{} a,get,x,VALUE,{}".format(*column.split(","))
@@ -398,7 +416,7 @@ def convert_row(row: dict[str, str]) -> Op:
     )
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rows", "verdict"),
     [
@@ -439,13 +457,14 @@ def test_one_error_among_thousands_of_ids_is_seen(tmp_path: Path) -> None:
     assert verify_rows(tmp_path, rows).verdict is UNDECIDED
 
 
+@pytest.mark.slow
 def test_the_advice_for_missing_results_names_their_column(tmp_path: Path) -> None:
     rows = "client,op,key,argument,c7 a,put,x,1, a,put,x,2, b,get,x,,1"
     options = parse_options(explain(verify_rows(tmp_path, rows)))
     assert verify_rows(tmp_path, rows, **options).verdict is VIOLATED
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(14)
 @pytest.mark.parametrize("header", ["cache_key", "request_path", "url", "cache_item"])
 @pytest.mark.parametrize(("result", "expected"), [(1, UNDECIDED), (9, VIOLATED)])
 def test_an_unread_field_that_may_be_the_key_explains_a_violation(header, result, expected, tmp_path):

@@ -30,7 +30,7 @@ TIME_FORMS = {
 }
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("form", TIME_FORMS)
 def test_the_level_is_not_lowered_while_columns_may_be_times(tmp_path: Path, form: str) -> None:
     calls = logs.run_store(Random(1), 4, is_buggy=True)
@@ -52,6 +52,7 @@ def test_columns_that_are_no_times_allow_sequential_consistency(tmp_path: Path, 
     assert result.verdict is HOLDS, explain(result)
 
 
+@pytest.mark.slow
 def test_the_cells_of_calls_and_of_returns_are_examined(tmp_path: Path) -> None:
     events = "a,invoke,put,x,1,{} a,ok,put,x,1,{} b,invoke,get,x,, b,ok,get,x,1,"
     for cells in (("*", ""), ("", "*")):
@@ -82,6 +83,7 @@ def test_a_latency_is_not_advised_as_the_start(tmp_path: Path) -> None:
     assert not parse_options(report)
 
 
+@pytest.mark.slow
 def test_times_that_vary_are_a_doubt_if_all_operations_begin_together(tmp_path: Path) -> None:
     rows = ["put,x,1,10:00:01.127", "put,x,2,10:00:02.431", "get,x,1,10:00:03.989"]
     lines = ["op,key,value,c7,start_ms,duration_ms", *(f"{row},100,5" for row in rows)]

@@ -47,6 +47,7 @@ def test_json_reader_assigns_matching_codes(path: Path, values: list[Any]) -> No
     assert_codes_agree(read(path), values)
 
 
+@pytest.mark.slow
 @given(values=st.lists(DATA, min_size=1, max_size=8))
 def test_edn_reader_assigns_matching_codes(path: Path, values: list[Any]) -> None:
     lines = [

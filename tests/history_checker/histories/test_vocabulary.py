@@ -42,7 +42,7 @@ def call(function: Any, argument: Any, result: Any, kind: Any = "ok", error: Any
     return [("invoke", function, argument, None), (kind, function, result, error)]
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(14)
 @pytest.mark.parametrize(
     ("suffix", "on_disk"), [("edn", False), ("edn", True), ("json", False), ("txt", False)]
 )
@@ -78,7 +78,8 @@ def test_numbers_name_functions_and_types_only_if_declared(tmp_path: Path) -> No
         read(path, "jepsen-json", functions="1=write")
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("suffix", ["edn", "json", "txt"])
 @pytest.mark.parametrize(("kind", "error"), [("odd", None), ("fail", "Odd"), ("info", ["odd", 1])])
 def test_outcomes_apply_to_types_and_errors(tmp_path: Path, suffix: str, kind: str, error: Any) -> None:

@@ -48,6 +48,7 @@ def test_options_are_not_values():
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("parameter", ["text=''", "name", "name, timeout=1", "timeout=1, text=''"])
 def test_the_only_value_of_a_write_is_kept_whatever_its_name(parameter):
     recorder, namespace = Recorder(), {}
@@ -56,6 +57,7 @@ def test_the_only_value_of_a_write_is_kept_whatever_its_name(parameter):
     assert list_calls(recorder) == [("write", None, "hi", None)]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("function", "error", "no_effect", "outcome"),
     [
@@ -103,6 +105,7 @@ def test_default_of_a_mapping_differs_from_an_equal_value():
     assert [call[3] for call in list_calls(recorder)] == [None, None, 0]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("cls", "datatype"),
     [(queue.Queue, "queue"), (queue.LifoQueue, "stack"), (queue.PriorityQueue, "priority-queue")],
@@ -130,6 +133,7 @@ class Later:
         return self._coroutine.__await__()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wrap", [lambda coroutine: coroutine, asyncio.ensure_future, Later])
 def test_awaitable_from_a_plain_function_completes_when_awaited(wrap):
     class Forgetful:
@@ -186,6 +190,7 @@ def test_size_of_a_queue_is_checked_only_by_a_specification_that_has_it():
     assert verify(recorder.history).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_own_specification_of_a_queue_may_use_the_names_of_its_methods(tmp_path):
     class Mailbox(Specification):
         name, functions = "mailbox", ("put", "get")

@@ -14,6 +14,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.specifications.specification import REFUSED, Specification
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("create", "depth"), [(threading.Lock, 1), (threading.RLock, 2), (lambda: threading.Semaphore(2), 2)]
 )
@@ -41,6 +42,7 @@ def test_async_with_is_recorded():
     assert verify(recorder.history)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("extra", "verdict"), [(0, Verdict.HOLDS), (1, Verdict.VIOLATED)])
 def test_semaphore_has_its_size(extra, verdict):
     with Recorder() as recorder:
@@ -55,6 +57,7 @@ def test_semaphore_has_its_size(extra, verdict):
     assert verify(recorder.history).verdict is verdict
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("cls", [queue.Queue, queue.LifoQueue, queue.PriorityQueue])
 def test_queue_has_its_order_and_contents(cls):
     target = cls()
@@ -77,7 +80,7 @@ def test_set_has_its_contents():
     assert verify(recorder.history)
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize("cls", [dict, OrderedDict, Counter])
 @pytest.mark.parametrize(("actual", "verdict"), [(1, Verdict.HOLDS), (5, Verdict.VIOLATED)])
 def test_mapping_has_its_entries(cls, actual, verdict):
@@ -90,7 +93,7 @@ def test_mapping_has_its_entries(cls, actual, verdict):
     assert verify(recorder.history).verdict is verdict
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(14)
 @pytest.mark.parametrize("create", [Counter, lambda: defaultdict(int)])
 @pytest.mark.parametrize("model", [None, "kv:initial=0"])
 @pytest.mark.parametrize("is_lost", [False, True])
@@ -119,6 +122,7 @@ def test_own_specification_gets_no_writes_of_the_entries():
     assert verify(recorder.history, model=Constant(), allow_vacuous=True)
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("cls", [list, deque])
 @pytest.mark.parametrize("is_reversed", [False, True])
 def test_sequence_is_a_deque(cls, is_reversed):

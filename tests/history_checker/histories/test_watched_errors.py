@@ -64,7 +64,7 @@ def test_a_timeout_or_a_lost_connection_is_indeterminate(error):
     assert verify(record_error(error, "x").history, functions="load=get")
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(30)
 @pytest.mark.parametrize(("key", "verdict"), [("x", "undecided"), ("y", "holds")])
 @pytest.mark.parametrize("no_effect", [(), Exception])
 def test_errors_of_a_read_of_own_specification(key, verdict, no_effect, check):
@@ -87,6 +87,7 @@ def test_not_found_takes_only_exception_types():
         Recorder().watch(Store(), not_found="NotFound")
 
 
+@pytest.mark.slow
 def test_an_error_in_no_effect_may_mean_not_found_unless_writes_raise_it():
     error = make_error("Gone")
     recorder = record_error(error, "x", no_effect=type(error))

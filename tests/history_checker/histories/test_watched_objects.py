@@ -28,6 +28,7 @@ class Ledger(Specification):
         return tuple(n + amount * ((i == target) - (i == source)) for i, n in enumerate(state))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("direction", "verdict"), [(1, "holds"), (-1, "violated")])
 def test_keywords_reach_a_specification_in_the_order_of_the_parameters(direction, verdict):
     class Bank(list):
@@ -64,6 +65,7 @@ class Store:
             del self._values[name]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "error",
     [
@@ -87,6 +89,7 @@ def test_a_fault_in_a_read_is_no_doubt(error):
     assert verdict_of(recorder) == "holds"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("condition", [{"nx": True}, {"overwrite": False}], ids=str)
 @pytest.mark.parametrize(("is_correct", "verdict"), [(True, "holds"), (False, "undecided")])
 def test_a_write_that_reports_success_against_its_condition_does_not_pass(condition, is_correct, verdict):
@@ -96,6 +99,7 @@ def test_a_write_that_reports_success_against_its_condition_does_not_pass(condit
     assert verdict_of(recorder) == verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("condition", [{"if_version": 7}, {"IfNoneMatch": "*"}, {"dry_run": True}], ids=str)
 def test_a_condition_that_is_not_checked_is_a_doubt(condition):
     recorder = Recorder()
@@ -105,6 +109,7 @@ def test_a_condition_that_is_not_checked_is_a_doubt(condition):
     assert "ignore=" in str(verify(recorder.history))
 
 
+@pytest.mark.slow
 def test_an_option_that_may_reach_other_keys_causes_no_false_alarm(tmp_path):
     recorder = Recorder(tmp_path / "run.jsonl")
     store = recorder.watch(Store())
@@ -115,6 +120,7 @@ def test_an_option_that_may_reach_other_keys_causes_no_false_alarm(tmp_path):
         verify(recorder.path, disk=tmp_path / "disk")
 
 
+@pytest.mark.slow
 def test_a_long_key_or_option_is_shortened():
     recorder, store, long = Recorder(), Store(), "x" * 50_000
     watched = recorder.watch(store)

@@ -39,6 +39,7 @@ class Pieces(Specification):
         return state + (1 if isinstance(call.argument, str) else call.argument[1])
 
 
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize(("is_correct", "verdict"), [(True, "holds"), (False, "violated")])
 def test_own_specification_gets_optional_arguments(is_correct, verdict, check):
     recorder = Recorder()
@@ -80,7 +81,7 @@ class Entries(Specification):
         return state if call.returned(len(state)) else REFUSED
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(18)
 @pytest.mark.parametrize(("is_lost", "verdict"), [(False, "holds"), (True, "violated")])
 @pytest.mark.parametrize("model", [Directory(), Entries()], ids=["unpacking", "opaque"])
 def test_own_specification_gets_a_name_as_an_argument(model, is_lost, verdict, check):
@@ -93,8 +94,8 @@ def test_own_specification_gets_a_name_as_an_argument(model, is_lost, verdict, c
     assert check(recorder, model=model) == verdict
 
 
+@pytest.mark.sampled(35, ci=2)
 @pytest.mark.parametrize(("is_lost", "verdict"), [(False, "holds"), (True, "violated")])
-@pytest.mark.sampled(35)
 @pytest.mark.parametrize("model", [None, Cell(), Directory()], ids=["built-in", "by key", "whole"])
 @pytest.mark.parametrize("value", [1, (1, 2)])
 def test_keys_timeouts_conditions_and_defaults(model, value, is_lost, verdict, check):
@@ -124,6 +125,7 @@ def test_a_mapping_gives_own_specification_its_default(check):
     assert check(recorder, model=Defaults()) == check(recorder) == "holds"
 
 
+@pytest.mark.sampled(3)
 def test_a_result_that_equals_the_first_argument_is_kept(check):
     class Total(Specification):
         name, functions = "total", ("add",)
@@ -170,7 +172,8 @@ def test_own_specification_need_not_take_a_timeout(job, check):
     assert check(recorder, model=Jobs()) == "violated"
 
 
-@pytest.mark.sampled(41, ci=5)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("model", [None, Cell()], ids=["built-in", "own"])
 @pytest.mark.parametrize(
     ("options", "ignore", "lost", "verdict"),
@@ -196,6 +199,7 @@ def test_an_option_counts_if_it_could_change_the_verdict(model, options, ignore,
     assert check(recorder, model=model) == verdict
 
 
+@pytest.mark.slow
 def test_an_unknown_option_may_explain_a_violation_on_its_key():
     recorder, store = Recorder(), Store()
     watched = recorder.watch(store)
@@ -205,6 +209,7 @@ def test_an_unknown_option_may_explain_a_violation_on_its_key():
     assert str(verify(recorder.history).verdict) == "undecided"
 
 
+@pytest.mark.slow
 def test_a_condition_that_is_not_honoured_is_a_violation():
     recorder, store = Recorder(), Store()
     watched = recorder.watch(store)
@@ -222,6 +227,7 @@ def test_other_formats_get_the_calls_without_options(tmp_path):
     assert verify(tmp_path / "run.edn")
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("options", "verdict"), [({"copies": 2}, "undecided"), ({"tag": "new"}, "holds")])
 def test_a_number_that_may_be_an_amount_is_a_doubt(options, verdict, tmp_path):
     class Stack(list):
@@ -238,6 +244,7 @@ def test_a_number_that_may_be_an_amount_is_a_doubt(options, verdict, tmp_path):
         write(recorder.history, tmp_path / "run.edn")
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("field", [3, {"arguments": [True]}, {"arguments": [{}]}, {"ignored": 1}, {"a": 1}])
 def test_a_malformed_description_is_refused(field, tmp_path):
     lines = [{"dscheck": 1, "x-watch": 1}, {"process": 0, "f": "read", "call": 1, "x-watch": field}]
@@ -246,7 +253,7 @@ def test_a_malformed_description_is_refused(field, tmp_path):
         read(tmp_path / "run.jsonl")
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("result", "dequeued", "verdict"),
     [(None, 2, "undecided"), (1, 2, "undecided"), (None, 1, "undecided"), (False, 2, "violated")],
@@ -266,6 +273,7 @@ def test_the_description_is_not_listed_as_an_unused_field():
     assert verify(recorder.history).account.left_out == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("option", "verdict"), [({"ttl": 5}, "violated"), ({"region": "us"}, "undecided")])
 def test_an_expiry_does_not_excuse_a_stale_read(option, verdict):
     recorder, store = Recorder(), Store()

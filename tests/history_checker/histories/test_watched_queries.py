@@ -7,6 +7,7 @@ import pytest
 from dscheck import Recorder, verify
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("status", "dequeued", "verdict"),
     [([True], [2], "undecided"), ([True], [2, 1], "violated"), ([False, True], [2], "violated")],
@@ -16,6 +17,7 @@ def test_empty_that_only_returns_true_may_explain_a_lost_element(status, dequeue
     assert str(verify([*calls, *((0, "dequeue", None, one) for one in dequeued)]).verdict) == verdict
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("is_lost", [False, True])
 @pytest.mark.parametrize("target", [set, dict])
 def test_the_operator_in_is_checked(target, is_lost):

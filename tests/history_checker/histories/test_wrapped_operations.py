@@ -27,7 +27,7 @@ def save(path: Path, *values: Any, indent: int | None = None) -> Path:
     return path
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize("indent", [None, 2])
 @pytest.mark.parametrize(
     ("document", "path"),
@@ -46,6 +46,7 @@ def test_the_only_list_of_operations_is_read(
     assert verify(history, consistency=["linearizable"]).verdict.value == "violated"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "values",
     [
@@ -74,6 +75,7 @@ def test_one_page_of_results_is_refused(tmp_path: Path) -> None:
         read(save(tmp_path / "log.json", {"hits": {"total": {"value": 250}, "hits": HITS}}))
 
 
+@pytest.mark.slow
 def test_a_second_list_with_keys_and_values_is_a_doubt(tmp_path: Path) -> None:
     document = {"history": [*STALE_READ[:2], {**STALE_READ[2], "value": 2}]}
     assert verify(save(tmp_path / "a.json", document)).verdict.value == "holds"
@@ -111,6 +113,7 @@ def test_a_field_beside_the_list_may_have_initial_values(
     assert verify(path, consistency=["linearizable"], **options).verdict.value == verdict
 
 
+@pytest.mark.slow
 def test_such_a_field_excuses_only_the_keys_that_show_its_values(tmp_path: Path) -> None:
     stale = [{**record, "key": "y", "client": 5 + record["client"]} for record in STALE_READ]
     path = save(tmp_path / "log.json", {"before": 5, "history": READS_FIVE + stale})

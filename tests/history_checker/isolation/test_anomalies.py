@@ -71,6 +71,7 @@ def index_anomalies(results: list[LevelResult]) -> dict[str, Anomaly]:
     return {anomaly.everyday: anomaly for result in results for anomaly in result.anomalies}
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("everyday", TEXTBOOK)
 def test_anomaly_is_found_and_named(everyday: str) -> None:
     history, name, level = TEXTBOOK[everyday]
@@ -81,6 +82,7 @@ def test_anomaly_is_found_and_named(everyday: str) -> None:
     assert not violated.intersection(list_implied(level)) or everyday == "lost update"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("everyday", TEXTBOOK)
 def test_levels_below_the_weakest_violated_one_hold(everyday: str) -> None:
     results = check(TEXTBOOK[everyday][0])
@@ -132,6 +134,7 @@ def test_expired_time_limit_leaves_all_levels_undecided() -> None:
     assert "the time limit was reached" in results[0].covered
 
 
+@pytest.mark.slow
 def test_cycle_is_reported_after_the_time_limit() -> None:
     size = 3000
     builder = Builder()

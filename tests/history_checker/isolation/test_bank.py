@@ -36,6 +36,7 @@ def build_bank(*reads: Any, moved: int | Decimal | None = None, **hints: Any) ->
     return builder.build()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("format_balances", BALANCE_FORMATS)
 @pytest.mark.parametrize(("after", "verdict"), [(15, Verdict.HOLDS), (13, Verdict.VIOLATED)])
 def test_accepts_balances_in_every_format(
@@ -47,6 +48,7 @@ def test_accepts_balances_in_every_format(
     assert verify(history, consistency=["linearizable"]).verdict is verdict
 
 
+@pytest.mark.slow
 def test_checks_totals_without_transfers() -> None:
     assert (
         verify(build_bank({0: 60, 1: 40}, {0: 60, 1: 50})).level_result("constant-total").verdict
@@ -55,6 +57,7 @@ def test_checks_totals_without_transfers() -> None:
     assert verify(build_bank({0: 60, 1: 40}, {0: 60, 1: 40})).verdict is Verdict.HOLDS
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("operations", "verdict"),
     [
@@ -77,6 +80,7 @@ def test_bank_without_balance_reads_is_checked_for_linearizability(
         assert verify(builder.build(), consistency=["linearizable"]).verdict is verification.verdict
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("amount", "verdict"), [(10, Verdict.HOLDS), (5, Verdict.VIOLATED)])
 def test_transfer_may_be_refused_only_for_insufficient_funds(amount: int, verdict: Verdict) -> None:
     builder = Builder()
@@ -86,6 +90,7 @@ def test_transfer_may_be_refused_only_for_insufficient_funds(amount: int, verdic
     assert verify(builder.build(), consistency=["linearizable"]).verdict is verdict
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("initial", [{"0": 5, "1": 5}, {0: 5, 1: 5}, (5, 5)])
 def test_total_must_equal_the_initial_total(initial: Any) -> None:
     assert verify(build_bank((5, 5), (4, 6), moved=1, initial=initial)).verdict is Verdict.HOLDS
@@ -100,6 +105,7 @@ def test_nil_read_is_ignored_and_a_scalar_is_rejected() -> None:
         verify(build_bank((5, 5), 7, moved=1), model="bank")
 
 
+@pytest.mark.slow
 def test_adds_decimal_amounts_exactly() -> None:
     """SQL's numeric type yields decimals."""
     half = Decimal("0.5")
@@ -145,6 +151,7 @@ def test_incomparable_totals_prove_nothing(history: History) -> None:
     assert check(history, ["constant-total"])[0].verdict is Verdict.UNDECIDED
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("format", "last", "total", "strict"),
     [
@@ -161,6 +168,7 @@ def test_an_account_that_jepsen_omits_is_empty(
     assert (result.level_result("constant-total").verdict, result.verdict) == (total, strict)
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("format_balances", BALANCE_FORMATS)
 @pytest.mark.parametrize("model", [None, "bank"])
 def test_a_nil_balance_is_a_violation(format_balances: Callable[[list[Any]], Any], model: str | None) -> None:
@@ -189,6 +197,7 @@ def test_initial_balances_may_be_floats(second: float, verdict: Verdict) -> None
     assert verify(history, consistency=["constant-total"]).verdict is verdict
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "level", ["serializable", "repeatable-read", "snapshot-isolation", "parallel-snapshot"]
 )

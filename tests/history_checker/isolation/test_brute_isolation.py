@@ -12,6 +12,7 @@ WEAK = {"read-uncommitted", "read-committed"}
 ATOMIC = WEAK | {"monotonic-atomic-view", "read-atomic"}
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("history", "levels"),
     [

@@ -17,6 +17,7 @@ def check_file(file: str) -> dict[str, LevelResult]:
     return {result.level: result for result in check(read(CORPUS / file))}
 
 
+@pytest.mark.slow
 def test_classifies_a_huge_strongly_connected_component() -> None:
     """It has 3,036 transactions, and Elle's searches time out on it."""
     history = read(CORPUS / "elle/histories/huge-scc.edn")
@@ -36,6 +37,7 @@ def test_snapshot_isolation_without_read_skew() -> None:
     assert {anomaly.name for anomaly in results["serializable"].anomalies} == {"G2-item"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", ["list-append-gh-30.edn", "paper-example.edn"])
 def test_known_list_histories_are_not_serializable(file: str) -> None:
     assert check_file(f"elle-cli/histories/elle/{file}")["serializable"].verdict is Verdict.VIOLATED
@@ -47,6 +49,7 @@ def test_finds_a_garbage_read_in_a_history_labelled_valid() -> None:
     assert results["serializable"].anomalies[0].name == "garbage read"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("file", "verdict"), [("bank", Verdict.HOLDS), ("bank-tidb", Verdict.VIOLATED)])
 def test_bank_verdicts_match_the_labels(file: str, verdict: Verdict) -> None:
     results = check_file(f"elle-cli/histories/jepsen/{file}.edn")

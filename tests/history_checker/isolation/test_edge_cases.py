@@ -36,6 +36,7 @@ def split_order_suffix(name: str) -> tuple[str, Order]:
     return name, Order.NONE
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("kind", KINDS)
 def test_verdicts_match_the_oracle_and_anomalies_fit_the_levels(kind: str) -> None:
     decided = checked = 0

@@ -37,6 +37,7 @@ def test_all_small_histories_match_the_oracle(transactions: int, operations: int
         assert_matches_oracle(history)
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(200), deadline=None)
 @given(st.randoms(use_true_random=False))
 def test_random_histories_match_the_oracle(rng: Random) -> None:

@@ -146,7 +146,7 @@ def build_sequential(*transactions: list[Micro]) -> History:
     return builder.build()
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("before", "right", "wrong"),
     [

@@ -19,6 +19,8 @@ from dscheck.histories.history import OK, History
 from history_checker.isolation.generators import generate_history, generate_two_value_history
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 SEARCHED_LEVELS = [
     f"{variant}{level}"
     for variant in ("", "strong-session-", "strong-")
@@ -161,7 +163,6 @@ def test_every_step_of_a_proof_is_in_the_history(rng: Random) -> None:
     check_proofs(generate_history(rng, transactions=6, keys=3, operations=4))
 
 
-@pytest.mark.slow
 @settings(max_examples=scale_count(400), deadline=None)
 @given(st.randoms(use_true_random=False))
 def test_proofs_cover_every_possible_writer(rng: Random) -> None:

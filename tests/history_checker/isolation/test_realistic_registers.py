@@ -72,6 +72,7 @@ def build_history(execution: list[tuple[int, list[tuple[str, object, object]]]])
     return builder.build()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 def test_serial_execution_holds_until_a_read_is_made_stale(seed: int) -> None:
     rng = Random(seed)

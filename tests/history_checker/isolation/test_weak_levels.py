@@ -33,7 +33,7 @@ def assert_matches_oracle(history: History) -> None:
             assert all(a.target == b.source for a, b in zip(edges, edges[1:] + edges[:1], strict=True))
 
 
-@pytest.mark.sampled(3, ci=2)
+@pytest.mark.sampled(3, ci=4)
 @pytest.mark.parametrize(("transactions", "operations"), [(2, 1), (3, 1), (2, 2)])
 def test_all_small_histories_match_the_oracle(transactions: int, operations: int) -> None:
     for history in subsample(all_histories(transactions, operations)):

@@ -37,7 +37,7 @@ def generate_keyed(random: Random, choices: list[Choice]) -> History:
     return generate_history(choices, random.randint(4, 8), random, keys=random.choice([1, 2]))
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(21)
 @pytest.mark.parametrize("name", [name for name in MENUS if by_name(name).keyed])
 def test_all_levels_agree_with_brute_force_on_several_keys(name: str) -> None:
     spec = by_name(name, **OPTIONS.get(name, {}))
@@ -90,7 +90,7 @@ def restrict_to(history: History, rows: Any) -> History:
     return replace(history, outcome=np.where(rows, history.outcome, FAIL).astype(np.uint8))
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(24)
 @pytest.mark.parametrize(
     ("name", "options"),
     [(name, OPTIONS.get(name, {})) for name in MENUS]
@@ -138,6 +138,7 @@ def check_each_subset(history: History, spec: Specification, rows: set[int], ora
         yield oracle(replace(history, outcome=outcome), spec)
 
 
+@pytest.mark.slow
 def test_the_longest_prefix_is_a_valid_linearization() -> None:
     spec = by_name("register")
     random = Random(1)

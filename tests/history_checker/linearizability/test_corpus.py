@@ -23,6 +23,7 @@ def check_file(file: str, model: str | None = None) -> LevelResult:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @needs_corpus
 @pytest.mark.parametrize("folder", ["porcupine/test_data/jepsen", "porcupine/test_data/kv", "knossos/data"])
 def test_registers_stores_and_locks_match_their_labels(folder: str) -> None:
@@ -36,6 +37,7 @@ def test_registers_stores_and_locks_match_their_labels(folder: str) -> None:
         assert all(anomaly.witness.operations for anomaly in result.anomalies)
 
 
+@pytest.mark.slow
 @needs_corpus
 def test_elle_cli_registers_match_their_labels() -> None:
     rows = [row for row in entries() if row["file"].startswith("elle-cli/histories/knossos")]
@@ -45,7 +47,7 @@ def test_elle_cli_registers_match_their_labels() -> None:
         assert check_file(row["file"]).verdict is expected, row["file"]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(6)
 @needs_corpus
 @pytest.mark.parametrize(
     ("name", "verdict"),

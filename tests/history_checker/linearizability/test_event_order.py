@@ -25,6 +25,7 @@ def test_back_to_back_operations_keep_program_order(level: str) -> None:
     assert check(history, level=level)[0].verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_tries_every_order_of_simultaneous_pairs() -> None:
     spec, random = by_name("cas-register"), Random(1)
     menu = [("write", 1, None), ("write", 2, None), ("read", None, 1), ("read", None, None)]

@@ -141,6 +141,7 @@ def generate_calls(random: Random, name: str, results: dict[str, list[Any]]) -> 
     return calls
 
 
+@pytest.mark.sampled(48)
 @pytest.mark.parametrize("name", TYPES)
 @pytest.mark.parametrize("seed", range(scale_count(12)))
 def test_violated_keys_are_those_without_a_linearization(name: str, seed: int) -> None:

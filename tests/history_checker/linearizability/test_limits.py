@@ -72,7 +72,7 @@ def test_a_long_history_respects_the_time_limit() -> None:
     assert limited.verdict is Verdict.UNDECIDED
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_too_many_concurrent_operations_are_undecided() -> None:
     count = 16_500
     choices = [("add", number, None, OK) for number in range(count)] + [("read", None, -1, OK)]

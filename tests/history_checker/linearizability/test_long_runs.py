@@ -26,6 +26,7 @@ def make_own(name):
     return type("Own", (type(by_name(name)),), {})()
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("name", "client", "clients", "timeouts"),
     [
@@ -42,6 +43,7 @@ def test_a_correct_run_holds(name, client, clients, timeouts):
     assert result.measures["steps"] < 1_000_000
 
 
+@pytest.mark.slow
 def test_the_work_is_linear_in_the_length_and_the_same_with_a_warm_cache():
     spec, steps = by_name("cas-register"), []
     for length in (500, 5000, 500):
@@ -98,6 +100,7 @@ class Stock(Specification):
         return state + call.argument
 
 
+@pytest.mark.slow
 def test_an_exception_counts_only_in_a_state_that_the_history_can_reach():
     """The relaxed sweep uses the calls that timed out again and again."""
     amounts = [1, 1, 1, 1, *range(2, 12)]

@@ -87,7 +87,7 @@ def test_a_min_priority_queue_agrees_with_brute_force() -> None:
         assert_matches_oracle(history, "priority-queue", least_first=True)
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.sampled(18, ci=3)
 @pytest.mark.parametrize("datatype", MENUS)
 @settings(max_examples=scale_count(400))
 @given(seed=st.integers(0, 10**9), count=st.integers(4, 9), pending=st.sampled_from([0.0, 0.2]))
@@ -100,6 +100,7 @@ def test_agrees_with_brute_force_on_simulated_and_mutated_histories(
     assert_matches_oracle(mutate(history, seed), datatype)
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     "datatype", [name for name in MENUS if name not in ("set", "mutex", "growing-set", "log", "payments")]
 )
@@ -118,7 +119,8 @@ def test_a_minimal_witness_is_a_violation_by_itself(datatype: str) -> None:
     assert minimal > scale_count(20)
 
 
-@pytest.mark.sampled(28, ci=5)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("datatype", MENUS)
 @pytest.mark.parametrize("clients", [3, 30])
 def test_long_histories_hold_and_mutations_are_caught(datatype: str, clients: int) -> None:
@@ -142,6 +144,7 @@ def test_the_history_is_violated_at_the_reported_position(datatype: str) -> None
             assert not is_linearizable(truncate(history, result.position), spec)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("order", list(permutations("abc")), ids="".join)
 def test_a_slow_dequeue_does_not_hide_the_order_of_two_others(order: tuple[str, ...]) -> None:
     slow, first, second = order

@@ -13,6 +13,8 @@ from dscheck.consistency.linearizability.transition_table import TransitionTable
 from dscheck.histories.reading import read
 from support.corpus import CORPUS, entries, needs_corpus
 
+pytestmark = pytest.mark.slow
+
 LABELS = {"linearizable": Verdict.HOLDS, "not linearizable": Verdict.VIOLATED}
 
 
@@ -20,7 +22,6 @@ def list_entries(folder: str) -> list[dict[str, str]]:
     return [entry for entry in entries() if entry["file"].startswith(f"{folder}/")]
 
 
-@pytest.mark.slow
 @needs_corpus
 @pytest.mark.parametrize("folder", ["limo", "violin", "polylin"])
 def test_labels_and_the_general_search_agree(folder: str) -> None:

@@ -83,6 +83,7 @@ def test_merging_unread_strings_agrees_with_brute_force() -> None:
         assert (result.verdict is Verdict.HOLDS) is is_linearizable(history, spec), history
 
 
+@pytest.mark.slow
 def test_many_concurrent_appends_are_checked_quickly() -> None:
     """There are 16! orders, one of which was read."""
     letters = "abcdefghijklmnop"

@@ -22,6 +22,7 @@ from history_checker.linearizability.simulated import (
 LIMITS = Limits(seconds=3)
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("name", CLIENTS)
 def test_accepts_a_correct_object(name: str) -> None:
     spec = by_name(name)

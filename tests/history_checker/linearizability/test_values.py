@@ -32,6 +32,7 @@ def test_one_and_true_are_different_keys() -> None:
     assert holds(("insert", 1, None), ("insert", 1.0, None), ("poll", None, 1.0), ("poll", None, 1))
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("expected", "steps"),
     [

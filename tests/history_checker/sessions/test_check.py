@@ -148,6 +148,7 @@ def test_verify_takes_the_levels_by_name() -> None:
     assert result.level_result("bounded-staleness:k=2").verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(60))
 @given(
     st.one_of(
@@ -172,6 +173,7 @@ def test_verdicts_respect_the_implications_between_levels(history: History) -> N
             assert (verdicts[strong], verdicts[weak]) != (Verdict.HOLDS, Verdict.VIOLATED), (strong, weak)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "steps",
     [[("write", 1), ("read", 1), ("read", 99), ("read", 1)], [("read", 7), ("write", 1), ("read", 1)]],
@@ -220,6 +222,7 @@ def test_rejects_invalid_bounds(name: str) -> None:
         canonicalize(name)
 
 
+@pytest.mark.slow
 def test_violation_has_no_vacuity_warning() -> None:
     reads = (Op(0, "read", None, 7, 0, 1), Op(1, "read", None, 8, 2, 3))
     failed = (Op(0, "write", 2, None, 0, 1, outcome=FAIL), Op(0, "read", None, 2, 2, 3))

@@ -48,6 +48,7 @@ def build_transaction(*steps: tuple[str, object, object]) -> History:
     return builder.build()
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "steps",
     [

@@ -18,6 +18,7 @@ from support.sampling import scale_count
 BOUNDS_BY_LEVEL = {"eventual": None, "eventual:t=0ns": 0, "eventual:t=3ns": 3}
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(200))
 @given(
     st.one_of(

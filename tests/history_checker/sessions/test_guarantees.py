@@ -31,19 +31,21 @@ def assert_matches_oracle(history: History, *, allow_undecided: bool = False) ->
         assert bool(result.anomalies) == (result.verdict is Verdict.VIOLATED)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("shape", "keys"), [((2, 2), "x"), ((3, 1), "x"), ((1, 2), "xy"), ((1, 1, 1), "xy")])
 def test_all_small_histories_match_the_oracle(shape: tuple[int, ...], keys: str) -> None:
     for history in subsample(all_sessions(shape, keys)):
         assert_matches_oracle(history)
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(150))
 @given(sessions())
 def test_larger_histories_match_the_oracle(history: History) -> None:
     assert_matches_oracle(history)
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(150))
 @given(sessions(max_operations=6, infos=True, cas=True))
 def test_indeterminate_writes_and_cas_match_the_oracle(history: History) -> None:
@@ -52,6 +54,7 @@ def test_indeterminate_writes_and_cas_match_the_oracle(history: History) -> None
     )
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(150))
 @given(sessions(max_operations=6, processes=2, infos=True, duplicates=True, cas=True))
 def test_repeated_values_never_get_a_wrong_verdict(history: History) -> None:

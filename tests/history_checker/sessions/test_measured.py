@@ -35,6 +35,7 @@ def truth(request: pytest.FixtureRequest) -> Simulation:
     return simulate_replica(**request.param)
 
 
+@pytest.mark.slow
 def test_each_reads_lag_lies_in_its_bounds(truth: Simulation) -> None:
     world = PossibleWorlds.from_history(truth.history)
     row = world.accesses.columns["row"]
@@ -47,6 +48,7 @@ def test_each_reads_lag_lies_in_its_bounds(truth: Simulation) -> None:
             assert low <= lag[index] <= high, (measure, index)
 
 
+@pytest.mark.sampled(12)
 def test_shares_and_quantiles_lie_in_their_bounds(truth: Simulation) -> None:
     result = check(truth.history, ["bounded-staleness"])[0]
     for measure, true_lags in (("versions", truth.versions), ("time", truth.time)):
@@ -63,6 +65,7 @@ def test_shares_and_quantiles_lie_in_their_bounds(truth: Simulation) -> None:
             assert lower - 1e-9 <= 1 - bisect_left(ordered, lag) / len(true_lags) <= upper + 1e-9
 
 
+@pytest.mark.sampled(12)
 def test_lower_bounds_do_not_exceed_the_true_staleness(truth: Simulation) -> None:
     """The true execution is one explanation of the history, so the minimal bounds cannot exceed its own."""
     upper = max(truth.versions) + 1, max(truth.time)
@@ -73,6 +76,7 @@ def test_lower_bounds_do_not_exceed_the_true_staleness(truth: Simulation) -> Non
         assert result.measures.get("least_t", 0) <= upper[1]
 
 
+@pytest.mark.slow
 def test_too_narrow_bounds_are_refuted_with_the_operations_that_show_it() -> None:
     truth = simulate_replica(operations=500, clients=3, lag=4000, seed=5)
     for name in ("bounded-staleness:k=2", "bounded-staleness:t=100ns"):

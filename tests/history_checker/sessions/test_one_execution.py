@@ -38,12 +38,14 @@ def assert_matches_oracle(
             assert bool(result.anomalies) is not holds
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("shape", "keys"), [((2, 2), "x"), ((3, 1), "x"), ((1, 2), "xy"), ((2, 1, 1), "x")])
 def test_all_small_histories_match_the_oracle(shape: tuple[int, ...], keys: str) -> None:
     for history in subsample(all_sessions(shape, keys)):
         assert_matches_oracle(history, SESSION)
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(200))
 @given(sessions())
 def test_session_preset_matches_the_oracle(history: History) -> None:
@@ -56,12 +58,14 @@ def test_session_preset_with_ambiguous_reads_matches_the_oracle(history: History
     assert_matches_oracle(history, SESSION, allow_undecided=True)
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(150))
 @given(sessions(max_operations=6, keys="x", timed=True, infos=True))
 def test_two_bounds_match_the_oracle(history: History) -> None:
     assert_matches_oracle(history, BOUNDS)
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(150))
 @given(sessions(max_operations=5, keys="x", touching=True))
 def test_two_bounds_with_back_to_back_operations_match_the_oracle(history: History) -> None:

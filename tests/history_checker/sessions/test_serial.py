@@ -47,6 +47,7 @@ def generate_serial_history(seed: int, *, lists: bool, stale: bool = False) -> H
     return builder.build()
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("lists", [False, True], ids=["registers", "lists"])
 @pytest.mark.parametrize("seed", range(8))
 def test_serial_history_satisfies_every_level(seed: int, lists: bool) -> None:
@@ -56,6 +57,7 @@ def test_serial_history_satisfies_every_level(seed: int, lists: bool) -> None:
         assert result.verdict is Verdict.HOLDS, result
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("lists", [False, True], ids=["registers", "lists"])
 @pytest.mark.parametrize("seed", range(8))
 def test_a_read_that_misses_its_sessions_own_write_is_found(seed: int, lists: bool) -> None:

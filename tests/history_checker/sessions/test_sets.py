@@ -62,6 +62,7 @@ def all_small(shape: tuple[int, ...]) -> Iterator[History]:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("shape", [(2, 2), (3, 1), (1, 2, 1)])
 def test_all_small_histories_match_the_oracle(shape: tuple[int, ...]) -> None:
     for history in subsample(all_small(shape)):

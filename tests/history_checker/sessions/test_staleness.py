@@ -42,6 +42,7 @@ def test_sequential_operations_match_the_oracle(history: History) -> None:
     assert_bounds_match_oracle(history)
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(150))
 @given(sessions(max_operations=6, keys="x", timed=True))
 def test_overlapping_operations_match_the_oracle(history: History) -> None:
@@ -88,6 +89,7 @@ def test_prefix_of_transactions_matches_the_oracle(history: History) -> None:
     assert_prefix_matches_oracle(history, allow_undecided=True)
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(100))
 @given(
     st.one_of(

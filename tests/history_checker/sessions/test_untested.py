@@ -52,6 +52,7 @@ def check(calls, results, datatype):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("datatype", ["register", "set", "append-list"])
 def test_no_results_violate_a_level_that_is_not_tested(datatype):
     random, untested_levels = Random(datatype), set()
@@ -71,6 +72,7 @@ def test_no_results_violate_a_level_that_is_not_tested(datatype):
     assert untested_levels == set(LEVELS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bound", "is_tested"), [("k=2", True), ("k=3", False), ("t=4ns", True), ("t=5ns", False)]
 )
@@ -79,6 +81,7 @@ def test_a_bound_is_tested_only_if_a_read_could_have_exceeded_it(bound, is_teste
     assert bool(verify(history, consistency=[f"bounded-staleness:{bound}"])) is is_tested
 
 
+@pytest.mark.slow
 def test_the_end_of_a_long_history_can_test_a_level():
     history = [*(("a", "write", value, None) for value in range(2100)), ("a", "read", None, 2099)]
     assert verify(history, consistency=["read-your-writes"])

@@ -31,6 +31,7 @@ class Mine(Specification):
 """
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("name", SPECIFICATIONS)
 def test_finds_every_builtin_by_name(name: str) -> None:
     assert type(by_name(name)) is SPECIFICATIONS[name]
@@ -57,6 +58,7 @@ def test_rejects_unknown_names_options_and_files(reference: str, message: str) -
         by_name(reference)
 
 
+@pytest.mark.slow
 def test_loads_a_specification_from_a_file(tmp_path: Path) -> None:
     path = tmp_path / "mine.py"
     path.write_text(MINE)

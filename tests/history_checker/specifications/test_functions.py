@@ -78,6 +78,7 @@ def test_a_subclass_of_a_built_in_type_keeps_its_own_meaning() -> None:
     assert not declared_functions(Sized())
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("member", [{"x": 1}, ("read", "write"), [], lambda self: 1])
 def test_another_member_called_declarations_is_left_alone(member: Any) -> None:
     cls = type("Mine", (Maximum,), {"declarations": member})
@@ -111,6 +112,7 @@ class Wallet(Specification):
         return after if call.returned(after) else REFUSED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_out_of_core", [False, pytest.param(True, marks=pytest.mark.slow)])
 @pytest.mark.parametrize(("last", "verdict"), [(5, Verdict.HOLDS), (6, Verdict.VIOLATED)])
 def test_a_step_that_checks_the_result_of_a_writer_gets_it(
@@ -153,6 +155,7 @@ class DeclaredSwap(Swap):
     declarations = (writer("add"),)
 
 
+@pytest.mark.sampled(16)
 @pytest.mark.parametrize("model", [Swap, DeclaredSwap])
 @pytest.mark.parametrize("source", ["file", "history", "two files"])
 @pytest.mark.parametrize(("last", "verdict"), [(1, Verdict.HOLDS), (2, Verdict.VIOLATED)])
@@ -170,6 +173,7 @@ def test_a_result_that_looks_like_an_echo_reaches_the_step(model, source, last, 
     assert verify(history, model=model()).verdict is verdict
 
 
+@pytest.mark.slow
 def test_a_step_that_expects_no_result_still_gets_none() -> None:
     history = [(0, "bump", 5, "OK"), (0, "bump", 6, 17), (0, "max", None, 6)]
     assert verify(history, model=Maximum())

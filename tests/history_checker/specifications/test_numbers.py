@@ -30,6 +30,7 @@ def amounts(random: Random) -> list[str]:
     return [f"{random.randint(-99, 999)}e-{random.randint(0, 12)}" for _ in range(random.randint(2, 30))]
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("client", CLIENTS)
 @pytest.mark.parametrize("store", STORES)
 def test_sums_tolerate_rounding_but_not_lost_updates(store: str, client: str) -> None:
@@ -50,6 +51,7 @@ def test_sums_tolerate_rounding_but_not_lost_updates(store: str, client: str) ->
         assert not allows(SortedSet(), *scored[:-1], ("zscore", "a", lost))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("has_initial", [True, False], ids=["balances known", "balances unknown"])
 @pytest.mark.parametrize("store", STORES)
 def test_balances_tolerate_rounding(store: str, has_initial: bool) -> None:

@@ -45,6 +45,7 @@ def check(check_lines):
     return run
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize(
     ("call", "message"),
     [
@@ -68,6 +69,7 @@ def test_a_malformed_call_is_refused_at_its_line(check, call, message):
         check(("put", "a", 1, None), call)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("last", [("put", "a", 2, None), ("get", "b", None, None), ("watch", "a", None, [])])
 def test_a_history_that_observes_no_write_is_undecided(check, last):
     assert check(("put", "a", 1, None), last).verdict is Verdict.UNDECIDED
@@ -79,17 +81,20 @@ def test_session_guarantees_are_refused(check):
         check(("put", "a", {"value": 1}, None), ("get", "a", None, 1), consistency=["read-your-writes"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("listed", "verdict"), [([9], Verdict.HOLDS), ([10], Verdict.VIOLATED)])
 def test_integer_keys_are_ordered_by_value(check, listed, verdict):
     puts = [("put", key, "x", None) for key in (10, -1, 9)]
     assert check(*puts, ("range", None, {"start": 0, "limit": 1}, listed)).verdict is verdict
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("expected", "verdict"), [(2, Verdict.HOLDS), (1, Verdict.VIOLATED)])
 def test_a_conditional_delete_of_no_keys_may_be_a_refusal(check, expected, verdict):
     assert check(("put", "a", 1, None), ("delete", "a", {"if_value": expected}, 0)).verdict is verdict
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("keys", "verdict"), [({"prefix": "a"}, Verdict.HOLDS), ({"keys": ["a"]}, Verdict.VIOLATED)]
 )
@@ -115,6 +120,7 @@ def test_a_ttl_is_refused_if_the_times_look_like_milliseconds(check):
         check(*calls, start=1_790_000_000_000, step=9_000)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("found", "verdict"), [(None, Verdict.HOLDS), (1, Verdict.VIOLATED)])
 def test_expiry_is_checked_if_the_times_are_slightly_out_of_order(check_lines, found, verdict):
     lines = [
@@ -137,7 +143,7 @@ def test_expiry_is_checked_if_the_times_are_slightly_out_of_order(check_lines, f
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("buggy", [False, True])
 @pytest.mark.parametrize(
     "settings",
@@ -155,12 +161,14 @@ def test_a_long_run_with_timeouts_is_decided(tmp_path, settings, buggy):
     assert verify(path).verdict is (Verdict.VIOLATED if buggy else Verdict.HOLDS)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("keys", "is_assumed"), [({"prefix": "a"}, True), ({"key": "a"}, False)])
 def test_the_count_of_a_range_deletion_is_a_stated_assumption(check, keys, is_assumed):
     result = check(("put", "a", 1, None), ("delete", None, keys, 1), initial="unknown")
     assert any("unlisted keys" in text for text in result.account.assumptions) == is_assumed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("versions", ["tags", "consecutive"])
 @pytest.mark.parametrize(("grants", "verdict"), [(1, Verdict.VIOLATED), (2, Verdict.HOLDS)])
 def test_an_unanswered_grant_creates_only_one_lease(check_lines, versions, grants, verdict):
@@ -173,6 +181,7 @@ def test_an_unanswered_grant_creates_only_one_lease(check_lines, versions, grant
     assert result.verdict is verdict
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("start", "is_assumed"), [(3, True), (6, False)])
 def test_an_uncertain_ttl_of_a_renewal_is_a_stated_assumption(check_lines, start, is_assumed):
     calls = [("grant", {"ttl": 100}, 0), ("revoke", {}, 2), ("grant", {"ttl": 2}, 4), ("renew", {}, start)]

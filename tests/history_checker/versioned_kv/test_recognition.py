@@ -22,6 +22,7 @@ TXN = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("calls", "datatype"),
     [
@@ -41,6 +42,7 @@ def test_its_function_names_alone_mean_nothing(tmp_path: Path) -> None:
         verify(write_calls(tmp_path, PUT, ("scan", None, None, [1])))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("value", "verdict"), [(1, Verdict.HOLDS), (2, Verdict.VIOLATED)])
 def test_maps_in_edn_reach_the_checker(value: int, verdict: Verdict, tmp_path: Path) -> None:
     path = tmp_path / "history.edn"

@@ -32,7 +32,7 @@ def write_calls(folder: Path, *calls: tuple[str, Any, Any, Any], processes: int 
     return path
 
 
-@pytest.mark.sampled(23, ci=3)
+@pytest.mark.sampled(23, ci=15)
 @pytest.mark.parametrize(
     ("part", "versions"), [one for one in VARIANTS if one[0] not in ("watches", "listings")]
 )
@@ -57,6 +57,7 @@ def test_step_agrees_with_the_checker(part: str, versions: str, tmp_path: Path) 
     pytest.fail(f"one verdict is too rare: {verdicts}")
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("tag", [7, "123456789", 'W/"v3"', "version-12", "9e107d9d372b", "abcdefgh"])
 def test_both_guess_the_same_kind_of_versions(tag: Any, tmp_path: Path) -> None:
     reuse = ("put", "a", 1, {"version": tag}), ("delete", "a", None, 1), ("put", "a", 2, {"version": tag})

@@ -117,6 +117,7 @@ def check(model, calls):
     return verify(history, model=model, consistency=["linearizable"], allow_vacuous=True).verdict.value
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cls", [VersionedKeyValue, Stepped])
 @pytest.mark.parametrize(("name", "versions"), STORIES)
 def test_only_the_right_results_are_accepted(name, versions, cls):

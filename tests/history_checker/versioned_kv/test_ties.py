@@ -45,6 +45,7 @@ def check(request, tmp_path):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("keys", ["xy", "xyz"])
 @pytest.mark.parametrize(("last", "verdict"), [(None, "violated"), (1, "holds")])
 def test_not_every_process_can_miss_the_write_of_the_next(check, keys, last, verdict):
@@ -53,6 +54,7 @@ def test_not_every_process_can_miss_the_write_of_the_next(check, keys, last, ver
     assert check(*puts, *gets, get(len(gets), "x", last, 5, 9)) == verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("key", ["x", "y"])
 def test_a_call_follows_every_part_of_a_range(check, key):
     listing = call(0, "range", {"keys": ["x", "y"], "atomic": False}, {"entries": [{"key": key}]}, 2, 5)

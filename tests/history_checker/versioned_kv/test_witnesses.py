@@ -49,7 +49,7 @@ MUCH_LATER = {"call": 10**10, "return": 10**10 + 1}
 TWO = [_put(1, 1), _put(2, 2)]
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(16)
 @pytest.mark.parametrize(
     ("calls", "lines", "wording"),
     [
@@ -139,6 +139,7 @@ def test_a_long_range_shows_the_wrong_entry(tmp_path: Path) -> None:
     assert "[{key: k9, value: 0}, and 19 others]" in str(result)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("argument", "is_advised"), [({"value": 1, "if_absent": True}, True), ({"value": 1}, False)]
 )

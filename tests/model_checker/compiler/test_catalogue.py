@@ -11,6 +11,8 @@ from model_checker.differential.test_catalogue import FIRST_SIZES
 from support.sampling import scale_count
 from support.source_tree import ROOT
 
+pytestmark = pytest.mark.slow
+
 
 def list_models(benchmark: str) -> list[str]:
     return sorted(file.stem for file in (ROOT / "benchmarks" / benchmark / "models").glob("[a-z]*.py"))
@@ -23,14 +25,12 @@ def assert_each_run_agrees(model: Model) -> None:
     assert any(cost.compiled_runs for cost in result.profile) == (result.transitions > 0)
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=40)
 @pytest.mark.parametrize("model", FIRST_SIZES, ids=lambda model: model.__name__)
 def test_the_catalogue_and_its_mutants(model):
     assert_each_run_agrees(model(**FIRST_SIZES[model]))
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=8)
 @pytest.mark.parametrize("name", list_models("naive"))
 def test_the_naive_models(name, monkeypatch):
@@ -41,7 +41,6 @@ def test_the_naive_models(name, monkeypatch):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("name", list_models("specifications"))
 def test_the_ported_specifications(name, monkeypatch):

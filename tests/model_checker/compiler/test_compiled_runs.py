@@ -75,6 +75,7 @@ def summarize(result):
     return result.verdict, result.states, result.transitions, result.levels, result.pruned, trace
 
 
+@pytest.mark.slow
 def test_most_runs_need_no_python():
     compiled, plain = search(Pool(most=0)), search(Pool(most=0), compile="off")
     assert summarize(compiled) == summarize(plain)
@@ -99,6 +100,7 @@ def test_an_unknown_call_costs_only_the_runs_that_reach_it():
     assert f"test_compiled_runs.py:{line}  it calls print, which is not compiled" in str(result)
 
 
+@pytest.mark.slow
 def test_a_method_that_is_never_compiled_counts_all_its_runs():
     class Closing(Pool):
         def accept(self, w: Worker):
@@ -109,6 +111,7 @@ def test_a_method_that_is_never_compiled_counts_all_its_runs():
     assert [fallback.runs for fallback in cost.fallbacks] == [cost.direct_runs]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("choices", "is_compiled"), [(1, True), (30, False)])
 def test_the_orders_of_a_set_are_not_tried_for_each_of_many_choices(choices, is_compiled):
     class Listing(Model):
@@ -200,6 +203,7 @@ def count_until(first_wrong):
     return Counting()
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.usefixtures("wrong_division")
 @pytest.mark.parametrize("first_wrong", [0, 300])
 def test_a_difference_ends_in_no_verdict(first_wrong):
@@ -264,6 +268,7 @@ class Toggling(Model):
 """
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("mode", ["on", "off"])
 @pytest.mark.parametrize("toggles", [1, 2])
 def test_a_constant_in_the_state_that_direct_runs_change_is_noticed(toggles, mode):
@@ -271,6 +276,8 @@ def test_a_constant_in_the_state_that_direct_runs_change_is_noticed(toggles, mod
         assert search(cls(), compile=mode, audit="none").verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("is_new", [False, True])
 def test_a_container_that_a_late_run_shares_is_noticed(is_new):
     class Sharing(Model):
@@ -345,6 +352,7 @@ class Bounded(Draining):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=8)
 @pytest.mark.usefixtures("early_inline_runs")
 @pytest.mark.parametrize(
     ("model", "options"),
@@ -379,7 +387,7 @@ def test_the_steps_of_inline_runs_are_found_again_after_a_return_to_footprints(m
     assert result.to_networkx(limit=10_000).number_of_edges() == result.transitions
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("early_inline_runs")
 def test_a_checkpoint_with_inline_runs_resumes(tmp_path):
     options = {"direct": "on", "symmetry": "off"}
@@ -422,6 +430,7 @@ class Journal(Model):
         return len(self.history) < 9
 
 
+@pytest.mark.slow
 def test_a_history_is_not_converted_to_python_objects(monkeypatch):
     systems, audit = [], System.audit
     monkeypatch.setattr(System, "audit", lambda self, *args: systems.append(self) or audit(self, *args))
@@ -440,6 +449,7 @@ def test_the_warning_about_an_annotation_sees_the_values_of_compiled_runs():
     assert "count=6" in warning
 
 
+@pytest.mark.slow
 def test_tracked_and_compiled_runs_give_a_value_one_number(monkeypatch):
     monkeypatch.setattr(policy, "_FIRST_ALLOWANCE", 100)
     monkeypatch.setattr(policy, "_STATES_PER_UNIT", 1)
@@ -482,6 +492,7 @@ READS = [
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("kind", ["set", "bag", "fifo", "persistent"])
 @pytest.mark.parametrize("read", READS)
 def test_messages_in_flight_are_those_of_cpython(read, kind):

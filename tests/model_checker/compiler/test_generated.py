@@ -7,6 +7,8 @@ import pytest
 from model_checker.compiler.comparison import MODES, Comparison, compare
 from model_checker.compiler.generator import generate
 
+pytestmark = pytest.mark.slow
+
 BATCH = 10
 """The seeds of one test in the full tier."""
 
@@ -25,12 +27,10 @@ def test_each_run_agrees_with_cpython():
     assert_agreement(range(2, 3), ("check",))
 
 
-@pytest.mark.slow
 def test_each_run_of_more_models_agrees_with_cpython():
     assert_agreement(range(3, 6), ("check",))
 
 
-@pytest.mark.slow
 def test_the_search_of_a_protocol_agrees_with_cpython():
     assert_agreement(range(11, 12), ("workers",))
 

@@ -75,7 +75,7 @@ STEPS = [
 ]
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(48, ci=10)
 @pytest.mark.parametrize("step", STEPS)
 def test_runs_that_reuse_objects_agree_with_cpython(step):
     source = f"\n    @action\n    def step(self):\n        {step}\n"
@@ -84,6 +84,7 @@ def test_runs_that_reuse_objects_agree_with_cpython(step):
     assert sum(cost.compiled_runs for cost in compiled.profile) > 1
 
 
+@pytest.mark.slow
 def test_both_orders_of_the_copy_of_a_stored_set_are_tried():
     # The engine numbers "z" first, so its order of the two differs from the canonical one.
     source = """
@@ -123,6 +124,7 @@ SHARING = """
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=8)
 @pytest.mark.parametrize(
     ("target", "part"),
     [

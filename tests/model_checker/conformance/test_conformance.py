@@ -82,6 +82,7 @@ class ShowsNothing(Lock):
         return None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("adapter", [KeepsHolder, ShowsNothing])
 def test_pytest_prints_no_source_of_dscheck_with_a_failure(adapter: type[Lock]) -> None:
     with pytest.raises((AssertionError, DscheckError)) as raised:
@@ -155,6 +156,7 @@ def test_exception_in_the_implementation_is_reported() -> None:
         conforms(LockModel, RejectingLock)
 
 
+@pytest.mark.slow
 def test_action_that_only_the_implementation_allows_is_reported() -> None:
     class PermissiveLock(Lock):
         def allows(self, step: str, client: str) -> bool | None:
@@ -166,6 +168,7 @@ def test_action_that_only_the_implementation_allows_is_reported() -> None:
         conforms(LockModel, PermissiveLock)
 
 
+@pytest.mark.slow
 def test_intermittent_mismatch_is_reported() -> None:
     failures = iter([True])
 
@@ -177,6 +180,7 @@ def test_intermittent_mismatch_is_reported() -> None:
         conforms(LockModel, FlakyLock)
 
 
+@pytest.mark.slow
 def test_adapter_that_raises_once_fails_the_test() -> None:
     breakdowns = iter([False, False, True])
 
@@ -280,6 +284,7 @@ class Unimplemented:
         return {"label": "lock"}
 
 
+@pytest.mark.slow
 def test_an_adapter_whose_state_never_changes_is_undecided_unless_its_guards_are_compared() -> None:
     with pytest.raises(DscheckError, match="nothing that was compared ever changed"):
         conforms(Labelled(), Unimplemented, steps=3)

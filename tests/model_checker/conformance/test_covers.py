@@ -78,6 +78,7 @@ def test_two_phase_commit_needs_few_short_runs_and_they_are_repeatable() -> None
     assert [walk.states for walk in first] == [walk.states for walk in again]
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("budget", [1, 12, 60, 300])
 def test_budget_is_kept_and_the_share_is_what_was_taken(budget: int) -> None:
     _, walks, (actions, _, transitions) = generate(model_class("two_phase_commit")(), budget=budget)
@@ -168,6 +169,7 @@ def test_unbounded_model_is_never_called_covered() -> None:
         conforms(Counter, CounterAdapter, steps=3, strict=True)
 
 
+@pytest.mark.slow
 def test_account_names_disabled_actions_and_unchecked_formulas() -> None:
     summary = summarise(BoundedCounter, CounterAdapter, strict=True)
     assert "all 4 transitions" in summary
@@ -231,6 +233,7 @@ class TwoPhaseCommitAdapter:
         return {"tm1.state": self.decision}
 
 
+@pytest.mark.slow
 def test_commit_that_raises_is_found_and_drawn() -> None:
     class Broken(TwoPhaseCommitAdapter):
         def commit(self, tm: str) -> None:
@@ -289,6 +292,7 @@ def test_adapter_gets_its_initial_state_and_its_messages_are_compared() -> None:
         conforms(Pings, Constant)
 
 
+@pytest.mark.slow
 def test_handler_with_a_weaker_guard_is_found_by_allows_message() -> None:
     class Guarded(Pings):
         @receive
@@ -328,6 +332,7 @@ def test_refused_choice_is_found_by_allows_choice_and_an_empty_open_set_is_a_var
         conforms(Dice, Permissive)
 
 
+@pytest.mark.slow
 def test_forwarding_adapter_is_not_asked_about_messages() -> None:
     class Forwarding(PingAdapter):
         def __getattr__(self, name: str) -> Any:
@@ -377,6 +382,7 @@ def test_node_in_a_record_equals_its_name() -> None:
         conforms(Claims, Constant)
 
 
+@pytest.mark.slow
 def test_action_named_close_may_refuse_to_end_a_run() -> None:
     class Door(Model):
         is_open: bool = var(True)

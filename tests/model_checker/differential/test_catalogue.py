@@ -12,6 +12,8 @@ from dscheck.cli.loading import load
 from model_checker.differential.agreement import compare
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 
 def subclasses(base: type[Model]) -> list[type[Model]]:
     return [subclass for direct in base.__subclasses__() for subclass in (direct, *subclasses(direct))]
@@ -39,8 +41,7 @@ CATALOGUE = catalogue()
 FIRST_SIZES = dict(case.values for case in reversed(CATALOGUE))
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=93)
+@pytest.mark.sampled(ci=279)
 @pytest.mark.parametrize(("model", "params"), CATALOGUE)
 def test_engine_and_oracle_agree(model: type[Model], params: dict[str, Any]) -> None:
     """Each model runs directly at one of its sizes; random models run in all modes."""

@@ -30,6 +30,8 @@ from dscheck import (
 )
 from model_checker.differential.grammar import texts
 
+pytestmark = pytest.mark.slow
+
 FORMS = {
     "key": ("0", "1", "2", "3"),
     "flat": (
@@ -167,7 +169,6 @@ def run_model(kind, model, length):
     return str(result)
 
 
-@pytest.mark.slow
 @given(PROGRAMS)
 def test_dicts_match_python(program):
     steps = list(map(compile_step, program))
@@ -196,7 +197,6 @@ def build_branching_model(steps):
     return type("Branching", (Model,), variables | body)()
 
 
-@pytest.mark.slow
 @given(PROGRAMS)
 @example([["self.table[0] = n.setdefault(1, dict())"]])
 @example([["self.table[0] = self.a"]])

@@ -11,7 +11,7 @@ from model_checker.notation.foreign import VALUES, Make
 from model_checker.oracle import search
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(84)
 @pytest.mark.parametrize("make", VALUES.values(), ids=VALUES)
 def test_no_write_is_lost(make: Make) -> None:
     class Holder(Model):

@@ -14,11 +14,12 @@ from model_checker.liveness.random_formulas import build_model, draw_table, draw
 from model_checker.oracle.formulas import formula_holds
 from model_checker.oracle.liveness import build_graph
 
+pytestmark = pytest.mark.slow
+
 FORMULAS_PER_SEED = 50
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=21)
+@pytest.mark.sampled(ci=42)
 @pytest.mark.parametrize("seed", range(40))
 def test_the_engine_and_the_oracle_agree_on_random_formulas(seed: int) -> None:
     random, outcomes = Random(seed), Counter[bool]()

@@ -86,6 +86,7 @@ def test_every_mode_agrees_with_python_or_refuses(steps: list[str], checked: str
     assert verdicts in ({python}, {None})
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("direct", DIRECT_MODES)
 def test_a_duplicate_that_the_search_would_miss_is_refused(direct: Any) -> None:
     with pytest.raises(
@@ -94,7 +95,8 @@ def test_a_duplicate_that_the_search_would_miss_is_refused(direct: Any) -> None:
         explore(build(("append",), "list"), direct=direct)
 
 
-@pytest.mark.sampled(9, ci=3)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("direct", DIRECT_MODES)
 @pytest.mark.parametrize("checked", ["list", "ends", "constant"])
 def test_a_model_whose_objects_are_those_of_python_holds(checked: str, direct: Any) -> None:
@@ -102,6 +104,7 @@ def test_a_model_whose_objects_are_those_of_python_holds(checked: str, direct: A
     assert (result.verdict, result.warnings) == (Verdict.HOLDS, ())
 
 
+@pytest.mark.sampled(15)
 @pytest.mark.parametrize("direct", DIRECT_MODES)
 @pytest.mark.parametrize("order", [(True, False), (False, True)])
 @pytest.mark.parametrize("source", ["variable", "constant", "setup"])
@@ -131,6 +134,7 @@ def test_states_that_differ_only_in_aliasing_are_both_compared(source: str, orde
     assert outcome is None or outcome[0] is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_a_removed_record_is_not_the_equal_one_that_replaces_it() -> None:
     assert find_verdict(build(("append if new", "select", "remove the selected"), "ends"), "off") is None
 

@@ -18,6 +18,8 @@ from model_checker.differential.strategies import conditions, programs
 from model_checker.differential.terms import Scope
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 MUTANTS = [mutant for name in models.names() for mutant in load(name).mutants][::5]
 
 
@@ -46,14 +48,12 @@ def compare(model, **options):
             assert entry.verdict is alone.verdict
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=19)
+@pytest.mark.sampled(ci=76)
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.__name__)
 def test_mutants(mutant):
     compare(mutant(**mutant.caught.params), states=3_000)
 
 
-@pytest.mark.slow
 @settings(suppress_health_check=list(HealthCheck), max_examples=scale_count(40))
 @given(programs(), st.lists(conditions(), min_size=4, max_size=4))
 def test_generated_models(program, truths):

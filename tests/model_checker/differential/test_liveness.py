@@ -21,6 +21,8 @@ from model_checker.oracle.formulas import formula_holds
 from model_checker.oracle.liveness import FIXED_FORMS, build_graph, verdict
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 RELAXED = settings(suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large])
 STEPS = ("alone", "together", "with_digit", "everywhere", "on_ping", "on_pong")
 FAIRNESS = st.fixed_dictionaries(dict.fromkeys(STEPS, st.sampled_from((True, False, "strong"))))
@@ -72,8 +74,7 @@ def with_property(
     return type("WithLiveness", (Fair,), {"property": getattr(notation, kind)(property)})
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("kind", FIXED_FORMS)
 @settings(RELAXED, max_examples=scale_count(400 // len(FIXED_FORMS)))
 @given(
@@ -120,7 +121,6 @@ def test_engines_and_oracle_agree(
         assert kind != "recoverable" or len(symbolic.trace.steps) == len(result.trace.steps)
 
 
-@pytest.mark.slow
 @settings(RELAXED, max_examples=scale_count(60), derandomize=True)
 @given(programs(), terms(Truth, 1) | conditions(), terms(Truth, 1), FAIRNESS, st.sampled_from(("on", "off")))
 def test_the_engine_and_the_oracle_agree_on_a_formula(

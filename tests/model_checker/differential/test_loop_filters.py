@@ -18,6 +18,8 @@ from dscheck import Model, Verdict, explore
 from model_checker.differential import test_symmetry
 from model_checker.differential.agreement import compare
 
+pytestmark = pytest.mark.slow
+
 MODEL = """
 from __future__ import annotations
 from dataclasses import dataclass
@@ -231,8 +233,7 @@ def load(text: str, folder: Path, monkeypatch: pytest.MonkeyPatch) -> type[Model
     return vars(module)["Generated"]  # type: ignore[no-any-return]
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=22)
+@pytest.mark.sampled(ci=44)
 @pytest.mark.parametrize("seed", range(1, 41))
 def test_generated_loops_agree_with_the_oracle(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -12,10 +12,12 @@ from model_checker.differential.strategies import programs
 from model_checker.oracle.search import TooManyTransitionsError
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 RELAXED = settings(suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large])
 
 
-@pytest.mark.slow
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("batch", range(5))  # each has its own examples, and its own time limit
 @settings(RELAXED, max_examples=scale_count(60))
 @given(programs())

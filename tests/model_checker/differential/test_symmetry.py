@@ -19,6 +19,8 @@ from model_checker.differential.test_catalogue import CATALOGUE
 from model_checker.differential.test_random_models import RELAXED
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 
 def compare(model: Model, *, states: int, deadlock: bool | None = None) -> Result:
     """Search with and without reduction, to the depth of `states` states; return the reduced result."""
@@ -61,8 +63,7 @@ def summarise(result: Result) -> list[Any]:
     ]
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=69)
+@pytest.mark.sampled(ci=345)
 @pytest.mark.parametrize(("model", "params"), CATALOGUE)
 def test_reduction_preserves_catalogue_results(model: type[Model], params: dict[str, Any]) -> None:
     compare(model(**params), states=scale_count(5_000))
@@ -79,7 +80,6 @@ def test_reduction_preserves_recoverability_of_generated_models(program: Program
     compare(type("Recovering", (type(build(quiet)),), {"property": recoverable(property)})(), states=200)
 
 
-@pytest.mark.slow
 @settings(RELAXED, max_examples=scale_count(160))
 @given(programs())
 def test_reduction_preserves_results_of_generated_models(program: Program) -> None:

@@ -23,6 +23,8 @@ from model_checker.oracle import search
 from model_checker.oracle.liveness import build_graph, verdict
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 RELAXED = settings(suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large])
 KINDS = ("recoverable", "eventually", "leads_to", "always_eventually", "eventually_always")
 
@@ -52,7 +54,6 @@ def short_audit() -> Iterator[None]:
         yield
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("short_audit")
 @settings(RELAXED, max_examples=scale_count(20), derandomize=True)
 @given(

@@ -67,7 +67,7 @@ def test_formulas(seed):
         assert is_violated or not walks_find_violation(model, length=2)
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.sampled(12, ci=2)
 @pytest.mark.parametrize(
     ("network", "fair", "naps"), list(product(("set", "persistent"), (True, "strong", False), (False, True)))
 )

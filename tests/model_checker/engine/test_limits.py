@@ -56,6 +56,7 @@ def test_stops_at_the_time_limit(workers: int, seconds: float) -> None:
     check_partial(report)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("workers", [1, 2])
 @pytest.mark.parametrize("states", [100, 50_000])
 def test_stops_exactly_at_the_state_limit(workers: int, states: int) -> None:

@@ -25,6 +25,8 @@ from dscheck import (
 from dscheck.models.services.dns_failover import RestartsTtl
 from model_checker.differential.agreement import without_measurements
 
+pytestmark = pytest.mark.slow
+
 VALUES = 5
 
 
@@ -162,7 +164,6 @@ class Switches(Ratchet):
 
 
 @pytest.mark.sampled(ci=3)
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "steps"), [("is_early", LATE + 1), ("never_slips", LATE + 2), ("ratchet", LATE + 2)]
 )

@@ -10,6 +10,8 @@ from dscheck import Message, Model, Node, Verdict, action, eventually, explore, 
 from model_checker.differential.agreement import check_trace
 from model_checker.oracle.liveness import build_graph, verdict
 
+pytestmark = pytest.mark.slow
+
 
 class Beat(Message): ...
 
@@ -57,7 +59,7 @@ def create_variant(kind, fair, naps):
     return Variant
 
 
-@pytest.mark.sampled(12, ci=5)
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic"])
 @pytest.mark.parametrize(
     ("network", "fair", "naps"), list(product(("set", "persistent"), (True, "strong", False), (False, True)))
@@ -73,7 +75,6 @@ def test_each_message_is_as_fair_as_its_handler(network, fair, naps, engine):
         check_trace(model(), result)
 
 
-@pytest.mark.sampled(2)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic"])
 def test_a_lasso_delivers_every_message(engine):
     class Forgets(Batches):
@@ -92,7 +93,6 @@ def test_fairness_adds_no_transitions():
     assert live.to_networkx().number_of_edges() == safe.to_networkx().number_of_edges()
 
 
-@pytest.mark.slow
 def test_a_checkpoint_resumes_before_and_after_liveness(tmp_path):
     assert explore(Batches, checkpoint=tmp_path, states=5).verdict is Verdict.UNDECIDED
     assert explore(Batches, checkpoint=tmp_path)

@@ -13,6 +13,8 @@ from dscheck.checker.notation.properties import LIVENESS
 from model_checker.differential.agreement import unless_vacuous
 from model_checker.oracle.liveness import FIXED_FORMS, build_graph, verdict
 
+pytestmark = pytest.mark.slow
+
 ENGINES = ("explicit", pytest.param("symbolic", marks=pytest.mark.slow))
 SIZE = 6
 MODELS = ("idempotent_receiver", "bulkhead", "dual_write", "change_feed", "crdt_counter", "rate_limiter")
@@ -50,7 +52,6 @@ def compute_oracle_verdict(model, depth=None):
     return verdict(build_graph(model, depth), model, declared)
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", FIXED_FORMS)
@@ -72,7 +73,6 @@ def test_no_depth_reverses_the_verdict_of_a_random_model(kind, engine):
     assert {Verdict.VIOLATED, Verdict.UNDECIDED} <= seen
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", FIXED_FORMS)
@@ -83,7 +83,6 @@ def test_a_goal_that_is_set_nowhere_holds_under_no_bound(kind, engine):
         assert explore(model, engine=engine).verdict is not Verdict.HOLDS, seed
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", FIXED_FORMS)
@@ -104,7 +103,6 @@ def test_random_bounds_agree_with_the_oracle(kind, engine):
     assert seen == {Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED}
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("kind", [kind for kind in FIXED_FORMS if kind != "recoverable"])
 def test_a_formula_has_the_verdict_of_its_fixed_form_under_any_bound(kind):
@@ -136,7 +134,6 @@ def liveness_mutants():
                 yield pytest.param(model_class(name), mutant, id=f"{name}-{mutant.__name__}")
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize(("correct", "mutant"), list(liveness_mutants()))
 def test_no_depth_hides_a_mutant_of_the_catalogue(correct, mutant):

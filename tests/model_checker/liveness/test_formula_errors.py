@@ -47,7 +47,7 @@ def test_an_operator_in_an_invariant_is_refused(operator, direct):
         explore(Nested(), direct=direct)
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(21)
 @pytest.mark.parametrize("decorator", ["always", "eventually", "sometimes", "every_step", "bound", "action"])
 @pytest.mark.parametrize(
     "formula",
@@ -68,6 +68,7 @@ def test_a_formula_in_any_other_method_is_refused(decorator, formula):
         explore(Nested())
 
 
+@pytest.mark.slow
 def test_a_model_class_may_still_be_defined_in_setup():
     class Outer(Jobs):
         def setup(self):
@@ -98,7 +99,7 @@ def returned_by_a_lambda(m):
     return always(lambda: formula)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("formula", "message"),
     [
@@ -235,6 +236,7 @@ def conditions(m, count):
     return [now(lambda: m.first.done or n < 0) for n in range(count)]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("formula", "limit"),
     [
@@ -262,6 +264,7 @@ def test_a_formula_that_is_too_large_is_refused_before_the_search(formula, limit
         explore(claiming(formula, NeverSearched))
 
 
+@pytest.mark.slow
 def test_an_exception_in_a_condition_makes_the_model_invalid_and_replays():
     model = claiming(lambda m: always(lambda: 1 / (not m.first.done) > 0))
     result = explore(model)

@@ -65,6 +65,7 @@ def left_out(outcome):
     return " ".join(omission.what for omission in outcome.account.left_out)
 
 
+@pytest.mark.slow
 def test_the_symbolic_engine_refuses_a_formula_unless_it_is_left_out():
     with pytest.raises(DscheckError, match="symbolic engine cannot check @temporal finishes"):
         explore(Broken(), engine="symbolic")
@@ -130,6 +131,7 @@ def test_symmetry_reduction_refuses_a_formula():
         explore(Workers(), symmetry="on")
 
 
+@pytest.mark.slow
 def test_prove_and_follow_leave_it_out():
     with pytest.raises(DscheckError, match="finishes is marked @temporal"):
         prove(Broken(), properties=["finishes"])
@@ -180,6 +182,7 @@ def test_a_formula_catches_mutants():
     assert report.catches["finishes"] > 0
 
 
+@pytest.mark.slow
 def test_a_formula_whose_premise_never_holds_is_vacuous():
     result = explore(claiming(lambda m: implies(lambda: m.first.started, eventually(m.all_done))))
     assert (result.finding, result.vacuous) == (None, (("claim", "its premise holds in no fair run"),))
@@ -213,6 +216,7 @@ class Restless(Counter):
         super().begin()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("base", "formula", "reason"),
     [
@@ -230,6 +234,7 @@ def test_a_bound_that_hides_the_runs_leaves_it_undecided(base, formula, reason):
     assert result.undecided["claim"].startswith(reason)
 
 
+@pytest.mark.slow
 def test_under_a_bound_the_runs_within_it_decide():
     result = explore(
         claiming(

@@ -55,7 +55,7 @@ def reasons(result):
     return [(reason.condition, dict(reason.values)) for reason in result.finding.reasons]
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("formula", "holds"),
     [
@@ -122,6 +122,7 @@ class Clock(Model):
         pass
 
 
+@pytest.mark.slow
 def test_stuttering_between_steps_does_not_count():
     check(claiming(lambda m: always(taken(m.tick)), Clock), True)
 
@@ -132,6 +133,7 @@ class TwoWays(Clock):
         self.tick()
 
 
+@pytest.mark.slow
 def test_steps_with_the_same_effect_are_told_apart():
     result = check(claiming(lambda m: eventually_always(~taken(m.jump)), TwoWays), False)
     assert sorted(step.name for step in result.trace.steps[result.trace.loop :]) == ["jump", "tick", "tick"]
@@ -255,7 +257,7 @@ class BatchedPings(Pings):
         p.has_heard = True
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.sampled(16, ci=5)
 @pytest.mark.parametrize("base", [Pings, BatchedPings])
 @pytest.mark.parametrize(
     ("formula", "holds"),

@@ -59,8 +59,9 @@ from model_checker.liveness.termination_detection import (
 )
 from model_checker.liveness.token_ring import TokenRing
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.sampled(ci=9)
 @pytest.mark.parametrize(
     ("model", "states", "broken"),
@@ -94,7 +95,6 @@ def test_states_and_verdicts_match_tlc(model: type[Model], states: int, broken: 
         assert explore(instance, properties=[name]).verdict is Verdict.VIOLATED, name
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("counts", "verdict"),

@@ -11,8 +11,9 @@ from dscheck.models.registers.abd_register import AbdRegister, NoWriteBack
 from model_checker.monitor.peers import LinearizableRegister
 from model_checker.oracle import search
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.parametrize(
     ("params", "states"), [({"servers": 2}, 464), ({"servers": 2, "writers": 2}, 24_520), ({}, 102_102)]
 )
@@ -21,7 +22,6 @@ def test_state_counts_without_the_monitor(params: dict[str, Any], states: int) -
     assert explore(AbdRegister(**params), properties=["all_done"]).states == states
 
 
-@pytest.mark.slow
 def test_state_count_matches_stateright() -> None:
     """Stateright counts 544 with the history in the state. We add one state before the clients start."""
     oracle_result = search(LinearizableRegister())
@@ -30,7 +30,6 @@ def test_state_count_matches_stateright() -> None:
     assert (result.verdict, result.states) == (Verdict.HOLDS, 466)
 
 
-@pytest.mark.slow
 def test_read_without_write_back_returns_new_then_old_value() -> None:
     result = explore(NoWriteBack())
     assert result.finding is not None

@@ -7,14 +7,14 @@ import pytest
 from dscheck import Verdict, explore
 from dscheck.models.transactions.batch_transactions import NoIdempotencyKey, ResendsWholeBatch
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_retry_without_ids_is_safe_only_for_atomic_batches() -> None:
     assert explore(ResendsWholeBatch(whole=True, timeouts=0)).verdict is Verdict.HOLDS
     assert explore(ResendsWholeBatch(whole=False, timeouts=0)).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.slow
 def test_retry_without_ids_is_unsafe_after_a_timeout() -> None:
     assert explore(NoIdempotencyKey(timeouts=0)).verdict is Verdict.HOLDS
     assert explore(NoIdempotencyKey(timeouts=1, whole=True)).verdict is Verdict.VIOLATED

@@ -7,8 +7,9 @@ import pytest
 from dscheck import Verdict, explore
 from dscheck.models.consensus.byzantine_broadcast import ByzantineBroadcast
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("traitors", [1, 2])
 def test_needs_more_than_three_times_as_many_processes_as_traitors(traitors: int) -> None:

@@ -49,6 +49,7 @@ def test_fill_without_lease_caches_a_stale_value() -> None:
     assert values == {"self.cached": "'old'", "self.database": "'w1'"}
 
 
+@pytest.mark.slow
 def test_lost_writer_is_harmless_without_crashes() -> None:
     assert explore(CrashBeforeInvalidation(crashes=0)).verdict is Verdict.HOLDS
 

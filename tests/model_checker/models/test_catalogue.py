@@ -36,7 +36,7 @@ def iter_pinned() -> Iterator[Any]:
                 yield pytest.param(model, count, marks=pytest.mark.exhaustive)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(3, ci=3)
 @pytest.mark.parametrize(("model", "count"), list(iter_pinned()), ids=format_test_id)
 def test_state_counts_match_the_pinned_ones(model: type[Model], count: Count) -> None:
     result = explore(model(**count.params), depth=count.depth)
@@ -47,7 +47,7 @@ def test_state_counts_match_the_pinned_ones(model: type[Model], count: Count) ->
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=21)
+@pytest.mark.sampled(ci=126)
 @pytest.mark.parametrize("mutant", MUTANTS, ids=format_test_id)
 def test_mutant_violates_its_declared_property(mutant: type[Model], tmp_path: Path) -> None:
     assert mutant.caught is not None
@@ -81,7 +81,7 @@ def test_mutant_is_caught_at_the_default_size_unless_another_is_advised(mutant: 
     assert result.finding.kind != "sometimes" or result.finding.name == mutant.breaks
 
 
-@pytest.mark.sampled(63)
+@pytest.mark.slow
 @pytest.mark.parametrize("model", CATALOGUE, ids=format_test_id)
 def test_every_model_has_properties_and_goals(model: type[Model]) -> None:
     assert all(variant.__doc__ for variant in (model, *model.mutants))

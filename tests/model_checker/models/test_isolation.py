@@ -10,6 +10,8 @@ import pytest
 from dscheck import Verdict, always, explore
 from dscheck.models.transactions.isolation import LEVELS, Isolation, Transaction
 
+pytestmark = pytest.mark.slow
+
 PERMITTED: Final = {
     "read-uncommitted": "dirty_read non_repeatable_read phantom read_skew lost_update write_skew",
     "read-committed": "non_repeatable_read phantom read_skew lost_update write_skew",
@@ -26,8 +28,7 @@ TWO_TRANSACTION_PROPERTIES: Final = {
 }
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=5)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("level", LEVELS)
 def test_level_permits_exactly_the_published_anomalies(level: str) -> None:
     permitted = {f"no_{name}" for name in PERMITTED[level].split()}
@@ -39,8 +40,7 @@ def test_level_permits_exactly_the_published_anomalies(level: str) -> None:
     )
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=4)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("level", "verdict"),
     [
@@ -79,7 +79,6 @@ class Ordered(Isolation):
         return True
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("level", "inserts", "verdict"),
@@ -95,7 +94,6 @@ def test_serializable_level_admits_a_serial_order(level: str, inserts: int, verd
     assert explore(Ordered(level=level, inserts=inserts), properties=["serializable"]).verdict is verdict
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("level", ["read-committed", "snapshot-isolation"])
 def test_an_acyclic_graph_implies_a_serial_order(level: str) -> None:

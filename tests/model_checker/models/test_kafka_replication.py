@@ -11,8 +11,9 @@ from dscheck.models.messaging.kafka_replication import (
     TruncatesToTheHighWatermark,
 )
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_restarted_follower_loses_data_when_elected_before_fetching() -> None:
     """The first scenario of KIP-101."""
     result = explore(TruncatesToTheHighWatermark(brokers=2))
@@ -27,7 +28,6 @@ def test_restarted_follower_loses_data_when_elected_before_fetching() -> None:
     ]
 
 
-@pytest.mark.slow
 def test_single_epoch_query_survives_only_one_election() -> None:
     """KIP-279 concerns a second election before the logs agree."""
     assert explore(TruncatesToTheHighWatermark(brokers=2, epochs=2)).verdict is Verdict.VIOLATED
@@ -35,6 +35,5 @@ def test_single_epoch_query_survives_only_one_election() -> None:
     assert explore(ChecksOnlyLatestEpoch(brokers=2, epochs=3)).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.slow
 def test_early_rejoin_is_harmless_with_two_brokers() -> None:
     assert explore(EarlyIsrExpansion(brokers=2)).verdict is Verdict.HOLDS

@@ -7,6 +7,8 @@ import pytest
 from dscheck import Verdict, explore, param, require
 from dscheck.models.mutual_exclusion.lamport_mutex import BothLoseTies, LamportMutex, NonFifoChannels, Process
 
+pytestmark = pytest.mark.slow
+
 
 class RepeatingMutex(LamportMutex):
     """As in the TLA+ model: processes request the lock repeatedly, up to a bound on the clocks."""
@@ -23,21 +25,18 @@ class RepeatingMutex(LamportMutex):
         require(p.clock <= self.clocks)
 
 
-@pytest.mark.slow
 def test_state_count_matches_tlc() -> None:
     """MCLamportMutex of tlaplus/Examples, lamport_mutex: 724,274 states in 61 levels."""
     result = explore(RepeatingMutex(nodes=3, clocks=6))
     assert (result.verdict, result.states, len(result.levels)) == (Verdict.HOLDS, 724_274, 61)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mutant", [m for m in LamportMutex.mutants if m is not BothLoseTies])
 def test_every_mutant_violates_mutual_exclusion(mutant: type[LamportMutex]) -> None:
     result = explore(mutant(), properties=["mutual_exclusion"])
     assert (result.verdict, result.finding and result.finding.name) == (Verdict.VIOLATED, "mutual_exclusion")
 
 
-@pytest.mark.slow
 def test_reply_overtakes_request_without_fifo_channels() -> None:
     result = explore(NonFifoChannels(turns=1))
     assert result.trace is not None
@@ -50,7 +49,6 @@ def test_reply_overtakes_request_without_fifo_channels() -> None:
     ]
 
 
-@pytest.mark.slow
 def test_unbroken_tie_deadlocks() -> None:
     result = explore(BothLoseTies(turns=1))
     assert result.sentence().startswith("BothLoseTies deadlocks after 6 steps")

@@ -58,5 +58,6 @@ def test_fencing_tokens_prevent_lost_updates() -> None:
     assert explore(ClaimsMutualExclusion(), properties=["no_lost_update"]).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_token_reuse_needs_a_crash() -> None:
     assert explore(ReusesTokens(crashes=0)).verdict is Verdict.HOLDS

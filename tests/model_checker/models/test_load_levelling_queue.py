@@ -7,8 +7,9 @@ import pytest
 from dscheck import Verdict, explore
 from dscheck.models.services.load_levelling_queue import NoLoadShedding
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.parametrize(
     ("params", "verdict"),
     [({}, Verdict.VIOLATED), ({"retries": False}, Verdict.HOLDS), ({"room": 4}, Verdict.HOLDS)],

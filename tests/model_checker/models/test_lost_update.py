@@ -43,6 +43,7 @@ def test_optimistic_strategies_tolerate_crashes(strategy: str) -> None:
     assert (result.verdict, result.actions["crash"] > 0) == (Verdict.HOLDS, True)
 
 
+@pytest.mark.slow
 def test_crash_of_the_lock_holder_deadlocks() -> None:
     result = explore(LostUpdate(strategy="lock", crashes=1))
     assert result.trace is not None

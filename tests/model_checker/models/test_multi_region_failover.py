@@ -7,8 +7,9 @@ import pytest
 from dscheck import explore
 from dscheck.models.replication.multi_region_failover import MultiRegionFailover
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_unreplicated_write_is_lost_if_the_region_never_restarts() -> None:
     result = explore(MultiRegionFailover(restarts=0))
     assert result.finding is not None

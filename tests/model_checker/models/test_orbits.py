@@ -8,8 +8,9 @@ from dscheck import Model, Verdict, explore
 from model_checker.models.fast_paxos import FastPaxos
 from model_checker.models.multi_paxos import MultiPaxos
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.parametrize(
     ("model", "orbits", "states", "levels"),
     [(FastPaxos, 25_617, 3_043_684, 22), (MultiPaxos, 343_796, 2_062_561, 28)],

@@ -7,8 +7,9 @@ import pytest
 from dscheck import Verdict, explore
 from dscheck.models.consensus.paxos import ForgetsItsPromise, Paxos, PicksTheLowestBallot
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_state_count_matches_tlc() -> None:
     """MCPaxosTiny of tlaplus/Examples, PaxosHowToWinATuringAward: 3,921 states in 17 levels."""
     result = explore(Paxos(nodes=3, values=2, ballots=2))
@@ -16,12 +17,10 @@ def test_state_count_matches_tlc() -> None:
     assert [(goal.name, goal.depth) for goal in result.goals] == [("chooses", 6)]
 
 
-@pytest.mark.slow
 def test_crashes_add_no_behaviour_if_all_state_is_durable() -> None:
     assert explore(Paxos(crashes=2)).states == 3 * 3_921
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize(
     "mutant",
@@ -36,7 +35,6 @@ def test_every_mutant_chooses_two_values(mutant: type[Paxos]) -> None:
     assert (result.finding.name, result.verdict) == ("agreement", Verdict.VIOLATED)
 
 
-@pytest.mark.slow
 def test_forgotten_promise_violates_agreement_after_a_crash() -> None:
     result = explore(ForgetsItsPromise(crashes=1), properties=["agreement"])
     assert result.trace is not None

@@ -7,6 +7,8 @@ import pytest
 from dscheck import Verdict, explore
 from dscheck.models.commit.paxos_commit import DecidesOnOneVote, PaxosCommit
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.exhaustive
 def test_state_count_matches_tlc() -> None:
@@ -17,7 +19,6 @@ def test_state_count_matches_tlc() -> None:
     assert [(goal.name, goal.depth) for goal in result.goals[:2]] == [("all_commit", 9), ("all_abort", 2)]
 
 
-@pytest.mark.slow
 def test_single_ballot_disables_takeover() -> None:
     result = explore(PaxosCommit(ballots=1))
     assert (result.verdict, result.states) == (Verdict.HOLDS, 545)

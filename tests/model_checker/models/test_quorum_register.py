@@ -7,8 +7,10 @@ import pytest
 from dscheck import Verdict, explore
 from dscheck.models.registers.quorum_register import ClaimsLinearizability
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
+@pytest.mark.exhaustive
 def test_later_reader_may_see_the_older_value() -> None:
     result = explore(ClaimsLinearizability(), properties=["atomic"])
     assert result.finding is not None

@@ -7,8 +7,9 @@ import pytest
 from dscheck import Verdict, explore
 from dscheck.models.consensus.raft import CommitsEarlierTerm, ElectsStaleLeader, Figure8, ForgetsItsVote, Raft
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_holds_for_three_servers_up_to_depth_9() -> None:
     result = explore(Raft(nodes=3), depth=9)
     assert (result.verdict, result.stop) == (Verdict.HOLDS, "depth")
@@ -21,14 +22,13 @@ def test_holds_for_three_servers_up_to_depth_9() -> None:
     assert result.never_enabled == ()
 
 
-@pytest.mark.slow
 def test_holds_with_message_loss() -> None:
     result = explore(Raft(nodes=2, losses=1), depth=12)
     assert result.verdict is Verdict.HOLDS
     assert result.actions["lose"] > 0
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_forgotten_vote_elects_two_leaders_in_one_term() -> None:
     result = explore(ForgetsItsVote())
     assert result.finding is not None
@@ -42,12 +42,11 @@ def test_forgotten_vote_elects_two_leaders_in_one_term() -> None:
     assert explore(ForgetsItsVote(crashes=0), depth=9).verdict is Verdict.HOLDS
 
 
-@pytest.mark.slow
 def test_electing_a_stale_leader_is_harmless_with_two_servers() -> None:
     assert explore(ElectsStaleLeader(nodes=2, crashes=0), depth=9).verdict is Verdict.HOLDS
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_figure_8_scenario_is_safe() -> None:
     """An entry of an earlier term is committed only together with one of the leader's own term."""
     result = explore(Figure8(nodes=2))
@@ -57,7 +56,7 @@ def test_figure_8_scenario_is_safe() -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_figure_8_breaks_a_leader_that_commits_by_counting_replicas() -> None:
     result = explore(CommitsEarlierTerm(requests=1))
     assert result.finding is not None

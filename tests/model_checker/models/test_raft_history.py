@@ -42,6 +42,7 @@ def test_a_follower_that_sends_its_entries_is_caught() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("name", ["leader_completeness", "state_machine_safety"])
 def test_a_log_that_is_lost_on_all_servers_is_caught(name: str) -> None:
     result = explore(LosesItsLog(nodes=2, crashes=2), properties=[name])

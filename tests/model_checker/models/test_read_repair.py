@@ -9,8 +9,9 @@ import pytest
 from dscheck import Verdict, explore
 from dscheck.models.replication.read_repair import ReadRepair
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("replicas", [3, 4])
 def test_read_quorum_must_intersect_every_read_and_write_quorum(replicas: int) -> None:

@@ -30,7 +30,7 @@ class Counted(RingElection):
         self.sent += isinstance(m, Candidate)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(3, ci=3)
 @pytest.mark.parametrize("nodes", [2, 3, 4])
 def test_message_counts_match_the_known_bounds(nodes: int) -> None:
     """In any delivery order: from 2n-1 to n(n+1)/2, and on average n times the harmonic number."""
@@ -89,6 +89,7 @@ class MerzRing(Model):
         return m.state == "won"
 
 
+@pytest.mark.slow
 def test_state_count_matches_tlc() -> None:
     """MCChangRoberts of tlaplus/Examples, chang_roberts: 137 states in 10 levels."""
     result = explore(MerzRing())

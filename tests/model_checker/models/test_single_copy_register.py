@@ -8,8 +8,9 @@ from dscheck import Verdict, action, explore, replay, require
 from dscheck.models.registers.single_copy_register import SingleCopyRegister
 from model_checker.oracle import search
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.parametrize(
     ("clients", "states", "unmonitored_states"),
     [(1, 6, 6), (2, 104, 60), (3, 3_758, 716), (4, 251_408, 9_584)],
@@ -22,7 +23,6 @@ def test_one_server_is_atomic(clients: int, states: int, unmonitored_states: int
     assert result.python_calls <= unmonitored.python_calls + 1, "monitors add no footprints"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("servers", [2, 3])
 def test_several_servers_are_not_atomic(servers: int) -> None:
     result = explore(SingleCopyRegister(servers=servers))
@@ -52,7 +52,6 @@ class AllAtOnce(SingleCopyRegister):
             self.begin(c)
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(("clients", "stateright", "states"), [(2, 93, 68), (3, 4_243, 1_523)])
 def test_state_counts_match_stateright(clients: int, stateright: int, states: int) -> None:

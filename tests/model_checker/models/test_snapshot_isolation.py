@@ -82,7 +82,7 @@ class WithReadOnlyTransaction(ClaimsSerializability):
         return all_are or not writers_are
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_finds_the_read_only_transaction_anomaly() -> None:
     """Fekete, O'Neil and O'Neil, "A Read-Only Transaction Anomaly Under Snapshot Isolation" (2004)."""
     result = explore(WithReadOnlyTransaction())

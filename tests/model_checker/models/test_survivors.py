@@ -14,11 +14,12 @@ from dscheck.checker.mutation.outcome import Mutation
 from model_checker.models import survivors
 from model_checker.mutation.examples import Lock
 
+pytestmark = pytest.mark.slow
+
 SAMPLE = ("bulkhead", "cache_aside", "chain_replication", "config_rollout", "dual_write", "lease_lock")
 """Models whose mutants take a second or two."""
 
 
-@pytest.mark.slow
 def test_check_reports_missing_and_stale_reasons(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(survivors.catalogue, "model_class", lambda _: Lock)
     caught, volatile = "Lock.acquire: without `self.is_free`", "Client: `holds` is volatile"
@@ -29,7 +30,6 @@ def test_check_reports_missing_and_stale_reasons(monkeypatch: pytest.MonkeyPatch
     assert findings.stale == [caught, "Gone.*"]
 
 
-@pytest.mark.slow
 def test_survivor_is_tried_again_at_further_sizes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(survivors.catalogue, "model_class", lambda _: Lock)
     entry = {"size": {"clients": 1}}
@@ -41,8 +41,7 @@ def test_survivor_is_tried_again_at_further_sizes(monkeypatch: pytest.MonkeyPatc
     assert not survivors.check_model("lock", {**entry, "retry": [{"clients": 3}]}, select).unexplained
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=6)
+@pytest.mark.sampled(ci=18)
 @pytest.mark.parametrize("name", models.names())
 def test_every_reason_names_an_existing_mutation(name: str) -> None:
     entry = survivors.read_entry(name)
@@ -55,7 +54,6 @@ def test_every_reason_names_an_existing_mutation(name: str) -> None:
     assert [pattern for pattern in patterns if not any(survivors.matches(pattern, key) for key in keys)] == []
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize("name", models.names())
 def test_two_searches_of_a_model_have_the_same_runs(name: str) -> None:
@@ -65,8 +63,7 @@ def test_two_searches_of_a_model_have_the_same_runs(name: str) -> None:
     assert Graph(first).compare(second, nullcontext) == Difference(more=False, fewer=False)
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=6)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("name", SAMPLE)
 def test_no_mutant_survives_without_a_reason(name: str) -> None:
     findings = survivors.check_model(name, survivors.read_entry(name))

@@ -14,7 +14,7 @@ from dscheck.models.services.transactional_outbox import (
 )
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("orders", "consumers", "states"), [(1, 1, 16), (2, 1, 136), (3, 1, 1_216), (2, 2, 676), (2, 3, 4_420)]
 )

@@ -7,8 +7,9 @@ import pytest
 from dscheck import Verdict, explore
 from dscheck.models.commit.two_phase_commit import CommitsOnMajority, TransactionCommit, TwoPhaseCommit
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.parametrize(
     ("nodes", "states"), [(1, 12), (2, 56), (3, 288), (4, 1_568), (5, 8_832), (6, 50_816)]
 )
@@ -20,7 +21,6 @@ def test_state_count_matches_the_formula(nodes: int, states: int) -> None:
     assert result.never_enabled == ()
 
 
-@pytest.mark.slow
 def test_transition_count_and_goal_depths_for_three_resource_managers() -> None:
     result = explore(TwoPhaseCommit(nodes=3))
     assert result.transitions == 1_145
@@ -34,7 +34,6 @@ def test_state_count_of_the_abstract_model_matches_the_formula(nodes: int, state
     assert explore(TransactionCommit(nodes=nodes)).states == states
 
 
-@pytest.mark.slow
 def test_a_majority_is_not_enough() -> None:
     result = explore(CommitsOnMajority(), properties=["consistent"])
     assert result.finding is not None

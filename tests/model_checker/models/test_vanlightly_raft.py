@@ -9,8 +9,10 @@ import pytest
 from dscheck import Verdict, explore
 from model_checker.models.vanlightly_raft import VanlightlyRaft
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("params", "distinct", "generated", "levels"),
     [

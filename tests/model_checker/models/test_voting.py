@@ -7,8 +7,9 @@ import pytest
 from dscheck import Verdict, explore
 from dscheck.models.consensus.voting import Consensus, Voting
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_state_counts_match_tlc() -> None:
     """MCVoting and MCConsensus of tlaplus/Examples, PaxosHowToWinATuringAward.
 
@@ -20,7 +21,6 @@ def test_state_counts_match_tlc() -> None:
     assert (result.states, len(result.levels)) == (4, 2)
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("mutant", Voting.mutants, ids=lambda mutant: mutant.__name__)
 def test_every_mutant_chooses_two_values(mutant: type[Voting]) -> None:

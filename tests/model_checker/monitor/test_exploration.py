@@ -77,7 +77,7 @@ class Careless(Model):
         """Reads see what was written."""
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("read_result", "verdict"), [(0, Verdict.VIOLATED), (1, Verdict.VIOLATED), (2, Verdict.VIOLATED)]
 )
@@ -89,6 +89,7 @@ def test_constant_read_result_violates_linearizability(read_result: int, verdict
     assert len(result.trace.steps) == expected.depth_of_finding == {0: 4, 1: 2, 2: 2}[read_result]
 
 
+@pytest.mark.slow
 def test_unselected_property_adds_no_state() -> None:
     result = explore(Careless(), properties=[])
     assert (result.verdict, result.states) == (Verdict.HOLDS, 9)
@@ -118,6 +119,7 @@ def test_trace_shows_operations_and_monitor() -> None:
     assert "step 4, operate(c2): newly recorded: c2 gets 1" in changed.differences
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("selected", [None, ["early"]])
 def test_replay_of_another_property_keeps_the_original_monitors(selected: list[str] | None) -> None:
     class Early(Careless):
@@ -148,6 +150,7 @@ class InOrder(Careless):
         """There is one order."""
 
 
+@pytest.mark.slow
 def test_sequential_consistency_is_weaker() -> None:
     assert explore(InOrder(read_result=0)).verdict is Verdict.HOLDS
     result = explore(InOrder(read_result=2))
@@ -183,6 +186,7 @@ class Shelves(Model):
         """Every shelf is a register."""
 
 
+@pytest.mark.slow
 def test_one_property_for_each_object() -> None:
     result = explore(Shelves())
     assert result.finding is not None
@@ -268,6 +272,7 @@ class Impatient(Careless):
             super().operate(c)
 
 
+@pytest.mark.slow
 def test_abandoned_operation_may_take_effect_later_or_never() -> None:
     for read_result in (0, 1):
         result = explore(Impatient(read_result=read_result))
@@ -423,6 +428,7 @@ def test_rejects_misuse_of_operations() -> None:
     assert "operations cannot start in setup" in error_of(InSetup)
 
 
+@pytest.mark.slow
 def test_a_specification_may_depend_on_parameters() -> None:
     class Started(Careless):
         initial: int = param(0)
@@ -436,6 +442,7 @@ def test_a_specification_may_depend_on_parameters() -> None:
         assert len(result.trace.steps) == (2 if initial == 0 else 4)
 
 
+@pytest.mark.slow
 def test_monitors_combine_with_bounds_and_refinement() -> None:
     class Numbers(Model):
         total: int = var(0)

@@ -21,7 +21,7 @@ def holds_by_brute_force(kind: str, spec: Specification, events: tuple[Event, ..
     return has_order(operations(events, None, may_crash=True), spec, kind == "linearizable")
 
 
-@pytest.mark.sampled(10)
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", MONITORS)
 @pytest.mark.parametrize("spec", OPERATIONS, ids=lambda spec: spec.name)
 def test_verdict_matches_brute_force_after_every_event(kind: str, spec: type[Specification]) -> None:

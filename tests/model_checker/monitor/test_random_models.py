@@ -13,17 +13,17 @@ from model_checker.monitor.shops import Market, Plan, build, plans
 from model_checker.oracle import search
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 RELAXED = settings(suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large])
 
 
-@pytest.mark.slow
 @settings(RELAXED)
 @given(plans())
 def test_engine_and_oracle_agree(plan: Plan) -> None:
     compare(build(plan), states=250)
 
 
-@pytest.mark.slow
 @settings(RELAXED)
 @given(plans())
 def test_threads_make_no_difference(plan: Plan) -> None:
@@ -33,7 +33,6 @@ def test_threads_make_no_difference(plan: Plan) -> None:
     assert one == two == four
 
 
-@pytest.mark.slow
 @settings(RELAXED, max_examples=scale_count(50))
 @given(plans())
 def test_monitors_change_nothing_else(plan: Plan) -> None:
@@ -69,7 +68,6 @@ def test_generated_models_give_both_verdicts() -> None:
         assert verdicts[property, Verdict.HOLDS] > 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("workers", [2, 4])
 def test_threads_make_no_difference_in_a_larger_model(workers: int) -> None:
     from dscheck.models.registers.single_copy_register import SingleCopyRegister

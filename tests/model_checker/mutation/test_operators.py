@@ -141,6 +141,7 @@ class Small(Model):
 """
 
 
+@pytest.mark.slow
 def test_keys_are_unique_and_ignore_layout(tmp_path: Path) -> None:
     keys = []
     for name, text in (("plain", SMALL), ("edited", "# new\n" + SMALL.replace("= 1", "=  (1)  # one"))):

@@ -115,6 +115,7 @@ def check(model: type[Model]) -> MutationReport:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("model", "description", "state", "steps"),
     [
@@ -142,7 +143,7 @@ def test_a_survivor_with_fewer_runs_shows_its_loss(
     assert str(check(model)).count("add a goal or a liveness property") == 1
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_lost_state_does_not_depend_on_the_other_mutants() -> None:
     for mutant in mutate("two_phase_commit", nodes=2, workers=1).survivors:
         [alone] = mutate("two_phase_commit", nodes=2, workers=1, select=mutant.mutation.__eq__).mutants

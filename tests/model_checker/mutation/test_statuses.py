@@ -335,7 +335,7 @@ class LateGuard(Model):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=9)
 @pytest.mark.parametrize("model", [Lock, Ring, Checked, Bounded, Fragile, Store, Ledger, LateGuard])
 def test_direct_runs_give_the_same_results(model: type[Model]) -> None:
     def check_all(direct: str) -> list[dict[str, Any] | None]:

@@ -63,17 +63,20 @@ class Client(Node): ...
 """
 
 
+@pytest.mark.slow
 @deferred
 def test_an_annotation_can_name_a_later_class_or_one_for_type_checkers(first_line: str) -> None:
     assert count_states(load(FORWARD, first_line).Election()) == 9
 
 
+@pytest.mark.slow
 @deferred
 def test_later_classes_can_be_local(first_line: str) -> None:
     module = load(f"def build():\n{indent(FORWARD, '    ')}\n    return Election", first_line)
     assert count_states(module.build()()) == 9
 
 
+@pytest.mark.slow
 @deferred
 def test_a_cell_that_runs_again_means_its_new_classes(first_line: str) -> None:
     assert count_states(load(FORWARD + FORWARD, first_line).Election()) == 9
@@ -89,6 +92,7 @@ def test_commands_do_not_evaluate_what_they_do_not_need(first_line: str, tmp_pat
     assert "on_vote" in dscheck("models", file).output
 
 
+@pytest.mark.sampled(9)
 @deferred
 @pytest.mark.parametrize(
     ("old", "new", "place", "name"),
@@ -179,6 +183,7 @@ type Incoming = Same[Ping] | Ping
 ]
 
 
+@pytest.mark.slow
 @lazy_or_not
 @pytest.mark.parametrize("definitions", DEFINITIONS)
 def test_a_wrapped_type_means_the_type_behind_it(definitions: str, first_line: str) -> None:
@@ -198,6 +203,7 @@ class Unlimited(Model):
 """
 
 
+@pytest.mark.slow
 def test_a_wrapped_annotation_refuses_no_element_or_listed_key() -> None:
     assert explore(load(UNLIMITED).Unlimited()).states == 2
 
@@ -273,6 +279,7 @@ def build():
 """
 
 
+@pytest.mark.slow
 @lazy_or_not
 @pytest.mark.parametrize(
     ("prefix", "form"),

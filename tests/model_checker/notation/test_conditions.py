@@ -129,13 +129,14 @@ class Conditions(Model):
         return self.evaluate("refines", None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("expression", BOOLEANS)
 def test_accepts_truth_values(expression: str) -> None:
     assert explore(Conditions(expression=expression)).verdict is Verdict.VIOLATED
     assert explore(Conditions(expression=expression, method="require")).states == 3
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("expression", [*ALWAYS_TRUE, *NOT_BOOLEAN])
 def test_property_must_return_a_bool(expression: str) -> None:
     with pytest.raises(
@@ -144,24 +145,28 @@ def test_property_must_return_a_bool(expression: str) -> None:
         explore(Conditions(expression=expression))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("method", ["lemma", "sometimes", "bound", "ends"])
 def test_other_predicates_must_return_a_bool(method: str) -> None:
     with pytest.raises(ModelError, match="write the condition alone, and put the message in a comment"):
         explore(Conditions(expression="with a text", method=method), properties=["helps", "reached"])
 
 
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize("expression", ALWAYS_TRUE)
 def test_rejects_a_guard_that_is_always_true(expression: str) -> None:
     with pytest.raises(ModelError, match=r"^require\(...\) was given .*, which is always true; "):
         explore(Conditions(expression=expression, method="require"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("expression", ["a text", "a number", "a counter", "a node"])
 def test_guard_may_test_for_emptiness(expression: str) -> None:
     assert explore(Conditions(expression=expression, method="require")).states == 4
     assert explore(Conditions(expression="an empty log", method="require")).states == 1
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("method", ["setup", "action", "refines"])
 @pytest.mark.parametrize("expression", ["Python's", "yielding", "not awaited", "a map"])
 def test_rejects_a_result_from_setup_action_or_mapping(method: str, expression: str) -> None:

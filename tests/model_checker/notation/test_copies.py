@@ -141,6 +141,7 @@ def run(check: Callable[[Any, Server], object], direct: Any) -> Any:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("direct", ["on", "off"])
 @pytest.mark.parametrize(
     "check",
@@ -159,7 +160,8 @@ def test_as_in_python(check: Callable[[Any, Server], bool], direct: str) -> None
     assert result.verdict is Verdict.HOLDS, result
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("direct", ["on", "off"])
 @pytest.mark.parametrize("passes", [True, False])
 @pytest.mark.parametrize(
@@ -204,6 +206,7 @@ class ReadsSentCopy(Cluster):
         self.passed = m.src.term == 1 and m.about.term == 0
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("model", "read"),
     [
@@ -251,6 +254,7 @@ def a_variable_of_a_copy_is_assigned(_: Cluster, s: Server) -> bool:
     return s.term == 0
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("check", "was_wrong"),
     [
@@ -281,6 +285,7 @@ def test_a_checkpoint_from_before_nodes_were_copied_resumes_or_starts_again(
         assert {file: file.read_bytes() for file in files} == files
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("direct", ["on", "off"])
 @pytest.mark.parametrize("check", [lambda m, _: copy(m), lambda m, _: deepcopy([m])])
 def test_a_model_cannot_be_copied(check: Any, direct: str) -> None:
@@ -288,6 +293,7 @@ def test_a_model_cannot_be_copied(check: Any, direct: str) -> None:
         run(check, direct)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("direct", ["on", "off"])
 def test_a_set_is_not_hashable(direct: str) -> None:
     assert "unhashable type: 'set'; write frozenset" in str(run(lambda _, s: {s.votes}, direct))

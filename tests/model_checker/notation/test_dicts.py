@@ -85,6 +85,7 @@ class ShipsOnce(Orders):
         return Counter(self.status.values())["shipped"] < 2
 
 
+@pytest.mark.slow
 def test_the_order_of_insertion_is_no_part_of_the_state():
     assert explore(Orders()).states == 3**3
 
@@ -97,6 +98,7 @@ def test_an_ordered_dict_keeps_the_order_of_insertion():
     assert explore(Ordered()).states == 1 + 3 * 2 + 6 * 2**2 + 6 * 2**3
 
 
+@pytest.mark.slow
 def test_reading_one_key_depends_on_that_key_alone():
     result = explore(Orders(orders=6), symmetry="off")
     assert result.states == 3**6
@@ -154,6 +156,7 @@ class Forgets(Clocks):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("model", [Clocks, Forgets])
 def test_dicts_in_nodes_and_messages_agree_with_the_oracle(model):
     assert bool(compare(model(), states=500).findings) is (model is Forgets)
@@ -174,6 +177,7 @@ def test_symmetry_permutes_keys_and_dicts_in_messages(monkeypatch):
     assert reduced.states == full.states > reduced.symmetry.visited
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("direct", ["off", "on"])
 def test_a_mapping_assigns_an_abstract_dict(direct):
     class Lists(Model):
@@ -197,6 +201,7 @@ def test_a_mapping_assigns_an_abstract_dict(direct):
     assert explore(Skips(), direct=direct).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_a_view_of_an_ordered_dict_keeps_its_order():
     class Viewed(Orders):
         status: OrderedDict[int, str] = var(OrderedDict())
@@ -228,6 +233,7 @@ def explore_step(step, declared=None, depth=2, **options):
     return explore(Generated(), depth=depth, **options)
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize("direct", ["off", "on"])
 @pytest.mark.parametrize(
     ("stored", "read"),
@@ -251,6 +257,7 @@ def test_a_later_step_finds_the_keys_in_their_order_of_insertion(stored, read, d
     assert set(result.coverage.values["x"]) == {"None", repr(read(stored))}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("read", "depends"),
     [
@@ -268,6 +275,7 @@ def test_the_order_is_part_of_the_state_only_if_a_step_depends_on_it(read, depen
     assert explore(Reads(orders=2)).states == (1 + 2 * 2 + 2 * 2**2 if depends else 3**2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("direct", ["off", "on"])
 def test_finds_a_dependence_on_the_order_in_one_late_state(direct):
     class Late(Model):
@@ -325,6 +333,7 @@ def test_a_proof_shows_no_second_step_if_an_invariant_raises():
     assert [line for line in lines if line.endswith("  repeat()")] == ["  1  repeat()"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("oldest", "first"), [(max, 0), (min, 1)])
 def test_a_counterexample_has_the_keys_in_their_order_of_insertion(oldest, first):
     class First(Orders):
@@ -370,6 +379,7 @@ def test_packed_dicts_differ_by_types_and_by_order():
     assert len({one.unordered_key() for one in packed}) == len(dicts) - 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("direct", ["off", "on"])
 def test_records_and_lists_hold_dicts(direct):
     def step(self):
@@ -422,6 +432,8 @@ def share_with_a_plain_variable(self):
     self.d[len(self.d) + 1] = 0
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("direct", ["off", "on"])
 @pytest.mark.parametrize(
     "step",
@@ -479,6 +491,7 @@ def test_a_direct_run_stores_a_dict_as_the_step_left_it():
     assert explore_step(step, direct="on", coverage=True).coverage.values["x"][-1] == "{'a': 1}"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("direct", ["off", "on"])
 def test_a_property_cannot_change_a_dict(direct):
     class Changes(Orders):
@@ -526,6 +539,7 @@ def test_an_itf_trace_has_maps_and_can_be_followed(model, tmp_path):
     assert follow(model(), tmp_path / "trace.itf.json").finding.name == result.finding.name
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("after", "holds"),
     [
@@ -581,6 +595,7 @@ def test_an_adapter_gets_dicts_that_it_may_change():
         conforms(Clocks(crashes=0), Deaf)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "change",
     [

@@ -9,6 +9,7 @@ from dscheck.checker.notation.values import check_value, format_value, key, orde
 from model_checker.notation.foreign import REFUSED, VALUES, Make, Record
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("make", VALUES.values(), ids=VALUES)
 def test_equal_objects_share_a_key(make: Make) -> None:
     first, twin, other = make(0), make(0), make(1)

@@ -80,7 +80,7 @@ def iterate(container, start, taken, change):
 CHANGES = [lambda c: c.append(9), lambda c: c.pop(), lambda c: c.clear(), lambda c: c.__setitem__(1, 9)]
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "kind"), [("log", list), ("queue", deque)])
 def test_iterators_of_sequences_match_python(name, kind):
     for case in product((iter, reversed), range(4), CHANGES):
@@ -110,6 +110,7 @@ def check_step_property(holds):
     return explore(Stepping(), deadlock=False)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("look", "old"),
     [
@@ -125,6 +126,7 @@ def test_before_gives_the_old_values(look, old):
     assert check_step_property(lambda m, b: before(lambda: look(b)) == old).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("look", "use"),
     [
@@ -136,6 +138,7 @@ def test_an_iterator_or_method_of_a_container_keeps_the_old_values(look, use):
     assert check_step_property(lambda m, b: use(before(lambda: look(b)))).verdict is Verdict.HOLDS
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     "look",
     [
@@ -149,6 +152,7 @@ def test_nothing_lazy_escapes_from_before(look):
         check_step_property(lambda m, b: bool(before(lambda: look(m, b))))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "holds",
     [
@@ -162,16 +166,19 @@ def test_before_that_never_reads_is_refused(holds):
         check_step_property(holds)
 
 
+@pytest.mark.slow
 def test_before_keeps_the_variables_of_a_copied_node():
     result = check_step_property(lambda m, b: before(lambda: deepcopy(b)).term == b.term)
     assert result.verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_before_that_reads_conditionally_is_allowed():
     result = check_step_property(lambda m, b: before(lambda: all(p.term for p in b.peers)))
     assert (result.finding, result.vacuous) == (None, (("kept", "it reads no variable"),))
 
 
+@pytest.mark.slow
 def test_parameters_range_over_ranges_and_subsets():
     class Picking(Model):
         picked: tuple = var(())

@@ -81,6 +81,7 @@ REFUSED = {
 }
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("case", REFUSED)
 def test_a_lost_mark_is_refused(case: str, tmp_path: Path) -> None:
     text, message = REFUSED[case]
@@ -107,7 +108,7 @@ CHECKED = {
 }
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize("case", CHECKED)
 def test_a_mark_that_reaches_the_model_is_checked(case: str, tmp_path: Path) -> None:
     result = explore(load(tmp_path, GATE + CHECKED[case]))
@@ -126,6 +127,7 @@ UNAFFECTED = {
 }
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("case", UNAFFECTED)
 def test_a_mark_that_is_left_out_on_purpose_or_by_another_model_is_harmless(
     case: str, tmp_path: Path
@@ -143,7 +145,7 @@ AMBIGUOUS = {
 }
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize("case", AMBIGUOUS)
 def test_an_ambiguous_case_is_a_warning(case: str, tmp_path: Path) -> None:
     text, message = AMBIGUOUS[case]
@@ -159,6 +161,7 @@ def test_a_function_that_another_file_offers_is_a_warning(tmp_path: Path) -> Non
     assert ["outside of Gate" in warning for warning in explore(Mine).warnings] == [True]
 
 
+@pytest.mark.slow
 def test_a_notebook_gets_a_warning_until_the_function_is_assigned(monkeypatch: pytest.MonkeyPatch) -> None:
     notebook = ModuleType("notebook")
     monkeypatch.setitem(sys.modules, "notebook", notebook)

@@ -222,6 +222,7 @@ def test_rejects_a_mapping_without_the_abstract_model() -> None:
         Wrong()
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("make_argument", "problem", "name"),
     [

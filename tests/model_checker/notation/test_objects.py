@@ -255,6 +255,8 @@ CYCLES = [
 ]
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("direct", ["off", pytest.param("on", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("cls", CYCLES, ids=lambda cls: cls.__name__)
 def test_an_object_keeps_its_state(cls, direct):
@@ -275,6 +277,7 @@ def test_an_object_keeps_its_state(cls, direct):
     assert (result.verdict, result.states) == (Verdict.HOLDS, 3)
 
 
+@pytest.mark.slow
 def test_a_stored_exception_has_no_context_from_the_caller():
     class Storing(Model):
         failing: Failing | None = var(None)
@@ -293,6 +296,7 @@ def test_a_stored_exception_has_no_context_from_the_caller():
         assert explore(Storing()).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_a_cached_property_is_state():
     class Stale(Cycle):
         @cached_property
@@ -315,6 +319,7 @@ def test_a_cached_property_is_state():
     assert len(explore(Caching()).trace.steps) == 2
 
 
+@pytest.mark.sampled(2)
 @both_ways
 def test_a_property_discards_what_reading_does_to_an_object(direct):
     class Reading(Model):
@@ -357,6 +362,7 @@ def test_a_method_with_a_cache_outside_the_object_is_refused():
         explore(Caching())
 
 
+@pytest.mark.slow
 @both_ways
 def test_a_change_of_class_is_a_change(direct):
     class Closed:
@@ -391,6 +397,7 @@ class Numbered:
         return self.number
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("hold", [lambda one: {one}, lambda one: {one: 0}, lambda one: {(one, 1): 0}])
 def test_a_member_whose_hash_changes_is_refused(hold):
     member = Numbered()
@@ -406,6 +413,7 @@ def test_a_member_whose_hash_changes_is_refused(hold):
         explore(Renaming())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("copy", [deepcopy, lambda rows: pickle.loads(pickle.dumps(rows))])
 def test_a_copy_shows_the_sharing_in_its_original(copy):
     class Grid(Model):
@@ -454,6 +462,7 @@ class Job:
         self.owner = owner
 
 
+@pytest.mark.slow
 @both_ways
 def test_equal_objects_are_distinct_and_a_shared_one_is_one(direct):
     class Pool(Model):
@@ -473,6 +482,7 @@ def test_equal_objects_are_distinct_and_a_shared_one_is_one(direct):
     assert explore(Pool(), direct=direct).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_one_object_twice_in_a_list_variable_stays_one():
     class Twice(Model):
         cycles: list[Cycle] = var([])
@@ -504,6 +514,7 @@ def test_equal_members_of_two_sets_give_one_state():
     assert idle < everything
 
 
+@pytest.mark.slow
 def test_the_order_of_keys_in_an_object_counts_only_if_it_matters():
     class Table:
         def __init__(self):
@@ -527,6 +538,7 @@ def test_the_order_of_keys_in_an_object_counts_only_if_it_matters():
     assert [explore(model).states for model in (Filling(), Reading())] == [4, 7]
 
 
+@pytest.mark.sampled(2)
 @both_ways
 def test_an_object_refers_to_its_node_and_reads_a_modelled_clock(direct):
     class Lease:
@@ -564,6 +576,7 @@ def test_an_object_refers_to_its_node_and_reads_a_modelled_clock(direct):
     assert (result.verdict, result.states) == (Verdict.HOLDS, 2 * 2 + 3 * 3)
 
 
+@pytest.mark.slow
 def test_the_order_of_a_set_is_audited_inside_a_stored_closure():
     def pick(members):
         return next(iter(members))
@@ -582,6 +595,7 @@ def test_the_order_of_a_set_is_audited_inside_a_stored_closure():
         assert "the outcome depends on the order of a set" in warning
 
 
+@pytest.mark.slow
 def test_a_growing_attribute_is_named_at_a_limit():
     class Growing(Model):
         ring: Ring = var(Ring())
@@ -651,6 +665,7 @@ def test_a_weak_reference_to_another_object_is_refused():
         var(Job(weakref.ref(_referent := Job())))
 
 
+@pytest.mark.sampled(2)
 @both_ways
 def test_a_lock_that_outlasts_the_step_is_refused(direct):
     class Locking(Model):
@@ -688,6 +703,7 @@ CONSTANTS = {
 each_constant = pytest.mark.parametrize("make", CONSTANTS.values(), ids=CONSTANTS)
 
 
+@pytest.mark.sampled(5, ci=2)
 @both_ways
 @each_constant
 def test_a_constant_stays_that_object(make, direct):
@@ -762,6 +778,7 @@ def make_election(make):
     return Election()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("make", [*CONSTANTS.values(), list], ids=[*CONSTANTS, "list"])
 def test_two_leaders_are_found(make):
     assert len(explore(make_election(make)).trace.steps) == 2
@@ -769,10 +786,12 @@ def test_two_leaders_are_found(make):
     assert follow(make_election(make), log).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_a_trace_names_a_constant():
     assert [step.changes[0].after for step in explore(make_election(Job)).trace.steps] == ["leader"] * 2
 
 
+@pytest.mark.slow
 @both_ways
 @pytest.mark.parametrize("make", [Cycle, Hashable])
 def test_a_declared_constant_that_steps_change_is_copied(make, direct):
@@ -797,6 +816,7 @@ def test_a_declared_constant_that_steps_change_is_copied(make, direct):
     assert (result.verdict, result.states, template.count) == (Verdict.HOLDS, 9, 0)
 
 
+@pytest.mark.slow
 @both_ways
 def test_a_stored_constant_that_steps_change_is_shared(direct):
     shared = Cycle()
@@ -900,6 +920,7 @@ class Plain:
         return "plain"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("step", [0, 1])
 @pytest.mark.parametrize("cls", [Omitting, OwnRepr, Plain])
 def test_a_trace_shows_each_changed_attribute(cls, step):

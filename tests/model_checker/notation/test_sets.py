@@ -311,6 +311,7 @@ def test_a_message_with_two_bases_is_one_message() -> None:
             assert len(pings) == len(list(pings)) == 1
 
 
+@pytest.mark.slow
 def test_in_flight_counts_tests_and_lists_messages() -> None:
     with run(MODEL):
         S1.send(S2, Ping(number=2))

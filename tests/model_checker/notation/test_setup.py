@@ -119,6 +119,7 @@ def test_the_nodes_are_the_same_objects_in_every_run() -> None:
     assert model.first.zone == "east"  # type: ignore[attr-defined]
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("subject", ["count", "kind", "attribute", "node attribute", "domain", "removed"])
 def test_only_variables_may_depend_on_choices(subject: str) -> None:
     class Other(Server):

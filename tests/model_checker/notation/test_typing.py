@@ -12,6 +12,8 @@ import dscheck
 from model_checker.notation.plain_run import run
 from model_checker.notation.typed_model import Colour, Everything, Forgetful, Server, Slot
 
+pytestmark = pytest.mark.slow
+
 HERE = Path(__file__).parent
 SOURCE = Path(dscheck.__file__).parent.parent
 
@@ -60,7 +62,6 @@ def check(monkeypatch: pytest.MonkeyPatch, cache: Path, *files: Path) -> str:
     return subprocess.run(command, capture_output=True, text=True, check=False).stdout
 
 
-@pytest.mark.slow
 def test_a_model_that_uses_everything_is_clean(monkeypatch: pytest.MonkeyPatch, cache: Path) -> None:
     assert "no issues found" in check(monkeypatch, cache, HERE / "typed_model.py")
 
@@ -81,7 +82,6 @@ def test_typed_model_runs() -> None:
     assert Forgetful().all(Server)[0].name == "f1"
 
 
-@pytest.mark.slow
 def test_mistakes_are_found(monkeypatch: pytest.MonkeyPatch, cache: Path, tmp_path: Path) -> None:
     file = tmp_path / "mistakes.py"
     file.write_text(MISTAKES)

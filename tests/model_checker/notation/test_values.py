@@ -276,6 +276,7 @@ class Handles(Model):
     def nothing(self) -> None: ...
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "advice"),
     [

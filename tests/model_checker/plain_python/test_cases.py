@@ -49,6 +49,7 @@ def assert_agreement(name: str, modes: list[str]) -> None:
     assert {mode: found for mode in modes if (found := comparison.compare(mode))} == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", [*VERDICTS, *(pytest.param(n, marks=pytest.mark.slow) for n in LARGER_VERDICTS)]
 )
@@ -57,7 +58,7 @@ def test_explore_agrees_with_python(name):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize(
     "name", [*VERDICTS, *(pytest.param(name, marks=pytest.mark.exhaustive) for name in LARGER_VERDICTS)]
 )
@@ -71,24 +72,28 @@ def test_a_value_that_nests_without_end_is_refused():
         explore(Deep(), workers=1)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("evicted", "verdict"), [("b", Verdict.HOLDS), ("a", Verdict.VIOLATED)])
 def test_follow_keeps_the_order_of_insertion(evicted, verdict):
     log = [{"action": "put", "key": "b"}, {"action": "put", "key": "a"}, {"action": "evict", "key": evicted}]
     assert follow(Fifo(), log).verdict is verdict
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("key", "verdict"), [("c", Verdict.HOLDS), ("b", Verdict.VIOLATED)])
 def test_a_list_is_an_argument_from_the_log(key, verdict):
     log = [{"action": "lock", "txn": 1, "keys": ["a", "b"]}, {"action": "lock", "txn": 2, "keys": [key]}]
     assert follow(Locks(), log).verdict is verdict
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("second", "verdict"), [("15", Verdict.HOLDS), ("05", Verdict.VIOLATED)])
 def test_a_datetime_is_an_argument_from_the_log(second, verdict):
     log = [{"time": f"2026-01-01T00:00:{at}", "lease": "a"} for at in ("00", second)]
     assert follow(Leases(), log).verdict is verdict
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("running", "verdict"), [(2, Verdict.HOLDS), (3, Verdict.VIOLATED)])
 def test_follow_checks_an_invariant_over_a_dict_of_dicts(running, verdict):
     log = [{"action": step, "task": task} for task in range(10) for step in ("start", "finish")]
@@ -96,6 +101,7 @@ def test_follow_checks_an_invariant_over_a_dict_of_dicts(running, verdict):
     assert follow(Tasks(), log).verdict is verdict
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("key", "verdict"), [("b", Verdict.HOLDS), ("a", Verdict.VIOLATED)])
 def test_a_story_has_keys_in_their_order_of_insertion(key, verdict):
     assert follow(Fifo(), story=f"put('b'); put('a'); evict('{key}')").verdict is verdict
@@ -108,6 +114,7 @@ def test_mutants_are_compared_with_the_order_that_the_original_needs():
     assert not any("order of messages" in contrast for contrast in contrasts)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("is_first", "verdict"), [(True, Verdict.HOLDS), (False, Verdict.VIOLATED)])
 def test_a_log_shows_whether_containers_are_one(is_first, verdict):
     log = [{"action": "select"}, {"action": "look", "is_first": is_first}]

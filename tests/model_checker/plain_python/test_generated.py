@@ -10,6 +10,8 @@ from model_checker.plain_python.comparison import MODES, Comparison
 from model_checker.plain_python.generator import Program, generate
 from model_checker.plain_python.object_generator import generate_with_objects
 
+pytestmark = pytest.mark.slow
+
 BATCH = 20
 """The seeds of one test in the full tier. Every test run collects these tests, so they should be few."""
 
@@ -35,13 +37,13 @@ def pick_modes(seed: int, count: int) -> tuple[str, ...]:
     return "default", *(others[(seed * count + offset) % len(others)] for offset in range(count))
 
 
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("seed", range(4))
 def test_explore_agrees_with_python(seed):
     assert_agreement(seed, ("default",))
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=15)
 @pytest.mark.parametrize("seed", range(6, 28))
 def test_modes_agree_with_python(seed):
     assert_agreement(seed, pick_modes(seed, 3))
@@ -66,7 +68,6 @@ def test_explore_agrees_with_python_on_objects(seed):
     assert_agreement(seed, ("default",), generate_with_objects)
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=24)
 @pytest.mark.parametrize("seed", range(5, 29))
 def test_modes_agree_with_python_on_objects(seed):

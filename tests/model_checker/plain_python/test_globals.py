@@ -70,6 +70,7 @@ SHALLOW_COPIES = {
 }
 
 
+@pytest.mark.slow
 @both_kinds_of_runs
 @pytest.mark.parametrize("name", SHALLOW_COPIES)
 def test_a_forgotten_copy_is_found(name, direct):
@@ -79,6 +80,7 @@ def test_a_forgotten_copy_is_found(name, direct):
     assert new_job() == TEMPLATE == Jobs.TEMPLATE == {"tags": []}
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("name", SHALLOW_COPIES)
 def test_follow_finds_a_forgotten_copy(name):
     model = type("Shallow", (Jobs,), {"create": SHALLOW_COPIES[name]})
@@ -86,6 +88,7 @@ def test_follow_finds_a_forgotten_copy(name):
     assert [follow(model(), log[:end]).verdict for end in (2, 3)] == [Verdict.HOLDS, Verdict.VIOLATED]
 
 
+@pytest.mark.sampled(2)
 @both_kinds_of_runs
 def test_a_deep_copy_of_a_constant_may_be_changed(direct):
     class Deep(Jobs):
@@ -110,6 +113,7 @@ def test_a_stored_global_that_is_only_read_adds_nothing_to_the_states():
     assert not result.graph.system.model.layout.precision.keeps_sharing
 
 
+@pytest.mark.sampled(2)
 @both_kinds_of_runs
 def test_a_property_sees_a_change_that_the_assigning_step_has_made(direct):
     class Batch(Model):
@@ -146,6 +150,7 @@ class Worker(Model):
         return len(self.todo) <= 2
 
 
+@pytest.mark.slow
 def test_a_global_that_setup_stores_matters_only_if_other_code_names_it():
     class Counting(Worker):
         @always
@@ -206,6 +211,7 @@ def test_a_value_from_a_log_is_copied_for_each_state():
     assert follow(Log(), log, mapping=lambda _, record: readings[record["event"]]).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 @both_kinds_of_runs
 def test_a_refinement_mapping_assigns_a_global_by_value(direct):
     class Flag(Model):
@@ -233,6 +239,7 @@ def create_once() -> dict:
     return {"tags": []}
 
 
+@pytest.mark.slow
 @both_kinds_of_runs
 def test_an_object_without_a_name_is_refused(direct):
     model = type("Cached", (Jobs,), {"create": lambda _: create_once()})
@@ -269,6 +276,7 @@ def declare_seeds(seeds: list, read, is_stored_in_setup: bool = False) -> Model:
     return Seeds()
 
 
+@pytest.mark.sampled(4)
 @both_kinds_of_runs
 @pytest.mark.parametrize("is_stored_in_setup", [False, True])
 def test_a_constant_that_is_looked_up_by_a_string_is_shared(direct, is_stored_in_setup):
@@ -276,6 +284,7 @@ def test_a_constant_that_is_looked_up_by_a_string_is_shared(direct, is_stored_in
     assert explore(model, direct=direct).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.sampled(6)
 @both_kinds_of_runs
 @pytest.mark.parametrize("is_stored_in_setup", [False, True])
 def test_a_change_of_a_constant_that_is_too_large_to_share_is_refused(direct, is_stored_in_setup):

@@ -6,6 +6,8 @@ import pytest
 
 from model_checker.plain_python.comparison import Comparison
 
+pytestmark = pytest.mark.slow
+
 SOURCE = """
 from dataclasses import dataclass
 from dscheck import Model, action, always, before, choose, every_step, require, var
@@ -88,6 +90,7 @@ BODIES = {
 }
 
 
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("name", BODIES)
 def test_a_helper_gives_what_it_gives_in_python(name):
     source = SOURCE.replace("BODY", BODIES[name])

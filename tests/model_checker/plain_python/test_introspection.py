@@ -122,6 +122,7 @@ def create_model(name):
     return Typed()
 
 
+@pytest.mark.sampled(40, ci=2)
 @pytest.mark.parametrize("direct", ["off", "on"])
 @pytest.mark.parametrize("name", USES)
 def test_variables_and_constants_are_like_built_in_containers(name, direct):
@@ -134,6 +135,7 @@ def test_variables_and_constants_are_like_built_in_containers(name, direct):
 FUNCTIONS = {"kinds": (len, type)}
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize(
     ("use", "assumption"),
     [
@@ -201,6 +203,7 @@ def test_a_model_that_calls_type_keeps_the_order_of_sets():
     assert explore(Ordered()).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("direct", ["off", "on"])
 def test_a_model_that_calls_type_can_map_each_node_to_a_member_of_one_set(direct):
     class Typed(TwoPhaseCommit):

@@ -118,6 +118,8 @@ def call_in_python(call: str, x: object) -> str:
         return "ValueError"
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize(("variable", "direct"), CASES)
 def test_a_method_does_what_it_does_in_python(variable, direct, monkeypatch):
     if variable.startswith("long"):  # a tracked run then thaws only the items that it uses

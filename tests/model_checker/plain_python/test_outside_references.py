@@ -68,6 +68,7 @@ class Replica(Node):
     rows: list[list[int]] = var([])
 
 
+@pytest.mark.sampled(2)
 @both_kinds_of_runs
 def test_a_message_keeps_the_sharing_within_it(direct):
     class Transfer(Model):
@@ -107,6 +108,7 @@ TESTS = {
 }
 
 
+@pytest.mark.slow
 @both_kinds_of_runs
 @pytest.mark.parametrize("name", TESTS)
 def test_library_functions_get_what_they_get_in_python(name, direct):
@@ -128,6 +130,7 @@ def test_library_functions_get_what_they_get_in_python(name, direct):
     assert explore(Store(), direct=direct).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 @both_kinds_of_runs
 def test_a_namespace_and_a_bytearray_are_containers(direct):
     class Disk(Model):

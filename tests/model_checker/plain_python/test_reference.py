@@ -47,6 +47,7 @@ def make_item(kind: str) -> Any:
     return names["Item"](n=0)
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("kind", ITEMS)
 def test_a_copy_of_an_object_is_the_same_state_until_it_changes(kind):
     item = make_item(kind)

@@ -141,7 +141,8 @@ def write_model(step: str, invariant: str = "True", setup: str = "pass") -> str:
     return SOURCE.format(step=step, invariant=f"self.steps >= 0 and ({invariant})", setup=setup)
 
 
-@pytest.mark.sampled(8, ci=4)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("name", CASES)
 def test_a_search_agrees_with_python(name):
     comparison = Comparison(write_model(*CASES[name]), depends_only_on_contents=False)
@@ -177,11 +178,13 @@ class Pushing(Scheduler):
         return self.jobs in ([], [8])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("direct", ["off", "auto"])
 def test_only_the_variable_that_needs_it_loses_its_proxy(direct):
     assert find_precision(Pushing(), direct=direct) == Precision(real=frozenset(["Pushing.jobs"]))
 
 
+@pytest.mark.slow
 def test_the_abstract_model_keeps_its_proxies():
     class WithHeap(TwoPhaseCommit):
         jobs: list[int] = var([])
@@ -230,6 +233,7 @@ def test_the_order_of_a_plain_set_is_no_reason_to_use_one(direct):
     assert (result.verdict, result.graph.system.model.layout.precision) == (Verdict.INVALID, Precision())
 
 
+@pytest.mark.slow
 def test_a_step_property_gets_real_objects():
     class Saving(Pushing):
         @every_step
@@ -239,6 +243,7 @@ def test_a_step_property_gets_real_objects():
     assert explore(Saving()).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_follow_and_prove_get_real_objects():
     class Saving(Pushing):
         @always
@@ -306,6 +311,7 @@ def test_follow_compares_a_variable_that_is_one_value():
         assert follow(Waiting(), log).verdict is verdict
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("direct", ["off", "on"])
 @pytest.mark.parametrize(
     ("mistake", "message"),

@@ -82,6 +82,8 @@ class Racy(Lock):
 LOCK_STATES = 2**3 + 3 * 2**2
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     "options",
     [
@@ -111,6 +113,7 @@ def test_the_steps_of_processes_are_compiled(name):
     assert [(cost.name, cost.fallbacks) for cost in result.profile if cost.fallbacks] == []
 
 
+@pytest.mark.slow
 def test_a_position_may_have_its_own_fairness():
     class Served(Lock):
         @leads_to
@@ -158,6 +161,7 @@ class Spec(Model):
         self.inside = 1 - self.inside
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("base", "verdict"), [(Lock, Verdict.HOLDS), (Racy, Verdict.VIOLATED)])
 def test_mappings_and_step_properties_read_positions(base, verdict):
     class Checked(base):
@@ -174,6 +178,7 @@ def test_mappings_and_step_properties_read_positions(base, verdict):
         assert explore(Checked(), properties=[name]).verdict is verdict
 
 
+@pytest.mark.slow
 def test_a_view_does_not_hide_the_processes():
     class Viewed(Lock):
         @view
@@ -213,6 +218,7 @@ def test_follow_takes_the_next_step_of_a_process(second, verdict, tmp_path):
     assert follow(Lock(), log).verdict is verdict
 
 
+@pytest.mark.slow
 def test_a_counterexample_is_replayed():
     result = explore(Racy())
     assert replay(result.to_json(), Racy()).trace.end == result.trace.end
@@ -226,6 +232,7 @@ def test_a_checkpoint_is_resumed(tmp_path):
     assert explore(model(), checkpoint=tmp_path / "saved").states == model.pinned[0].states
 
 
+@pytest.mark.slow
 def test_the_audits_see_the_code_of_a_process():
     class Ordered(Model):
         last: str = var("")
@@ -255,6 +262,7 @@ def test_the_audits_see_the_code_of_a_process():
         explore(Drawing())
 
 
+@pytest.mark.slow
 def test_symmetry_renames_all_arguments_of_a_process():
     class Pairs(Model):
         last: Thread | None = var(None)

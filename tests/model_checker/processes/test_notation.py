@@ -66,6 +66,7 @@ def list_lines(result):
 # -- states
 
 
+@pytest.mark.slow
 def test_a_dead_local_distinguishes_no_states():
     class Dead(Base):
         @process
@@ -183,6 +184,7 @@ def test_a_helper_may_be_a_function_or_a_method_of_a_node():
 # -- traces
 
 
+@pytest.mark.slow
 def test_a_trace_shows_the_line_and_the_changed_locals():
     class Traced(Base):
         def pause(self, w, amount):
@@ -211,6 +213,7 @@ def test_a_trace_shows_the_line_and_the_changed_locals():
     assert list(result.trace.states())[3]["run(w1)"] == f"at line {line + 6} [first=0, second=4]"
 
 
+@pytest.mark.slow
 def test_an_exception_has_the_line_and_the_values_of_the_process():
     class Failing(Base):
         @process
@@ -224,6 +227,7 @@ def test_an_exception_has_the_line_and_the_values_of_the_process():
     assert "divisor = 0" in text
 
 
+@pytest.mark.slow
 def test_it_is_no_deadlock_if_all_processes_are_done():
     class Ending(Base):
         @process
@@ -285,6 +289,7 @@ class CallsWithActions(Base):
         s.reply(ask, Answer(n=self.x))
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("network", ["set", "bag", "fifo"])
 @pytest.mark.parametrize("direct", ["off", "on"])
 def test_waiting_for_a_message_is_a_handler(network, direct):
@@ -318,6 +323,7 @@ def test_a_process_may_time_out_and_leave_a_message_in_flight():
     assert search(Choosy).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_any_process_that_waits_for_a_message_may_get_it():
     class Rivals(Base):
         @process
@@ -526,6 +532,7 @@ def test_a_process_that_cannot_be_checked_is_refused(name, message):
         search(type("Wrong", (Base,), {name: process(vars(Mistakes)[name])}))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("test", "message"),
     [
@@ -621,6 +628,7 @@ def test_a_helper_without_yield_from_gets_a_warning():
     assert sorted(lines) == [2, 3, 5, 6]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options", [{}, {"direct": "on"}, pytest.param({"engine": "symbolic"}, marks=pytest.mark.slow)], ids=str
 )
@@ -647,6 +655,7 @@ def test_a_tested_position_that_is_never_reached_gets_a_warning(options):
     )
 
 
+@pytest.mark.slow
 def test_a_process_adds_no_member_to_the_nodes_of_other_models():
     class WithProcess(Base):
         @process

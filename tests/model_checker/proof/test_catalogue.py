@@ -10,6 +10,8 @@ from dscheck import Verdict, explore, prove
 from dscheck.cli.loading import load
 from support.sampling import subsample
 
+pytestmark = pytest.mark.slow
+
 PROVED: list[tuple[str, dict[str, Any]]] = [
     ("two_phase_commit", {}),
     ("two_phase_commit", {"nodes": 12}),
@@ -25,7 +27,7 @@ NAMES = sorted({name for name, _ in PROVED})
 MUTANTS = [mutant for name in NAMES for mutant in load(name).mutants]
 
 
-@pytest.mark.slow
+@pytest.mark.sampled(ci=12)
 @pytest.mark.parametrize(("name", "params"), [*subsample(PROVED)], ids=str)
 def test_model_is_proved(name: str, params: dict[str, Any]) -> None:
     proof = prove(load(name)(**params))
@@ -35,7 +37,7 @@ def test_model_is_proved(name: str, params: dict[str, Any]) -> None:
     assert not proof.dropped
 
 
-@pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("mutant", [*subsample(MUTANTS)], ids=lambda mutant: mutant.__name__)
 def test_no_mutant_is_proved(mutant: Any) -> None:
     """This holds even if the base-case search, which would catch most mutants, visits only one state."""
@@ -49,7 +51,7 @@ def test_no_mutant_is_proved(mutant: Any) -> None:
         assert proof.verdict is not Verdict.HOLDS, proof
 
 
-@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("name", NAMES)
 def test_lemmas_are_true(name: str) -> None:
     """Checked by a short search. `explore` checks lemmas only if they are selected."""
@@ -61,7 +63,6 @@ def test_lemmas_are_true(name: str) -> None:
     assert not {property.name for property in explore(load(name)(), states=10).properties} & set(lemmas)
 
 
-@pytest.mark.slow
 def test_raft_needs_more_lemmas() -> None:
     """The first CTI is a leader that indexes log entries that it does not have."""
     proof = prove(load("raft")(nodes=2, terms=1))

@@ -97,6 +97,7 @@ def test_a_cti_shows_unchanged_variables_or_says_that_it_omits_them(monkeypatch:
     assert "omitted: 1 variable as in the initial state\n  1  spoil()" in str(proof)
 
 
+@pytest.mark.slow
 def test_a_complete_search_is_reported_beside_a_cti() -> None:
     proof = prove(Pair())
     expect_cti(proof)
@@ -142,6 +143,7 @@ def test_a_complete_search_replaces_an_expensive_induction_unless_that_was_asked
     assert prove(Pair(), k=2).stop != "exhausted"
 
 
+@pytest.mark.slow
 def test_a_lemma_makes_the_invariant_inductive() -> None:
     proof = prove(Helped())
     assert (proof.verdict, proof.exit_code, proof.lemmas) == (Verdict.HOLDS, 0, ("equal",))
@@ -183,6 +185,7 @@ def test_k_induction_proves_more_than_induction() -> None:
     assert prove(Far(), k=4).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_a_lemma_that_fails_in_a_reachable_state_is_a_violation() -> None:
     class Wrong(Helped):
         @action
@@ -277,6 +280,7 @@ def test_misuse_of_the_notation_in_an_unreachable_state_is_a_cti() -> None:
     assert cti.finding.failure.kind == "ModelError"
 
 
+@pytest.mark.slow
 def test_a_bound_limits_the_proof_and_is_reported() -> None:
     class Bounded(Model):
         a: int = var(0)
@@ -326,6 +330,7 @@ def test_unbounded_domains_leave_the_proof_undecided() -> None:
     assert proof.warnings
 
 
+@pytest.mark.slow
 def test_domains_grow_beyond_the_base_case() -> None:
     proof = prove(Helped(), search=1)
     assert proof.verdict is Verdict.HOLDS
@@ -378,6 +383,7 @@ class Game(Model):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("network", ["set", "bag", "fifo"])
 @pytest.mark.parametrize("extra", [None, "lose", "partition"])
 def test_supports_all_networks_and_faults(network: str, extra: str | None) -> None:
@@ -398,6 +404,7 @@ def test_duplication_prevents_the_proof() -> None:
     assert prove(model(), search=1).verdict is not Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_unchecked_properties_are_listed() -> None:
     class Spec(Model):
         @action

@@ -157,12 +157,13 @@ def test_any_renamed_opcode_makes_the_bytecode_unknown():
             assert not interpreter.is_bytecode_known()
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(28, ci=5)
 @pytest.mark.parametrize("use", HOLDING)
 def test_a_search_has_the_same_result(use, either_bytecode):
     assert search(HOLDING[use]) == (Verdict.HOLDS, STATES)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("use", ["generator", "is"])
 def test_direct_runs_have_the_same_result(use, either_bytecode):
     assert search(HOLDING[use], direct="on") == (Verdict.HOLDS, STATES)
@@ -184,16 +185,19 @@ def test_generated_models_agree_with_python_on_unknown_bytecode(seed):
         assert [found for mode in ("default", "direct", "follow") for found in comparison.compare(mode)] == []
 
 
+@pytest.mark.slow
 def test_is_on_a_shared_container_is_noticed(either_bytecode):
     source = Path(__file__).parents[1].joinpath("plain_python/cases/is_on_a_variable.py").read_text("utf-8")
     with load_model(source) as cls:
         assert explore(cls(), workers=1).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_a_harmless_global_is_allowed(either_bytecode):
     assert search("global CALLS; CALLS += 1; return len(self.log) < 5") == (Verdict.HOLDS, STATES)
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize(
     "body",
     [
@@ -208,6 +212,7 @@ def test_hidden_state_is_refused(body, either_bytecode):
         search(body)
 
 
+@pytest.mark.slow
 def test_assigned_variables_outside_the_state_are_watched(either_bytecode):
     with load_model(write_model("global CALLS; CALLS = bump(); return True")) as cls:
         assert {"CALLS", "count"} <= {mutable.name for mutable in Reachable(cls()).mutables}
@@ -222,6 +227,7 @@ def test_mutation_notices_an_edited_integer(either_bytecode):
     assert one == same != two
 
 
+@pytest.mark.sampled(2)
 def test_a_set_is_no_key(either_bytecode):
     with load_model(write_model("return bool({self.taken: 1})")) as cls:
         assert "unhashable" in str(explore(cls()))
@@ -233,6 +239,7 @@ def define_without_source(source: str) -> dict:
     return namespace
 
 
+@pytest.mark.slow
 def test_a_model_without_source_gets_real_objects_or_is_refused():
     with withholding():
         result = explore(define_without_source(write_model(HOLDING["|="]))["Box"]())
@@ -246,6 +253,7 @@ def test_a_model_with_source_keeps_its_proxies():
         assert not cls().layout.shuns_proxies("taken")
 
 
+@pytest.mark.slow
 def test_a_generator_expression_is_filtered():
     source = write_model("return sum(1 for n in self.taken if n == 2) <= 1")
     with load_model(source) as filtered:
@@ -282,6 +290,7 @@ class Dice(Model):
 """
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("choices", "verdict"),
     [
@@ -307,6 +316,7 @@ def use_attributes(self, other):
     return lambda: self.inner()
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("name", "accesses"),
     [

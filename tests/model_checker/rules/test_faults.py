@@ -81,6 +81,7 @@ def values(system: System, state: list[int]) -> dict[str, object]:
     return {str(place): value for place, value in system.view(state).variables()}
 
 
+@pytest.mark.slow
 def test_crash_resets_volatile_variables() -> None:
     system = System(peers(crash=1))
     start = values(system, system.initial[0])
@@ -140,6 +141,7 @@ def test_an_action_needs_all_its_nodes_up() -> None:
     assert footprint(system, "greet(p2, p1)", state_after(system, "crash(p1)")).leaf == DISABLED
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("network", ["set", "bag", "fifo"])
 def test_a_lost_message_is_gone(network: str) -> None:
     system = System(peers(network=network, lose=1))
@@ -151,6 +153,7 @@ def test_a_lost_message_is_gone(network: str) -> None:
     assert values(system, state)["lose_budget"] == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("network", ["set", "bag", "fifo"])
 def test_a_duplicate_is_delivered_and_stays(network: str) -> None:
     system = System(peers(network=network, duplicate=1))
@@ -162,6 +165,7 @@ def test_a_duplicate_is_delivered_and_stays(network: str) -> None:
     assert (values(system, state)["p2.lost"], values(system, state)["duplicate_budget"]) == (1, 0)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("nodes", "bipartitions"), [(2, 1), (3, 3), (4, 7)])
 def test_every_bipartition_is_one_way_to_split(nodes: int, bipartitions: int) -> None:
     class Idle(Model):
@@ -177,6 +181,7 @@ def test_every_bipartition_is_one_way_to_split(nodes: int, bipartitions: int) ->
     assert report.transitions == 2 * bipartitions
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("nodes", range(1, 8))
 def test_sides_are_ordered_by_size(nodes: int) -> None:
     model = peers(peers=nodes)

@@ -80,6 +80,7 @@ def cheat(request: pytest.FixtureRequest) -> type[Model]:
     return request.param
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("sample", [None, 4])
 def test_audit_detects_hidden_state(cheat: type[Model], sample: int | None) -> None:
     system, report = run_search(cheat())

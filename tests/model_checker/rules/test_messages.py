@@ -63,6 +63,7 @@ class Work(Model):
         return all(len(batch) < 3 for batch in self.worker.batches)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["explicit", "symbolic"])
 def test_every_batch_is_delivered(engine: str) -> None:
     result = explore(Work(jobs=2), engine=engine)  # type: ignore[arg-type]
@@ -73,6 +74,7 @@ def test_every_batch_is_delivered(engine: str) -> None:
     assert (result.states, result.actions["on_jobs"]) == (6, 5)
 
 
+@pytest.mark.slow
 def test_initial_messages_appear_in_trace_and_diagram() -> None:
     result = explore(Work())
     assert result.trace is not None
@@ -94,6 +96,7 @@ class EitherWay(Work):
         self.offices[0].send(self.worker, Urgent(number=choose((7, 8))))
 
 
+@pytest.mark.slow
 def test_initial_states_differ_by_what_is_in_flight() -> None:
     assert explore(EitherWay(jobs=0)).levels == (2, 2)
     with pytest.raises(NotSymmetric, match="does not support initial messages in flight"):
@@ -119,11 +122,13 @@ class Counted(Requests):
     network = "bag"
 
 
+@pytest.mark.slow
 def test_anonymous_messages_of_different_senders_are_equal() -> None:
     assert explore(Requests(jobs=0)).verdict is Verdict.HOLDS
     assert explore(Counted(jobs=0)).verdict is Verdict.HOLDS, "two copies of one message"
 
 
+@pytest.mark.slow
 def test_copies_of_one_message_arrive_together_too() -> None:
     """Both offices have sent the same job, so a batch has one copy or both."""
     assert explore(Counted(jobs=0), depth=2).actions["on_jobs"] == 2

@@ -60,6 +60,7 @@ def in_flight(system: System, state: State) -> list[str]:
 PING = "Ping(number=0) p1->p2"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("network", "sent", "left"),
     [
@@ -80,12 +81,14 @@ def test_network_kinds_differ_on_copies_and_removal(network: str, sent: list[str
     assert list(map(repr, occurrence.removed)) == ([] if network == "persistent" else [PING])
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("network", "states"), [("set", 7), ("bag", 6), ("fifo", 6)])
 def test_two_equal_messages_may_become_one_only_in_a_set(network: str, states: int) -> None:
     _, report = run_search(on_network(network))
     assert report.states == states
 
 
+@pytest.mark.slow
 def test_fifo_keeps_the_order_and_others_do_not() -> None:
     class Ordered(Pinging):
         numbers = (1, 2, 3)
@@ -110,6 +113,7 @@ def test_absence_is_known_without_running_python() -> None:
     assert system.python_calls == 0
 
 
+@pytest.mark.slow
 def test_a_delivery_from_a_bag_does_not_depend_on_the_copies() -> None:
     numbers = (0,) * 5
     small, _ = run_search(on_network("bag", numbers=numbers[:2]))
@@ -178,6 +182,7 @@ class Looking(Pinging):
         self.look()
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("network", ["set", "persistent", "bag", "fifo"])
 def test_in_flight_sees_sends_and_deliveries(network: str) -> None:
     system = System(on_network(network, Looking))
@@ -210,6 +215,7 @@ def test_membership_test_observes_one_message(network: str) -> None:
     assert run.leaf != DISABLED
 
 
+@pytest.mark.slow
 def test_filtered_count_observes_only_matching_messages() -> None:
     class Waiting(Pinging):
         @action
@@ -243,6 +249,7 @@ def test_a_count_holds_for_states_with_messages_that_come_later() -> None:
         assert system.audit() > 0
 
 
+@pytest.mark.slow
 def test_a_handler_may_send_its_own_message_again() -> None:
     class Echo(Pinging):
         @receive
@@ -286,6 +293,7 @@ def test_a_long_channel_is_emptied_from_its_head() -> None:
     assert rest.push(Ping(number=0)) is not rest.push(Ping(number=False))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["set", "bag", "fifo"])
 def test_counts_of_one_class_with_different_fields_are_separate(kind: str) -> None:
     class Counting(Pinging):

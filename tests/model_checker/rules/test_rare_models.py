@@ -137,6 +137,7 @@ class Alarm(Model):
         self.rings = True
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("direct", ["off", "on"])
 @pytest.mark.parametrize(("compare", "verdict"), [(ge, Verdict.HOLDS), (eq, Verdict.VIOLATED)])
 def test_a_mapping_may_compare_a_counter(direct, compare, verdict):

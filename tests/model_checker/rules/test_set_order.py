@@ -15,6 +15,8 @@ from dscheck.checker.rules.system import System
 from dscheck.checker.search import walks
 from dscheck.common.errors import HiddenState
 
+pytestmark = pytest.mark.slow
+
 TEMPLATE = """
 import heapq
 from collections import deque
@@ -176,7 +178,7 @@ def test_a_dependence_is_undecided_under_strict(tmp_path):
     assert explore(fixed, deadlock=False, strict=True).verdict is Verdict.HOLDS
 
 
-@pytest.mark.sampled(12, ci=6)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize(
     "use",
     [
@@ -223,7 +225,7 @@ def test_a_step_that_shows_the_order_is_named(tmp_path, use):
     assert search(tmp_path, write_model(tmp_path, use)) == [("use", use)]
 
 
-@pytest.mark.sampled(9, ci=6)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize(
     "use",
     [
@@ -252,7 +254,7 @@ def test_a_step_whose_outcome_is_the_same_in_any_order_is_not(tmp_path, use):
     assert not [text for text in (*result.warnings, *result.account.assumptions) if "of a set" in text]
 
 
-@pytest.mark.sampled(4, ci=2)
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("use", "comment"),
     [
@@ -268,7 +270,6 @@ def test_the_line_is_where_the_order_matters(tmp_path, use, comment):
     assert line.endswith(comment)
 
 
-@pytest.mark.slow
 def test_a_stored_object_may_depend_on_a_set_of_objects(tmp_path):
     members = """
         @action
@@ -298,7 +299,6 @@ def test_a_fifo_channel_shows_the_order_of_sending(tmp_path):
     assert search(tmp_path, write_model(tmp_path, use, network="fifo")) == [("use", use)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("names", "network"), [("set('ab')", "set"), ("frozenset('ab')", "fifo")])
 def test_a_handler_may_depend_on_a_set_in_its_message(tmp_path, names, network):
     handler = "self.result = next(iter(m.names))"
@@ -308,7 +308,6 @@ def test_a_handler_may_depend_on_a_set_in_its_message(tmp_path, names, network):
     assert search(tmp_path, model) == [("on_hello", handler)]
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("decorator", "result"),
@@ -328,7 +327,6 @@ def test_a_property_may_depend_on_the_order(tmp_path, decorator, result):
     assert search(tmp_path, model) == [("checked", f"return {result}")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("wrong", "expected"), [("len(self.finite) == 2", [("use", PICK)]), ("True", [])])
 def test_a_counterexample_has_the_warning_only_if_it_depends_on_the_order(tmp_path, wrong, expected):
     members = f"@always\ndef checked(self):\n    return not (self.result == 'a' and {wrong})"
@@ -337,7 +335,6 @@ def test_a_counterexample_has_the_warning_only_if_it_depends_on_the_order(tmp_pa
     assert list_dependences(tmp_path, result) == expected
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     "options",
@@ -369,7 +366,6 @@ def test_concurrent_searches_of_one_class_all_give_the_warning(tmp_path):
     assert found == [[("use", PICK)]] * 6
 
 
-@pytest.mark.slow
 def test_a_proof_gives_the_warning(tmp_path):
     proof = prove(write_model(tmp_path, PICK))
     assert (proof.verdict, list_dependences(tmp_path, proof)) == (Verdict.HOLDS, [("use", PICK)])
@@ -398,7 +394,6 @@ def test_a_set_has_the_same_order_before_and_after_a_step_that_leaves_it_alone(t
     assert search(tmp_path, write_model(tmp_path, members=members)) == []
 
 
-@pytest.mark.slow
 def test_a_dict_in_a_value_hands_the_order_of_a_set_on_to_a_later_step(tmp_path):
     members = """
         @action
@@ -410,7 +405,6 @@ def test_a_dict_in_a_value_hands_the_order_of_a_set_on_to_a_later_step(tmp_path)
     assert search(tmp_path, write_model(tmp_path, use, members=members)) == [("use", use)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("elected", "count"), [("b", 1), ("c", 0)])
 def test_a_refuted_log_has_a_warning_if_it_fits_another_order(tmp_path, elected, count):
     log = [{"action": "add", "name": name} for name in "ab"] + [{"action": "use", "result": elected}]

@@ -107,7 +107,7 @@ def memoized(function):
     return wrapper
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(27)
 @pytest.mark.parametrize(
     "wrong",
     [
@@ -180,11 +180,13 @@ def test_an_object_that_only_a_bound_function_holds_is_watched(bind):
         )
 
 
+@pytest.mark.sampled(3)
 def test_change_is_refused_by_every_engine(check):
     with pytest.raises(HiddenState, match="overdrawn"):
         check(model(Account, lambda m, s: setattr(m.thing, "overdrawn", s.votes == 2)))
 
 
+@pytest.mark.slow
 def test_idempotent_changes_that_a_property_reads_are_refused():
     seen = set()
     for step, wrong in [
@@ -219,12 +221,14 @@ DRAWS = {
 }
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("source", DRAWS)
 def test_randomness_and_clocks_are_refused(source):
     with pytest.raises(HiddenState, match=r"count\(s\d\).*(random number|clock).*choose\("):
         explore(model(lambda: random.Random(1), DRAWS[source]), deadlock=False)
 
 
+@pytest.mark.slow
 def test_a_clock_is_refused_although_its_value_is_unused_but_other_functions_of_time_are_not():
     with pytest.raises(HiddenState, match="clock"):
         explore(model(step=lambda m, s: time.monotonic()), deadlock=False)
@@ -236,6 +240,7 @@ def read_clock(m, s):
     time.monotonic()
 
 
+@pytest.mark.slow
 def test_a_clock_is_refused_under_a_profile_function_which_still_sees_the_method():
     called = set()
 
@@ -277,6 +282,7 @@ def test_a_clock_is_refused_under_a_trace_function():
         explore(model(step=read_clock))
 
 
+@pytest.mark.slow
 def test_at_a_debuggers_prompt_the_account_says_that_clocks_were_not_watched():
     results = []
 
@@ -290,6 +296,7 @@ def test_at_a_debuggers_prompt_the_account_says_that_clocks_were_not_watched():
     assert assumed == [True, False]
 
 
+@pytest.mark.sampled(3)
 def test_randomness_is_refused_by_every_engine(check):
     with pytest.raises(HiddenState, match="random number"):
         check(model(step=DRAWS["function"]))
@@ -321,7 +328,8 @@ class Lazy:
         return self.size
 
 
-@pytest.mark.sampled(5, ci=2)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=6)
 def test_harmless_caches_generators_and_logs_are_allowed(check):
     log, double = [], memoized(lambda n: 2 * n)
 
@@ -419,6 +427,7 @@ def test_randomness_is_refused_in_an_abstract_model():
         explore(Turned(), deadlock=False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("direct", ["off", "on"])
 def test_a_change_that_the_next_run_reverses_is_noticed_late_in_a_search(direct, monkeypatch):
     monkeypatch.setattr(surroundings, "_CREDIT_PER_RUN", 0)

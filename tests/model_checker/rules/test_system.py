@@ -79,6 +79,7 @@ def test_instances_are_in_the_order_of_their_trees() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_python_runs_once_per_footprint_however_many_states() -> None:
     for count in (2, 3, 4):
         system, report = run_search(type("Lights", (Lights,), {"count": count})())

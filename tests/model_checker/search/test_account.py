@@ -114,7 +114,7 @@ def list_passed(result):
     return {test.get("name") for test in suite if all(part.tag == "system-out" for part in test)}
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize("check", [explore, prove])
 def test_nothing_holds_without_an_account(check):
     result = check(Duel(), properties=["natural"])
@@ -132,7 +132,7 @@ def test_no_proof_holds_if_the_bound_excludes_the_initial_state():
     assert proof.sentence().endswith("is undecided: no initial state is within its bound")
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
     [{"engine": "explicit"}, {"engine": "symbolic"}, {"engine": "auto"}, {"disk": "states"}],
@@ -168,7 +168,7 @@ def test_a_goal_within_the_bound_is_not_enough(engine):
     }
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
 def test_a_depth_decides_safety_and_leaves_out_liveness(engine):
     result = explore(Shop, depth=1, engine=engine)
@@ -214,6 +214,7 @@ def test_every_report_has_the_account():
         assert "the goal of decides holds in no state" in report
 
 
+@pytest.mark.slow
 def test_fairness_and_zero_budgets_are_named():
     fairness, budgets = explore(Shop).account.assumptions
     assert fairness.startswith("weak fairness of on_order and strong fairness of order (")
@@ -229,6 +230,7 @@ def test_durable_without_crashes_is_a_warning():
     assert not explore(Duel, properties=["natural"]).warnings
 
 
+@pytest.mark.slow
 def test_a_persistent_network_is_not_advised_for_liveness_with_losses():
     class Persistent(Shop):
         network = "persistent"
@@ -269,6 +271,7 @@ def test_a_depth_that_cuts_off_every_operation_tests_nothing():
     assert explore(model, depth=3, properties=[name])
 
 
+@pytest.mark.slow
 def test_a_finished_checkpoint_resumes_with_allow_vacuous(tmp_path):
     first = dscheck("explore", f"{__file__}:Duel", "--checkpoint", str(tmp_path / "kept"))
     assert first.exit_code == 3

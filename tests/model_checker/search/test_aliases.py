@@ -13,6 +13,7 @@ from dscheck.checker.traces.trace import OperationEvent
 from model_checker.ladder_models import Greets, Ladder
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [Ladder, Ladder()], ids=["class", "instance"])
 def test_every_sets_the_checkpoint_interval(model, tmp_path):
     with patch.object(checkpoint, "Checkpoint", wraps=checkpoint.Checkpoint) as created:
@@ -20,13 +21,14 @@ def test_every_sets_the_checkpoint_interval(model, tmp_path):
     assert created.call_args.args[1] == 7
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("name", ["every", "checkpoint_interval"])
 def test_a_model_parameter_takes_precedence_over_either_name(name):
     model = type("Mine", (Ladder,), {name: param(1), "__annotations__": {name: int}})
     assert explore(model, **{name: 7}).params[name] == 7
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(14)
 @pytest.mark.parametrize(
     ("check", "former", "current"),
     [

@@ -51,6 +51,7 @@ def test_holds_lists_the_properties_on_the_terminal_and_the_page() -> None:
     assert "checked" not in dict(explore(Checked, states=1).summary_rows())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["explicit", "symbolic"])
 def test_only_vacuous_properties_are_undecided(engine: str) -> None:
     result = explore(Vacuous, engine=engine)  # type: ignore[arg-type]

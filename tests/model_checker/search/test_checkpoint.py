@@ -90,7 +90,7 @@ def test_random_models_resume_with_the_same_result(program: Program, fraction: f
         assert search_with_checkpoint(Path(folder), build(program), **options) == expected
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_states_past_a_state_limit_are_found_on_resume(tmp_path: Path) -> None:
     expected = without_measurements(explore("two_phase_commit", nodes=4, symmetry="off"))
     for states in range(100, 1_500, 100):
@@ -209,6 +209,7 @@ def test_a_changed_abstract_model_or_node_count_is_refused(
         explore(create_refining_model(**changed), symmetry=symmetry, checkpoint=tmp_path)
 
 
+@pytest.mark.slow
 def test_a_change_outside_the_covered_states_is_accepted(tmp_path: Path) -> None:
     """The result is that of the changed model."""
     explore(create_counter(last=50), states=20, checkpoint=tmp_path)
@@ -239,6 +240,7 @@ def test_a_full_disk_ends_the_checkpoint_and_not_the_search(tmp_path: Path) -> N
     assert any("is out of date" in warning for warning in result.warnings)
 
 
+@pytest.mark.slow
 def test_a_full_disk_is_reported_while_the_search_runs(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -421,6 +423,7 @@ def old_files(tmp_path: Path) -> dict[Path, bytes]:
     return mark_as_earlier_release(tmp_path)
 
 
+@pytest.mark.slow
 def test_another_numbering_is_refused_within_a_release(tmp_path: Path) -> None:
     search_with_checkpoint(tmp_path, create_grid(), states=60)
     with pytest.raises(OutdatedCheckpointError, match="Grid has changed since this search began"):
@@ -428,6 +431,7 @@ def test_another_numbering_is_refused_within_a_release(tmp_path: Path) -> None:
     assert not (tmp_path / "restarted").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("old_files")
 def test_an_old_checkpoint_that_replays_is_not_repeated(tmp_path: Path) -> None:
     assert explore(create_grid(), checkpoint=tmp_path).states == 100
@@ -450,6 +454,7 @@ def test_an_interrupted_repeat_resumes(
     assert read_files(tmp_path).items() > old_files.items()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("states_before", [None, 5])
 def test_a_repeat_with_other_counts_is_refused(
     states_before: int | None, old_files: dict[Path, bytes], tmp_path: Path
@@ -478,6 +483,7 @@ def test_an_edit_during_a_repeat_can_be_undone(tmp_path: Path) -> None:
     assert not (tmp_path / "restarted").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("old_files")
 def test_an_edit_after_the_counts_are_confirmed_is_refused(tmp_path: Path) -> None:
     search_with_checkpoint(tmp_path, create_grid(is_reordered=True), states=80)
@@ -487,6 +493,7 @@ def test_an_edit_after_the_counts_are_confirmed_is_refused(tmp_path: Path) -> No
     assert read_files(tmp_path) == files
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("old_files")
 def test_a_repeat_is_repeated_by_a_later_release(tmp_path: Path) -> None:
     search_with_checkpoint(tmp_path, create_grid(is_reordered=True), states=80)

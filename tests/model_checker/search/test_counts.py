@@ -6,6 +6,8 @@ import pytest
 
 from dscheck import Model, Node, action, bound, counted, explore, param, var
 
+pytestmark = pytest.mark.slow
+
 
 class Walker(Node):
     at: int = var(0)
@@ -40,7 +42,6 @@ class Walks(Model):
         return w.at == 4
 
 
-@pytest.mark.sampled(2)
 @pytest.mark.parametrize("options", [{}, {"engine": "symbolic"}, {"symmetry": "on"}])
 def test_states_outside_a_bound_are_not_counted(options: dict[str, object]) -> None:
     result = explore(Walks(), **options)  # type: ignore[arg-type]

@@ -12,7 +12,7 @@ from dscheck.models.registers.abd_register import AbdRegister
 from model_checker.ladder_models import Anywhere, Greets, Ladder, Unreached
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "model", [Ladder(climbers=2), TwoPhaseCommit(nodes=2), AbdRegister(servers=2)], ids=str
 )
@@ -35,6 +35,7 @@ def test_actions_and_values_are_those_of_the_state_graph(model: Model) -> None:
         assert set(result.coverage.values[name]) == seen
 
 
+@pytest.mark.slow
 def test_an_action_with_choices_is_taken_more_often_than_enabled() -> None:
     result = explore(Ladder(), coverage=True)
     assert result.coverage is not None

@@ -145,6 +145,7 @@ def test_no_kind_of_method_falls_back_to_tracked_runs() -> None:
     assert [cost.name for cost in profile if cost.tracked_runs * 10 > cost.direct_runs > 0] == []
 
 
+@pytest.mark.slow
 def test_a_trigger_that_holds_only_in_direct_runs_is_not_vacuous() -> None:
     result = explore(CheckedPool(), properties=["drains"], direct="on")
     assert (result.verdict, result.vacuous) == (Verdict.HOLDS, ())
@@ -158,6 +159,7 @@ def test_a_checkpoint_resumes_in_another_mode(first: Any, second: Any, tmp_path:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("name", ["within_limit", "changes_little", "drains", "counts_jobs"])
 def test_counterexamples_do_not_depend_on_the_mode(name: str) -> None:
     class Greedy(CheckedPool):
@@ -320,6 +322,7 @@ def guard_that_is_no_bool(self: Any, a: bool, b: bool) -> None:
     self.value = a, b
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "step",
     [
@@ -394,7 +397,7 @@ class Note(Message):
     hops: int
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("kind", ["set", "bag", "persistent", "fifo"])
 def test_messages_in_flight_are_read_before_and_after_sending(kind: str) -> None:
     class Relay(Model):
@@ -487,6 +490,7 @@ def test_a_step_may_store_and_share_containers(step: Callable[[Any], object]) ->
     assert (result.finding, result.states) == (None, 4)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
@@ -510,6 +514,7 @@ def test_a_property_must_not_change_the_state(change: Callable[[Any], object]) -
         explore(Wrong(), direct="on")
 
 
+@pytest.mark.slow
 def test_an_exception_ends_in_a_trace() -> None:
     result = explore(type("Wrong", (Late,), {"misbehave": lambda self: self.items.pop()})(), direct="on")
     assert result.verdict is Verdict.INVALID

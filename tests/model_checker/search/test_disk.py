@@ -100,7 +100,7 @@ class Wide(Model):
         h.doubled, h.squared = 2 * h.raised, h.raised**2
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_search_resumes_with_more_or_less_memory(tmp_path: Path) -> None:
     saved, spill, options = tmp_path / "kept", tmp_path / "rest", {"depth": 9, "coverage": True}
     expected = search_in_memory(Wide(), **options)

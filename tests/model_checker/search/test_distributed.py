@@ -167,8 +167,7 @@ def test_a_worker_may_be_lost_at_any_point(model: str) -> None:
     assert time > 10
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("error", "message"),
     [

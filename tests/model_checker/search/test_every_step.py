@@ -87,12 +87,14 @@ def test_the_violating_step_ends_the_trace(options: dict[str, object]) -> None:
     assert (change.before, change.after) == (str(was), str(now))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["explicit", "symbolic"])
 def test_a_correct_model_holds(engine: str) -> None:
     result = explore(Careful(), engine=engine)  # type: ignore[arg-type]
     assert (result.verdict, result.states) == (Verdict.HOLDS, 4**3)
 
 
+@pytest.mark.slow
 def test_a_crash_is_a_step() -> None:
     result = explore(Forgetful())
     assert result.trace is not None
@@ -225,5 +227,6 @@ class Bounded(Terms):
         return s.term < 2
 
 
+@pytest.mark.slow
 def test_steps_from_outside_a_bound_are_not_checked() -> None:
     assert explore(Bounded()).verdict is Verdict.HOLDS

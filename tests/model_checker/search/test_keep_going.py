@@ -131,6 +131,8 @@ def list_with(result, verdict):
     return [entry.name for entry in result.verdicts if entry.verdict is verdict]
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize(
     "options",
     [
@@ -185,6 +187,7 @@ def test_without_a_violation_there_is_one_search():
     assert result.to_networkx().number_of_nodes() == 2
 
 
+@pytest.mark.slow
 def test_only_the_last_search_keeps_its_states():
     result = explore(Queue(), keep_going=True)
     assert [violation.graph for violation in result.violations] == [None] * 3
@@ -193,6 +196,7 @@ def test_only_the_last_search_keeps_its_states():
         result.to_networkx()
 
 
+@pytest.mark.slow
 def test_an_exception_in_a_step_leaves_the_rest_undecided():
     result = explore(Asserts(), keep_going=True)
     reason = "undecided: the search cannot go past the exception in check()"
@@ -215,6 +219,7 @@ def test_an_assertion_is_found_after_the_last_property_has_failed():
     assert result.violations[1].invocation.options == {"properties": ("fits_buffer",), "keep_going": True}
 
 
+@pytest.mark.slow
 def test_an_exception_in_a_bound_ends_the_searches():
     class BadBound(Queue):
         @bound
@@ -226,6 +231,7 @@ def test_an_exception_in_a_bound_ends_the_searches():
     assert list_with(result, Verdict.UNDECIDED) == ["fits_disk", "not_negative"]
 
 
+@pytest.mark.slow
 def test_an_exception_in_a_count_affects_no_property():
     class BadCount(Queue):
         @counted
@@ -238,6 +244,7 @@ def test_an_exception_in_a_count_affects_no_property():
     assert replay(result.violations[2].to_json(), BadCount()).verdict is Verdict.INVALID
 
 
+@pytest.mark.slow
 def test_a_misuse_behind_a_violation_loses_nothing():
     class Misuses(Queue):
         @always
@@ -265,6 +272,7 @@ def test_a_depth_limits_what_holds():
     }
 
 
+@pytest.mark.slow
 def test_a_property_that_was_not_tested_is_undecided():
     class Untested(Queue):
         @always
@@ -302,6 +310,7 @@ def test_nothing_holds_under_a_wrong_view():
     assert list_with(result, Verdict.UNDECIDED) == ["fits_disk", "not_negative"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{"states": 50}, pytest.param({"walks": 3}, marks=pytest.mark.slow)])
 def test_nothing_holds_after_an_incomplete_search(options):
     result = explore(Queue(top=10**6), keep_going=True, **options)
@@ -331,6 +340,7 @@ def test_the_searches_share_the_time_limit(monkeypatch):
     assert describe(result)["not_negative"] == "undecided: the time limit was reached"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_signal_during_the_minimisation_of_a_trace_ends_the_searches(monkeypatch, number):
     monkeypatch.setattr(counterexample, "minimize_path", lambda *_: signal.raise_signal(number))
@@ -447,7 +457,7 @@ def test_the_page_has_a_frame_for_each_violation(tmp_path):
     assert "<h1>Queue violates fits_disk, fits_buffer and fits_window</h1>" in page
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_each_violation_can_be_replayed_and_found_again(tmp_path, monkeypatch):
     monkeypatch.chdir(Path(__file__).parent)
     saved, picture = tmp_path / "result.json", tmp_path / "first.svg"

@@ -59,7 +59,7 @@ class Breaks(Lamps):
         return lamp.lit
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", [*ENGINES, "auto"])
 def test_an_unreachable_goal_violates_recoverable(engine: Any) -> None:
     result = explore(Breaks(), engine=engine)
@@ -81,7 +81,7 @@ def is_first_lit(self: Any) -> Any:
     return next(iter(self.all(Lamp))).lit
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("decorator", "holds", "verdict"),
     [
@@ -135,6 +135,7 @@ def test_an_incomplete_search_leaves_liveness_unchecked() -> None:
         assert any("not checked: ten" in warning for warning in result.warnings)
 
 
+@pytest.mark.slow
 def test_a_run_does_not_stutter_in_an_unexpanded_state() -> None:
     """Its successors are unknown, so the property is undecided."""
 
@@ -159,6 +160,7 @@ def test_a_leads_to_whose_condition_never_holds_is_vacuous() -> None:
     assert "repaired is vacuous: its trigger (the first condition) never holds" in result.warnings
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("hops", "back"), [({0: 1, 1: 2}, (1, 0)), ({0: 2, 1: 0}, (0, 1))])
 def test_a_cycle_is_strongly_fair_if_any_of_its_states_takes_the_action(hops, back) -> None:
     """`hop` stays on the cycle of 0 and 1 from one state, and leaves it from the other."""

@@ -77,7 +77,7 @@ def count_calls(body: str, folder: Path) -> int:
     return result.python_calls
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(3, ci=7)
 @pytest.mark.parametrize(
     "body",
     [
@@ -100,10 +100,12 @@ def test_only_matching_elements_are_observed(body: str, tmp_path: Path) -> None:
     assert count_calls(body, tmp_path) <= 20
 
 
+@pytest.mark.slow
 def test_values_of_a_table_are_observed_by_whether_they_match(tmp_path: Path) -> None:
     assert count_calls("return sum(1 for v in self.table.values() if v == 1) == 1", tmp_path) <= 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "body",
     [
@@ -118,6 +120,7 @@ def test_other_loops_observe_everything(body: str, tmp_path: Path) -> None:
     assert count_calls(body, tmp_path) >= UNFILTERED_CALLS
 
 
+@pytest.mark.slow
 def test_loop_with_too_many_filters_observes_everything(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -126,6 +129,7 @@ def test_loop_with_too_many_filters_observes_everything(
     assert count_calls(body, tmp_path) >= UNFILTERED_CALLS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("old", "new"), [("m.n == 0", "m.n == 1"), ("not any(", "not all(")])
 def test_source_that_changed_after_loading_is_not_trusted(old: str, new: str, tmp_path: Path) -> None:
     file = tmp_path / "six.py"
@@ -136,6 +140,7 @@ def test_source_that_changed_after_loading_is_not_trusted(old: str, new: str, tm
     assert explore(model(), workers=1).counts == {"probe": 32}
 
 
+@pytest.mark.slow
 def test_checkpoint_from_before_filters_resumes_without_them(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -189,7 +194,7 @@ class Ordered(Ballots):
         self.votes.add((voter, value))
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [Ballots, Ordered])
 def test_filters_keep_the_symmetry_of_nodes_and_strings(model: type[Model]) -> None:
     result = explore(model(), symmetry="on", audit="all")
@@ -257,6 +262,7 @@ def test_a_condition_may_read_an_item_that_the_loop_changes() -> None:
     assert explore(Consecutive(), workers=1, direct="off").counts == {"starts_with_two_digits": 2}
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("extra", "count"), [((), 4), ((1,), 6), ({0: 1}, 6), ("x", 4)])
 def test_a_condition_may_guard_an_index(extra: Any, count: int) -> None:
     class Guarded(Digits):

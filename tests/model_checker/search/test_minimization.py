@@ -10,6 +10,8 @@ from dscheck.checker.search.counterexample import find_actors
 from dscheck.checker.traces.trace import Trace
 from dscheck.models.consensus.raft import Raft, VotesTwice
 
+pytestmark = pytest.mark.slow
+
 
 class Note(Message):
     text: str
@@ -112,7 +114,6 @@ def test_a_trace_sends_no_unneeded_messages() -> None:
     assert [len(step.sent) for step in steps] == [3, 1, 0]
 
 
-@pytest.mark.slow
 def test_minimization_keeps_the_length_and_the_finding() -> None:
     plain = explore(VotesTwice(), depth=8)
     assert plain.finding is not None
@@ -121,7 +122,6 @@ def test_minimization_keeps_the_length_and_the_finding() -> None:
     assert {step.actor for step in plain.trace.steps} == {"s1", "s2"}, "two of three servers are enough"
 
 
-@pytest.mark.slow
 def test_traces_do_not_depend_on_the_number_of_workers() -> None:
     one, two = (explore(VotesTwice(), workers=workers).to_json() for workers in (1, 2))
     assert one["trace"] == two["trace"]
@@ -138,7 +138,6 @@ def test_a_restricted_system_has_only_the_allowed_steps() -> None:
     assert "election_safety(s1, s3)" in properties, "properties are not restricted"
 
 
-@pytest.mark.slow
 def test_minimization_works_under_a_time_limit() -> None:
     result = explore(VotesTwice(), time=3600)
     assert result.trace is not None

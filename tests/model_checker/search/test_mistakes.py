@@ -98,7 +98,8 @@ def get_warning(result: Result) -> str:
     return warning
 
 
-@pytest.mark.sampled(21)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("step", "value", "annotation"),
     [
@@ -143,12 +144,13 @@ def test_symmetry_names_the_node_of_the_step(tmp_path: Path) -> None:
     assert f".ready = 1 after step({warning[:2]})" in warning
 
 
+@pytest.mark.slow
 def test_an_initial_value_counts_only_if_setup_keeps_it(tmp_path: Path) -> None:
     result = check(write(tmp_path, members="second: Server = var(None)"))
     assert get_warning(result) == "second = None at the start, but `second` is annotated Server"
 
 
-@pytest.mark.sampled(28)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("condition", "warning"),
     [
@@ -182,7 +184,8 @@ def test_a_mistake_in_a_condition(condition: str, warning: str, tmp_path: Path) 
     assert warning in text
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("step", "members", "warning"),
     [
@@ -213,7 +216,8 @@ def test_code_without_an_effect(step: str, members: str, warning: str, tmp_path:
     assert warning in get_warning(check(write(tmp_path, step, members=members)))
 
 
-@pytest.mark.sampled(15)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("step", "condition"),
     [
@@ -236,7 +240,7 @@ def test_correct_code_gets_no_warning(step: str, condition: str, tmp_path: Path)
     assert check(write(tmp_path, step, condition)).mistakes == ()
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("condition", "helper"),
     [
@@ -270,6 +274,7 @@ def test_a_property_that_is_not_checked_gets_no_warning(tmp_path: Path) -> None:
     assert explore(catalogue.load_class(path, "Fixed")).mistakes == ()
 
 
+@pytest.mark.slow
 def test_a_function_that_a_method_uses_is_checked(tmp_path: Path) -> None:
     path = write(tmp_path, condition="leads(s)")
     path.write_text(path.read_text() + "def leads(s: Server): return s.role == 'Leader'\n")
@@ -292,6 +297,7 @@ def test_a_mistake_fails_a_strict_run(tmp_path: Path) -> None:
     assert "a strict check allows no warning: s1.role = 'Leader' after step(s1)" in strict.output
 
 
+@pytest.mark.slow
 def test_a_message_without_keywords_gets_a_hint(tmp_path: Path) -> None:
     run = dscheck("explore", write(tmp_path, "s.send(s, Vote('no'))"))
     assert run.exit_code == 4

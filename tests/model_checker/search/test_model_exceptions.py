@@ -136,7 +136,8 @@ class Quits(Model):
     def register(self) -> None: ...
 
 
-@pytest.mark.sampled(20)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
 @pytest.mark.parametrize("where", ["action", "always", "sometimes", "bound", "ends", "mapping"])
 def test_system_exit_in_any_method_makes_the_model_invalid(where: str, engine: Engine) -> None:
@@ -148,7 +149,8 @@ def test_system_exit_in_any_method_makes_the_model_invalid(where: str, engine: E
     assert result.finding.failure.kind == "SystemExit"
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("what", RAISED)
 def test_any_exception_type_makes_the_model_invalid(what: str) -> None:
     model = Quits(what=what)
@@ -166,6 +168,7 @@ def test_an_exception_outside_a_step_is_a_model_error(where: str, what: str) -> 
         explore(Quits(where=where, what=what))
 
 
+@pytest.mark.slow
 def test_the_model_holds_if_nothing_raises() -> None:
     """This is the premise of the tests above."""
     assert explore(Quits(where="nowhere")).verdict is Verdict.HOLDS
@@ -191,6 +194,7 @@ FINE = {"eq": "True", "hash": "1", "repr": "''", "made": "pass", "initial": "Non
 HISTORY = '{"process": 1, "f": "write", "argument": 1, "call": 1, "return": 2}\n'
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("where", FINE)
 @pytest.mark.parametrize("what", ["sys.exit()", "{}[1]"])
 def test_an_exception_in_a_history_specification_exits_with_4(where: str, what: str, tmp_path: Path) -> None:

@@ -86,6 +86,7 @@ class Invoked(Once):
         invoke(self.one, "write", nest_tuples(5_000))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "where"),
     [
@@ -168,6 +169,7 @@ def test_a_trace_can_show_any_value(model: type[Model], shown: str) -> None:
     assert len(json.loads(render_itf(result.trace, ""))["states"]) == len(result.trace.steps) + 1
 
 
+@pytest.mark.slow
 def test_an_unprintable_exception_makes_the_model_invalid() -> None:
     result = explore(Raised())
     assert result.verdict is Verdict.INVALID

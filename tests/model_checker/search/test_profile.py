@@ -50,6 +50,7 @@ def slow_down(result: Result, name: str) -> Result:
     return replace(result, seconds=3.2, python_seconds=3.0, profile=tuple(costs))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["explicit", "symbolic"])
 def test_profile_counts_runs_and_finds_the_line_that_reads_most(engine: str) -> None:
     result = explore(Pool(), engine=engine)  # type: ignore[arg-type]
@@ -84,6 +85,7 @@ def test_slowest_method_is_named_only_if_python_dominates() -> None:
     assert (rows["slowest"], rows.get("change")) == ("updates of log 80%", None)
 
 
+@pytest.mark.slow
 def test_times_stay_out_of_the_text_and_the_json_unless_requested() -> None:
     plain, profiled = explore(Pool()), explore(Pool(), profile=True)
     assert "tracked runs" not in str(plain)

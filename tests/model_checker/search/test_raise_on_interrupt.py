@@ -49,6 +49,8 @@ def hang(_total=None):
         pass
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @CHECKS
 def test_ctrl_c_raises(check, options):
     handler = signal.getsignal(signal.SIGINT)
@@ -57,6 +59,7 @@ def test_ctrl_c_raises(check, options):
     assert signal.getsignal(signal.SIGINT) is handler
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("check", [explore, prove])
 def test_ctrl_c_returns_an_undecided_result_by_default(check):
     with ctrl_c_trigger() as press:
@@ -87,6 +90,7 @@ def test_the_checkpoint_is_saved_before_the_exception(tmp_path):
     assert explore(create_counter(lambda _: None), checkpoint=tmp_path).states == 51
 
 
+@pytest.mark.slow
 def test_ctrl_c_during_the_audit_raises(monkeypatch):
     monkeypatch.setattr(System, "audit", lambda *_: signal.raise_signal(signal.SIGINT))
     assert explore(Ladder()).stop == "exhausted"
@@ -94,6 +98,7 @@ def test_ctrl_c_during_the_audit_raises(monkeypatch):
         explore(Ladder(), raise_on_interrupt=True)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("check", [explore, prove])
 def test_a_model_parameter_of_the_same_name_takes_precedence(check):
     class Mine(Ladder):

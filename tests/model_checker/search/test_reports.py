@@ -15,6 +15,8 @@ from dscheck.checker.search.reports.sarif import render_sarif
 from model_checker import ladder_models
 from model_checker.ladder_models import Ladder, NotOneByOne, Overshoots, Raises, Stuck, Unreached
 
+pytestmark = pytest.mark.slow
+
 FILE = Path(ladder_models.__file__)
 LINES = FILE.read_text("utf-8").splitlines()
 
@@ -41,7 +43,6 @@ def test_a_finding_is_located_at_its_property(monkeypatch: pytest.MonkeyPatch) -
     assert {"never_above", "stays_near", "arrives"} == {rule["id"] for rule in run["tool"]["driver"]["rules"]}
 
 
-@pytest.mark.slow
 def test_holds_has_no_sarif_result_and_undecided_is_a_warning() -> None:
     assert get_sarif_run(Ladder())["results"] == []
     [entry] = get_sarif_run(Ladder(), states=2)["results"]
@@ -64,7 +65,6 @@ def get_junit_outcomes(model: Model, **request: Any) -> dict[str, str]:
     return outcomes
 
 
-@pytest.mark.slow
 def test_junit_has_a_test_case_for_each_property() -> None:
     good = {"stays_near": "passed", "arrives": "passed", "search": "passed"}
     assert get_junit_outcomes(Ladder()) == good
@@ -83,7 +83,6 @@ def test_undecided_is_not_a_junit_success() -> None:
     assert get_junit_outcomes(Raises())["search"] == "error"
 
 
-@pytest.mark.slow
 def test_junit_includes_the_trace() -> None:
     text = render_junit(explore(Overshoots()))
     assert "c1.height: 2 =&gt; 4" in text

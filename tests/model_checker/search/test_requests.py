@@ -12,6 +12,7 @@ from dscheck.checker.rules.system import System
 from model_checker.ladder_models import Greets, Ladder
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -33,6 +34,7 @@ def test_an_unknown_property_is_refused() -> None:
         explore(Ladder(), properties=["nonsense"])
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("audit", ["sample", "all"])
 def test_the_time_limit_includes_the_audit(audit: Any) -> None:
     with patch.object(System, "audit", autospec=True, side_effect=System.audit) as audited:
@@ -41,6 +43,7 @@ def test_the_time_limit_includes_the_audit(audit: Any) -> None:
     assert 0 < seconds < 3600
 
 
+@pytest.mark.slow
 def test_the_audit_option_sets_the_number_of_repeated_runs() -> None:
     runs = [explore(Ladder(), audit=audit).audited for audit in ("none", "sample", "all")]
     assert runs[0] == 0

@@ -30,6 +30,7 @@ def test_json_has_nulls_without_a_finding() -> None:
     assert data["covered"]["goals"] == [{"name": "arrives", "reached": True, "depth": 2, "state": 3}]
 
 
+@pytest.mark.slow
 def test_actions_that_are_never_enabled_are_reported() -> None:
     result = explore(Greets(climbers=1, top=2))
     assert result.actions == {"climb": 4, "greet": 0, "look_down": 0, "on_hello": 0}
@@ -47,6 +48,7 @@ def test_the_state_graph_has_all_states_and_transitions() -> None:
     assert [node for node, initial in graph.nodes(data="initial") if initial] == [0]
 
 
+@pytest.mark.slow
 def test_the_state_graph_shows_messages() -> None:
     graph = explore(Greets(climbers=2, top=1), properties=["stays_near"]).to_networkx()
     assert ("Hello(height=1) c1->c2",) in [data["messages"] for _, data in graph.nodes(data=True)]
@@ -59,6 +61,7 @@ def test_a_large_or_missing_state_graph_is_refused() -> None:
         explore(Ladder(), walks=2).to_networkx()
 
 
+@pytest.mark.slow
 def test_text_has_the_verdict_first_and_then_the_reason() -> None:
     lines = str(explore(Anywhere(top=4))).splitlines()
     assert lines[0] == "Anywhere violates never_above for c = c1, after 2 steps"

@@ -28,7 +28,7 @@ class Process(Node):
     n: Counter = var(counter(0))
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize("values", [2 * 8, 100])
 def test_a_variable_may_get_many_values_in_one_step(values: int) -> None:
     class Draws(Model):
@@ -88,6 +88,7 @@ def test_an_exception_is_reported_in_the_state_that_raises() -> None:
     assert result.trace.start["x"] == "1"
 
 
+@pytest.mark.slow
 def test_a_mapping_that_raises_is_invalid_and_not_a_violation() -> None:
     class Abstract(Model):
         u: int = var(0)

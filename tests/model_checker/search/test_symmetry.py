@@ -247,7 +247,8 @@ def test_required_symmetry_raises_with_the_reason() -> None:
     assert refining.symmetry.visited == 80
 
 
-@pytest.mark.sampled(11, ci=3)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("network", ["set", "bag", "fifo", "persistent"])
 @pytest.mark.parametrize("fault", ["crash", "partition", "lose"])
 def test_faults_and_networks_are_symmetric(network: str, fault: str) -> None:
@@ -314,7 +315,7 @@ class Relay(Model):
         return r.laps == 9
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize("fair", [1, 5])
 @pytest.mark.parametrize("on_disk", [False, True])
 def test_wrong_guess_continues_the_unreduced_search(
@@ -415,6 +416,7 @@ class Paired(Line):
         self.pair = Pair(low, high)
 
 
+@pytest.mark.slow
 def test_a_value_that_raises_when_it_is_permuted_ends_the_attempt(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(symmetry, "AUTO_THRESHOLD_STATES", 30)
     _, guessed = compare_with_full_search(Paired)

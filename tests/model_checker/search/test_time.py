@@ -152,6 +152,7 @@ def slow_setup(monkeypatch):
     monkeypatch.setattr(limits, "time", clock)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("slow_setup")
 def test_the_cost_includes_the_setups_of_the_search() -> None:
     assert explore(Counts(), depth=3).seconds // HOUR == 0
@@ -185,6 +186,7 @@ class Hoards(Counts):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.skipif(not os.path.exists("/proc/self/statm"), reason="needs /proc")
 @pytest.mark.parametrize("check", [explore, prove])
 def test_the_memory_limit_includes_python_values(check: Callable[..., Any]) -> None:
@@ -214,6 +216,7 @@ class Chain(Model):
         return self.at != self.length
 
 
+@pytest.mark.slow
 def test_a_violation_is_reported_if_time_ends_while_its_trace_is_simplified(monkeypatch):
     monkeypatch.setattr(limits, "_GRACE_SECONDS", 0.0)
     monkeypatch.setattr(counterexample, "minimize_path", lambda *_: Event().wait())

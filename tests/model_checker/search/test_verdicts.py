@@ -48,6 +48,7 @@ def test_holds_within_a_bound() -> None:
     assert "  skipped   the successors of 2 states past the bound" in str(result).splitlines()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [Unreached(), Bounded(top=4)])
 def test_a_goal_that_is_never_reached_is_a_violation_without_a_trace(model: Model) -> None:
     result = explore(model)
@@ -57,6 +58,7 @@ def test_a_goal_that_is_never_reached_is_a_violation_without_a_trace(model: Mode
     assert result.sentence().startswith(f"{model} never reaches {result.finding.name} in any of ")
 
 
+@pytest.mark.slow
 def test_parameters_with_an_empty_range_are_vacuous() -> None:
     result = explore(Lonely())
     assert result.sentence() == "Lonely never reaches somebody in any of 5 states"
@@ -65,6 +67,7 @@ def test_parameters_with_an_empty_range_are_vacuous() -> None:
     assert result.warnings == ("nobody is vacuous: its parameters have an empty range",)
 
 
+@pytest.mark.slow
 def test_a_property_is_violated_after_as_few_steps_as_possible() -> None:
     result = explore(Overshoots(climbers=2, top=5))
     assert (result.verdict, result.exit_code) == (Verdict.VIOLATED, 1)
@@ -73,6 +76,7 @@ def test_a_property_is_violated_after_as_few_steps_as_possible() -> None:
     assert [step.label for step in result.trace.steps] == ["climb(c1)"] * 3
 
 
+@pytest.mark.slow
 def test_an_exception_makes_the_model_invalid() -> None:
     result = explore(Raises())
     assert (result.verdict, result.exit_code) == (Verdict.INVALID, 4)
@@ -95,6 +99,7 @@ def test_a_deadlock_is_a_violation() -> None:
     assert result.finding.kind == "deadlock"
 
 
+@pytest.mark.slow
 def test_deadlocks_are_checked_by_default_only_with_ends() -> None:
     assert explore(Ladder()).verdict is Verdict.HOLDS
     result = explore(Ladder(), deadlock=True)
@@ -122,6 +127,7 @@ def test_an_initial_state_that_the_abstract_model_forbids_is_a_violation() -> No
     assert result.trace.steps == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("limits", "stop", "reason"),
     [
@@ -138,6 +144,7 @@ def test_a_reached_limit_is_undecided(limits: dict[str, Any], stop: str, reason:
     assert reason in result.sentence()
 
 
+@pytest.mark.slow
 def test_an_initial_state_outside_the_bound_is_undecided() -> None:
     class Distant(Ladder):
         @bound
@@ -149,6 +156,7 @@ def test_an_initial_state_outside_the_bound_is_undecided() -> None:
     assert result.sentence().endswith("is undecided: no initial state is within its bound")
 
 
+@pytest.mark.slow
 def test_walks_find_violations_too() -> None:
     result = explore(Overshoots(), walks=50, length=20)
     assert result.verdict is Verdict.VIOLATED
@@ -164,6 +172,7 @@ def test_an_interrupt_is_undecided() -> None:
     assert (result.verdict, result.stop) == (Verdict.UNDECIDED, "interrupted")
 
 
+@pytest.mark.slow
 def test_a_trace_shows_the_chosen_initial_state() -> None:
     result = explore(Anywhere(top=4))
     assert result.trace is not None
@@ -172,6 +181,7 @@ def test_a_trace_shows_the_chosen_initial_state() -> None:
     assert result.trace.start["c1.height"] == "1"
 
 
+@pytest.mark.slow
 def test_only_selected_properties_are_checked() -> None:
     assert explore(Overshoots(), properties=["stays_near"]).verdict is Verdict.HOLDS
     assert explore(Unreached(), properties=["arrives"]).verdict is Verdict.HOLDS

@@ -194,6 +194,7 @@ def test_an_unreachable_goal_is_looked_for_without_the_view(limit: int | None, v
     assert result.sentence().endswith("is unreachable under its view") is (limit is None)
 
 
+@pytest.mark.slow
 def test_a_goal_that_a_wrong_view_hides_is_not_reported_as_unreachable() -> None:
     class Late(Spin):
         ends_well = None  # type: ignore[assignment]
@@ -215,6 +216,7 @@ def test_a_goal_that_a_wrong_view_hides_is_not_reported_as_unreachable() -> None
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "verdict"), [(1, Verdict.VIOLATED), (9, Verdict.UNDECIDED)])
 def test_an_invariant_on_hidden_data_is_checked_in_merged_states_and_audited(
     limit: int, verdict: Verdict
@@ -273,6 +275,7 @@ def test_refinement_is_audited(limit: int, verdict: Verdict) -> None:
     assert ("merges states in which counts" in result.sentence()) is (limit == 20)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("limit", [1, 3])
 def test_a_step_that_changes_nothing_differs_from_one_that_changes_hidden_data(limit: int) -> None:
     class Saturates(Spin):
@@ -368,7 +371,8 @@ class Stream(Model):
         return m.number - self.b.got if m.number >= self.b.got else None
 
 
-@pytest.mark.sampled(4, ci=2)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("network", ["set", "bag", "fifo", "persistent"])
 def test_messages_and_faults_distinguish_states_as_in_the_oracle(network: str) -> None:
     losses = {"losses": None} if network == "persistent" else {}
@@ -378,6 +382,7 @@ def test_messages_and_faults_distinguish_states_as_in_the_oracle(network: str) -
     assert (list(result.levels), result.transitions) == (expected.levels, expected.transitions)
 
 
+@pytest.mark.slow
 def test_messages_without_a_view_are_kept_exactly() -> None:
     assert explore(type("Exact", (Stream,), {"offset": None})(), states=300).stop == "states"
 
@@ -435,6 +440,7 @@ def test_a_bad_view_is_refused(body: Any, message: str) -> None:
         explore(type("Bad", (Lag,), {"lag": body})())
 
 
+@pytest.mark.slow
 def test_the_advice_for_a_bound_names_the_view() -> None:
     class Bounded(Lag):
         lag = None  # type: ignore[assignment]
@@ -583,6 +589,7 @@ class Dials(Model):
         return [self.b]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("direct", ["auto", "on"])
 def test_a_view_is_evaluated_only_within_the_bounds(direct: Any) -> None:
     result = explore(Dials(), direct=direct, audit="none")

@@ -55,7 +55,7 @@ class Digits(Model):
         return min(self.digits, default=0) >= 0
 
 
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("bug", ["none", "violation", "exception"])
 def test_the_result_does_not_depend_on_the_processes(bug: str) -> None:
     def walk(**options: Any) -> dict[str, Any]:

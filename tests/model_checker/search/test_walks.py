@@ -81,6 +81,7 @@ class CombinationLock(Model):
         return self.entered < 16
 
 
+@pytest.mark.slow
 def test_walks_restart_from_rare_states():
     assert explore(CombinationLock, walks=20_000, workers=1).verdict is Verdict.VIOLATED
 
@@ -105,6 +106,7 @@ class RetriesForever(Call):
         self.state = "new"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "steps", "loop"), [(Call, 1, 1), (RetriesForever, 2, 0)])
 def test_a_stuck_walk_and_a_fair_cycle_violate_liveness(model, steps, loop):
     result = explore(model, walks=20)
@@ -120,6 +122,7 @@ class Counter(Model):
         self.number += 1
 
 
+@pytest.mark.slow
 def test_a_goal_beyond_the_length_of_the_walks_is_no_violation():
     class Distant(Counter):
         @eventually
@@ -134,6 +137,7 @@ def test_a_goal_beyond_the_length_of_the_walks_is_no_violation():
     assert (result.verdict, set(result.unchecked_liveness)) == (Verdict.UNDECIDED, {"arrives", "can_arrive"})
 
 
+@pytest.mark.slow
 def test_a_walk_goes_on_within_the_bound():
     class Bounded(Counter):
         is_outside: bool = var(False)
@@ -185,8 +189,7 @@ def test_walks_run_methods_directly(monkeypatch):
     assert costs["is_valid"].direct_runs > costs["is_valid"].tracked_runs
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("direct", ["on", "off"])
 def test_a_full_cache_is_discarded_and_the_counts_go_on(direct, monkeypatch):
     alive, walk = [], walks.WalkSystem.walk

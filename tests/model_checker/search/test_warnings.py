@@ -25,6 +25,8 @@ from dscheck import (
 from dscheck.specifications.register import Register
 from model_checker.ladder_models import Climber, Ladder, OneByOne, Stuck
 
+pytestmark = pytest.mark.slow
+
 
 class Restless(Stuck):
     """A stuttering step is always enabled."""
@@ -126,7 +128,6 @@ class Floods(Grows):
     def on_ball(self, p: Peer, m: Ball) -> None: ...
 
 
-@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("model", "names"),
     [
@@ -159,7 +160,6 @@ def test_a_flag_is_no_collection() -> None:
     assert explore(Counts(), states=200).growing == ("total",)
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("states", [100, 1_000, 3_000])
 def test_large_finite_models_are_not_reported_as_unbounded(states: int) -> None:
     assert explore(Grows(what="nothing"), states=states).growing == ()

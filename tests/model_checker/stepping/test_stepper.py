@@ -137,6 +137,7 @@ def test_going_back_keeps_every_branch():
             move()
 
 
+@pytest.mark.slow
 def test_a_wrong_step_is_refused_with_the_reason():
     stepper = take(Likes, "read(c1)")
     errors = {
@@ -323,6 +324,7 @@ class Live(Dial):
         return self.x == self.top
 
 
+@pytest.mark.slow
 def test_liveness_is_open_until_a_fair_cycle_is_closed():
     def summarize(*steps):
         return [status.holds for status in take(Live, *steps).properties.values()]
@@ -399,6 +401,7 @@ def test_an_exception_is_a_violation_and_no_step():
     assert stepper.properties["divides"].text == "raises ZeroDivisionError"
 
 
+@pytest.mark.slow
 def test_a_lemma_is_checked_only_on_request():
     class Helped(Dial):
         @lemma
@@ -414,6 +417,7 @@ def test_a_lemma_is_checked_only_on_request():
 # -- searches
 
 
+@pytest.mark.slow
 def test_a_search_starts_at_the_current_state():
     stepper = take(Likes, "read(c2)", "write(c2)")
     outcome = stepper.find_violation()
@@ -457,6 +461,7 @@ def test_a_goal_is_found_or_reported_as_missed():
         stepper.find_goal("three")
 
 
+@pytest.mark.slow
 def test_a_search_ends_at_a_goal_or_at_its_limit():
     class Endless(Dial):
         @sometimes
@@ -508,6 +513,7 @@ def test_a_run_without_a_violation_can_be_replayed(tmp_path):
     assert "prepare(rm1)" in result.output
 
 
+@pytest.mark.slow
 def test_a_damaged_file_changes_nothing(tmp_path):
     stepper, file = take(Likes, "read(c1)"), tmp_path / "run.json"
     for text in ("", "[]", json.dumps(explore(Locked).to_json())):
@@ -517,6 +523,7 @@ def test_a_damaged_file_changes_nothing(tmp_path):
     assert list_labels(stepper) == ["read(c1)"]
 
 
+@pytest.mark.slow
 def test_a_reload_keeps_the_run_as_far_as_possible():
     stepper = take(Likes, *LOST_UPDATE)
     assert stepper.reload(Locked).obstacle == "read(c2) is not enabled"

@@ -22,6 +22,8 @@ from model_checker.symbolic.rulebook import Book, books
 from model_checker.symbolic.test_sets import EXAMPLES, check, create_diagrams, create_set
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 
 def run_all_operations(diagrams: Diagrams, book: Book, sources: Any) -> None:
     diagrams.prepare(stops_at_findings=False)
@@ -39,7 +41,6 @@ def run_all_operations(diagrams: Diagrams, book: Book, sources: Any) -> None:
     diagrams.reorder(book.order[::-1])
 
 
-@pytest.mark.slow
 @EXAMPLES
 @given(books(), st.integers(0, 3_000))
 def test_sets_are_correct_after_an_abort(book: Book, steps: int) -> None:
@@ -81,7 +82,7 @@ class StepLimitedDiagrams:
         self._diagrams.limit(**limits, steps=self.steps if "progress" in limits else None)
 
 
-@pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("layers", [True, False], ids=["layers", "no layers"])
 @pytest.mark.parametrize("seed", range(scale_count(12)))
 @pytest.mark.parametrize("model", [Greets(climbers=2), Ladder(climbers=3, top=9)], ids=["greets", "ladder"])
@@ -103,7 +104,6 @@ def test_a_search_may_be_aborted_at_any_point(
         check_agreement(expected, result, lambda: model)
 
 
-@pytest.mark.slow
 def test_a_violation_is_reported_even_without_time_for_its_trace(monkeypatch: pytest.MonkeyPatch) -> None:
     """Saturation finds the violation, and the layered search for its trace times out."""
 

@@ -12,12 +12,13 @@ from model_checker.differential.test_catalogue import CATALOGUE
 from model_checker.symbolic.agreement import check, compare_engines
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 MAX_STATES = scale_count(3_000)
 """Larger models are searched only to the depth that this many states cover."""
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=33)
+@pytest.mark.sampled(ci=198)
 @pytest.mark.parametrize(("model", "params"), CATALOGUE)
 def test_both_engines_agree(model: type[Model], params: dict[str, Any]) -> None:
     """Compare a layered search and, if the model is small enough, saturation."""

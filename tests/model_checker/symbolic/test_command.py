@@ -15,7 +15,8 @@ FILE = Path(ladder_models.__file__)
 SYMBOLIC = ("--engine", "symbolic")
 
 
-@pytest.mark.sampled(20, ci=5)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize(
     ("code", "args"),
     [
@@ -46,6 +47,7 @@ def test_exit_codes(code: int, args: list[object]) -> None:
     assert result.exit_code == code, result.output
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("args", "advice"),
     [

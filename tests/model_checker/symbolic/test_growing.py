@@ -10,6 +10,8 @@ import pytest
 from dscheck._engine import Diagrams, Rules
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 State = tuple[int, ...]
 SLOTS, VALUES = 6, 3
 CASES = scale_count(150)
@@ -76,7 +78,7 @@ def check(rng: random.Random, sifts: bool) -> None:
         assert not diagrams.difference(states, diagrams.states([list(state) for state in expected]))
 
 
-@pytest.mark.sampled(12, ci=5)
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("part", range(6))
 @pytest.mark.parametrize("sifts", [False, True])
 def test_nothing_is_lost_between_rounds(part: int, sifts: bool) -> None:

@@ -96,6 +96,7 @@ def test_a_tree_without_footprints_is_a_gap() -> None:
     assert diagrams.probe_hits(start) == [("gap", 0, [], [0])]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("layers", [True, False])
 def test_the_search_works_without_a_warm_up(layers: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("dscheck.checker.search.symbolic.explore.warm_up", lambda *_: None)

@@ -63,7 +63,8 @@ def check_partial(result: Result, stop: str) -> None:
         assert result.levels[: deep + 1] == explicit.levels
 
 
-@pytest.mark.sampled(ci=2)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @EACH_STRATEGY
 @pytest.mark.parametrize("time", [0.01, pytest.param(1.5, marks=pytest.mark.slow)])
 def test_stops_at_the_time_limit(layers: bool, time: float) -> None:
@@ -174,6 +175,7 @@ def test_stops_at_the_first_level_past_the_state_limit(states: int) -> None:
     assert result.depth == len(result.levels) - 2, "the last level is not checked"
 
 
+@pytest.mark.slow
 def test_a_state_limit_equal_to_the_state_count_suffices() -> None:
     assert explore(Ladder(), engine="symbolic", states=5).verdict is Verdict.HOLDS
     assert explore(Ladder(), engine="symbolic", states=4).verdict is Verdict.UNDECIDED
@@ -194,7 +196,7 @@ class Undivided(Ladder):
         return 1 // (3 - c.height) < 9
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @EACH_STRATEGY
 @pytest.mark.parametrize("model", [Raises, Undivided])
 def test_an_exception_makes_the_model_invalid(layers: bool, model: type[Model]) -> None:
@@ -202,6 +204,7 @@ def test_an_exception_makes_the_model_invalid(layers: bool, model: type[Model]) 
     assert (result.verdict, result.exit_code) == (Verdict.INVALID, 4)
 
 
+@pytest.mark.sampled(2)
 @EACH_STRATEGY
 def test_hidden_state_is_detected(layers: bool) -> None:
     with pytest.raises(HiddenState, match="depends on something"):
@@ -221,6 +224,7 @@ class Restless(Ladder):
         require(self.all(Climber)[len(LOOKS) % 2].height == 9)
 
 
+@pytest.mark.sampled(2)
 @EACH_STRATEGY
 def test_inconsistent_reads_are_detected_after_the_warm_up(
     layers: bool, monkeypatch: pytest.MonkeyPatch
@@ -231,6 +235,7 @@ def test_inconsistent_reads_are_detected_after_the_warm_up(
         explore(Restless(climbers=3), engine="symbolic", layers=layers, audit="all")
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -269,7 +274,7 @@ def interrupt_at_call(method: Callable[..., Any], at: int) -> Callable[..., Any]
     return call
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.slow
 @EACH_STRATEGY
 @pytest.mark.parametrize("at", [1, 2, 3, 5])
 def test_ctrl_c_while_python_learns(layers: bool, at: int, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -282,7 +287,7 @@ def test_ctrl_c_while_python_learns(layers: bool, at: int, monkeypatch: pytest.M
     assert 1 <= result.states <= explore(Greets(climbers=2), properties=["arrives"]).states
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(10)
 @EACH_STRATEGY
 @pytest.mark.parametrize("call", [3, 300, 30_000])
 def test_ctrl_c_at_any_time(layers: bool, call: int, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -57,6 +57,7 @@ def test_symbolic_wins_on_a_deep_violation() -> None:
     check_trace(Counters(), result)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("layers", [True, False])
 def test_layers_applies_to_the_symbolic_engine(layers: bool) -> None:
     result = explore(Ladder(), engine="auto", layers=layers)

@@ -20,6 +20,8 @@ from model_checker.differential.strategies import programs
 from model_checker.oracle import search
 from model_checker.symbolic.agreement import check, compare_engines
 
+pytestmark = pytest.mark.slow
+
 RELAXED = settings(suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large])
 MAX_STATES = 400
 WARM_UP_SIZES = st.sampled_from((1, 1, 10, 1_000))
@@ -32,7 +34,6 @@ def limit_warm_up(states: int) -> Iterator[None]:
         yield
 
 
-@pytest.mark.slow
 @settings(RELAXED)
 @given(programs(), WARM_UP_SIZES)
 def test_layers_agree_with_the_oracle_and_the_explicit_search(program: Program, warm_up_size: int) -> None:
@@ -54,7 +55,6 @@ def build_unbounded(program: Program) -> Machine:
     return machine
 
 
-@pytest.mark.slow
 @settings(RELAXED)
 @given(programs(), WARM_UP_SIZES)
 def test_saturation_agrees_with_the_explicit_search(program: Program, warm_up_size: int) -> None:

@@ -28,6 +28,7 @@ class Clock(Model):
         return self.hour < 5 or self.flaw != "is_late"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("flaw", "steps"), [("none", None), ("skips", 5), ("stops", 5), ("is_late", 5)])
 def test_each_kind_of_violation_is_found_beyond_the_warm_up(flaw, steps):
     with patch.multiple(warmup, _BFS_STATES=1, _MAX_BATCHES=0):

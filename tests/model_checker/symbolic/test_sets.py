@@ -182,6 +182,7 @@ def classify(kind: str, leaf: int | None) -> str | None:
     return {("always", 0): "violated", ("sometimes", 1): "reached"}.get((kind, leaf))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("slots", [5, 32, 33, 64, 300])
 def test_numbers_of_states_are_exact(slots: int) -> None:
     rules = Rules()

@@ -57,7 +57,7 @@ class Bank(Model):
         self.last = (x, y, z)
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "record",
     [

@@ -14,6 +14,8 @@ import pytest
 from model_checker.trace_validation.locks import cycle
 from support.command import dscheck
 
+pytestmark = pytest.mark.slow
+
 MODEL = f"{Path(__file__).with_name('locks.py')}:Lock"
 RECORDS = [*cycle("c1", 1), {"action": "release", "node": "c2"}, *cycle("c2", 2)]
 LINES = [json.dumps(record) for record in RECORDS]
@@ -30,7 +32,6 @@ def save(content, name="run.log"):
     return name
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("content", "line"),
     [
@@ -80,7 +81,6 @@ def test_archive_with_a_file_for_each_node():
     assert "at logs.zip/c2.log, line 1 of 4" in dscheck("follow", MODEL, "logs.zip").output
 
 
-@pytest.mark.sampled(4)
 @pytest.mark.parametrize("damaged", [LINES[1][:-3], LINES[1][9:], '"node": "s1"}', "action=ask node=c2"])
 def test_broken_line_is_an_error_with_its_place(damaged):
     result = dscheck("follow", MODEL, save(f"{LINES[0]}\n{damaged}\n{LINES[1]}\n"))
@@ -89,14 +89,12 @@ def test_broken_line_is_an_error_with_its_place(damaged):
     assert "--ignore-lines" in result.output
 
 
-@pytest.mark.slow
 def test_incomplete_last_line():
     save(f"{LINES[0]}\n{LINES[1][:-3]}")
     assert "--truncated" in dscheck("follow", MODEL, "run.log").output
     assert "1 line (incomplete, at the end)" in dscheck("follow", MODEL, "run.log", "--truncated").output
 
 
-@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("arguments", "code"),
     [([], 2), (["run.log", "--story", "ask"], 2), (["missing.log"], 4), (["run.log", "--hidden", "asks"], 4)],
@@ -113,7 +111,6 @@ def test_until_shows_the_states():
     assert "in_flight = {Grant(token=1) s1->c1}" in result.output
 
 
-@pytest.mark.slow
 def test_outputs():
     save(TEXT.replace('"c2"}', '"c2", "note": "<script>"}', 1))
     flags = ["--json", "r.json", "--html", "r.html", "--junit", "r.xml", "--itf", "r.itf.json"]

@@ -126,6 +126,7 @@ def test_a_fact_about_one_entry_does_not_list_the_dict(monkeypatch):
     assert counts[0] == counts[1]  # only a few early steps are repeated, and the last ones decoded
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("last", "shown", "write"),
     [
@@ -150,7 +151,6 @@ def test_a_fact_about_one_entry_does_not_list_the_dict(monkeypatch):
         ),
     ],
 )
-@pytest.mark.sampled(8)
 def test_a_mismatch_shows_the_entry_and_its_last_change(last, shown, write):
     first = [*opened([1, 2]), Reading("lock", [1]), Reading("close", [2])]
     result = check(Sessions, [*first, *opened(range(10, 80)), last])
@@ -232,6 +232,7 @@ def test_a_log_that_fits_only_in_sorted_order_is_refuted():
     assert (result.verdict, result.line) == (Verdict.VIOLATED, 3)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("model", "log"),
     [
@@ -260,6 +261,7 @@ class Ping(Message):
     pass
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["set", "bag", "fifo"])
 def test_sending_to_every_key_does_not_depend_on_the_order(kind):
     class Group(Model):

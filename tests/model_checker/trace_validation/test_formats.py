@@ -69,6 +69,7 @@ def test_a_mapping_gets_the_text_before_an_object(run):
     assert run(['INFO enter {"client": "c1"}', 'INFO leave {"client": "c1"}'], mapping=read).events == 2
 
 
+@pytest.mark.slow
 def test_a_step_before_an_object_needs_no_mapping(run):
     result = run(['INFO enter {"client": "c1"}', "INFO leave: {}", 'INFO leave {"client": "c1"}'])
     assert (result.verdict, result.line) == (Verdict.VIOLATED, 3)
@@ -95,6 +96,7 @@ def test_an_object_keeps_its_own_text(run):
     assert run(["INFO leave", 'x {"text": "INFO enter"}'], mapping=read_words).verdict is Verdict.HOLDS
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("mapping", [None, read_fields])
 def test_json_after_a_long_banner(run, mapping):
     result = run([*BANNER, ENTER, LEAVE, LEAVE], mapping=mapping)
@@ -119,7 +121,7 @@ def test_the_format_overrules_the_guess(run):
         run([ENTER], format="yaml")
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "write",
     [

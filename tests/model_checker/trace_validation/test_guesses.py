@@ -90,7 +90,7 @@ def list_guesses(result):
     return {kind: count for kind, count in result.liberties.items() if count}
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "log", "options", "guesses", "text"),
     [
@@ -135,6 +135,7 @@ def test_a_fit_counts_its_guesses(model, log, options, guesses, text):
     assert result.to_json()["liberties"] == result.liberties
 
 
+@pytest.mark.slow
 def test_a_log_that_shows_everything_needs_no_guess():
     result = follow(Lock, cycle("c1", 1))
     assert (result.verdict, list_guesses(result)) == (HOLDS, {})
@@ -158,7 +159,7 @@ def test_a_table_without_a_changed_entry_is_a_warning():
 # -- ignored fields
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "log", "reason"),
     [
@@ -192,7 +193,7 @@ def test_an_ignored_field_with_values_of_the_model_is_a_doubt(model, log, reason
     assert follow(model, log, allow_vacuous=True)
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "extra",
     [
@@ -302,7 +303,7 @@ def announce(*receivers, **fields):
     return {"action": "announce", "sends": [{"type": "Item", "dst": name, **fields} for name in receivers]}
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize("fields", [{}, {"src": "m1"}])
 @pytest.mark.parametrize("complete", [False, True])
 def test_sends_of_an_action_without_a_node(fields, complete):
@@ -351,6 +352,7 @@ class Gate(Model):
         require(is_ready)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["by_method", "by_local"])
 def test_a_failed_guard_shows_the_variables_that_it_read(name):
     reasons = follow(Gate, [{"action": name}]).reasons

@@ -87,13 +87,13 @@ def run(tmp_path):
     return follow_states
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize("states", [QUINT, STATES, [*STATES, STATES[-1]], STEPS])
 def test_a_trace_of_the_model_fits(run, states):
     assert run(states).verdict is Verdict.HOLDS
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
@@ -190,6 +190,7 @@ def test_its_own_traces_of_the_catalogue_fit(name, tmp_path):
     assert (result.verdict, result.events) == (Verdict.HOLDS, len(log) + 1), str(result)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("index", [0, 1, 2])
 def test_a_node_that_only_some_states_have_is_a_doubt(run, index):
     states = list(QUINT)

@@ -48,6 +48,7 @@ def test_raised_limit_admits_a_log_above_the_default(monkeypatch):
     assert dscheck("follow", MODEL, "run.gz", "--max-size", "1K").exit_code == 0
 
 
+@pytest.mark.slow
 def test_model_keeps_a_parameter_named_like_a_limit():
     Path("queue_model.py").write_text(
         "from dscheck import Model, action, param, var\n"

@@ -9,6 +9,8 @@ import pytest
 from dscheck import Message, Model, Node, action, always, budget, explore, follow, receive, require, var
 from dscheck.checker.notation.network import NETWORK_KINDS
 
+pytestmark = pytest.mark.slow
+
 EVENTS = [(name, number) for name in ("send", "on_item") for number in (0, 1)]
 LENGTH = 4
 """By symmetry, only the logs that begin with the first event are compared."""
@@ -62,8 +64,7 @@ def explore_histories(kind, fault):
     return {events for events in histories if len(events) == LENGTH and events[0] == EVENTS[0]}
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=10)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("kind", "fault"),
     [

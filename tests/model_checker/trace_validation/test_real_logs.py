@@ -71,7 +71,7 @@ def test_log_without_receipts_is_undecided():
     assert guessed.verdict is not Verdict.VIOLATED
 
 
-@pytest.mark.sampled(8, ci=5)
+@pytest.mark.sampled(8, ci=10)
 @pytest.mark.parametrize(
     ("name", "line"),
     [

@@ -28,6 +28,7 @@ GRANTED = cycle("c1", 1)[:2]
 ROLLED = {"action": "roll", "choices": [4, 2]}
 
 
+@pytest.mark.slow
 def test_bounds_are_off_and_the_account_lists_what_was_not_compared():
     result = follow(Lock, [record for token in range(1, 6) for record in cycle("c1", token)][:-1])
     assert (result.verdict, result.events) == (Verdict.HOLDS, 24)
@@ -35,7 +36,7 @@ def test_bounds_are_off_and_the_account_lists_what_was_not_compared():
     assert "step on_release (never taken)" in str(follow(Lock, cycle("c1", 1)[:4]))
 
 
-@pytest.mark.sampled(12)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("right", "wrong"),
     [

@@ -17,7 +17,7 @@ def list_stripes(page):
     return re.findall(r'<g class="(stripe[^"]*)"', page)
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("record", "label", "actor"),
     [
@@ -67,6 +67,7 @@ def test_a_failing_run_is_reported_once():
         assert report.count("ask(c1) requires") == 1
 
 
+@pytest.mark.slow
 def test_json_begins_with_the_common_header():
     data = follow(Lock, [ASK, ASK], hidden=()).to_json()
     assert list(data)[:5] == ["schema", "dscheck", "verdict", "exit_code", "warnings"]

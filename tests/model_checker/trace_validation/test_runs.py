@@ -83,6 +83,7 @@ def test_logs_that_fit_only_against_their_time_stamps_are_undecided(model, field
         assert (fitting.verdict, fitting.step_lines[0]) == (HOLDS, "log 2, line 1")
 
 
+@pytest.mark.slow
 def test_time_stamps_are_found_beside_a_mapping():
     logs = hold("c1", 1, 9), hold("c2", 3, 4)
     result = follow(Mutex, *logs, mapping=lambda record: Reading(record["action"], node=record["node"]))
@@ -136,7 +137,7 @@ def test_counters_of_each_log_and_durations_are_no_time_stamps():
     assert (result.verdict, result.liberties["interleaved_events"]) == (HOLDS, 2)
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [Mutex, Unguarded])
 @pytest.mark.parametrize("order_by", [None, "ts"])
 def test_equal_time_stamps_allow_either_order(model, order_by):
@@ -179,6 +180,7 @@ def test_a_clock_that_counts_events_of_a_missing_node_refutes_nothing():
     assert follow(Lock, log).verdict is VIOLATED
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("other", "verdict"), [("", VIOLATED), (', "db": 2', UNDECIDED)])
 def test_a_shiviz_log_may_lack_a_host_that_is_no_node(tmp_path, other, verdict):
     (log := tmp_path / "run.log").write_text(f'enter\nc1 {{"c1": 1}}\nenter\nc1 {{"c1": 2{other}}}\n')
@@ -223,6 +225,7 @@ def test_each_entry_of_a_folder_is_a_run(tmp_path):
     assert len(follow(Mutex, tmp_path / "a", tmp_path / "c.jsonl", separate=True).runs) == 2
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("folder", [".", "runs"])
 def test_each_entry_of_an_archive_is_a_run(tmp_path, folder):
     for name in "ab":

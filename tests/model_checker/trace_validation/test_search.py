@@ -52,7 +52,7 @@ def test_an_early_hidden_step_is_found_from_a_late_line():
     )
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_more_states_than_the_beam_holds_are_all_tried():
     log = [{"action": "roll"}] * 3
     assert follow(Dice, [*log, {"total": 27}])
@@ -78,6 +78,7 @@ def test_step_limit_gives_the_furthest_line_and_the_uncertain_variables():
     assert "rolls" in result.reasons[-1]
 
 
+@pytest.mark.slow
 def test_time_limit_and_interrupt_are_undecided():
     def interrupt(record):
         raise KeyboardInterrupt
@@ -176,7 +177,7 @@ class Shared(Model):
         w.seen = self.count = self.count + 1
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 def test_all_orders_are_tried_if_steps_share_a_variable(seed):
     workers = Random(seed).choices(["w1", "w2", "w3"], k=9)

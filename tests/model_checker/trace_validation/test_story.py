@@ -80,7 +80,7 @@ def test_invalid_stories(story, problem):
         follow(Lock, story=story)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_an_incident_is_possible_only_in_the_faulty_model():
     incident = "; ".join(
         step.label for step in explore(ForgetsItsVote(**ForgetsItsVote.caught.params)).trace.steps

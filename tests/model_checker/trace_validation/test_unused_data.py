@@ -85,6 +85,7 @@ def test_a_constant_is_a_doubt_if_it_comes_and_goes_with_a_variable_and_has_each
     assert follow(Pool, [*[work(x=True)] * 9, stop(x=True), {"action": "report", "pid": 7}])
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("lines", "reason"),
     [
@@ -96,12 +97,14 @@ def test_values_before_the_json_are_a_doubt(tmp_path, lines, reason):
     assert reason in follow(Pool, write(tmp_path / "run.log", lines)).sentence()
 
 
+@pytest.mark.slow
 def test_other_prefixes_are_harmless(tmp_path):
     lines = [(f"[{node}] pid=7", work(node)) for node in ("w1", "w2")]
     lines += [(f"INFO pool.go:{line}", {"action": "work"}) for line in (1, 2, 3)]
     assert follow(Pool, write(tmp_path / "run.log", lines), strict=True)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("names", "verdict"), [(("w1", "w2"), UNDECIDED), (("a", "b"), HOLDS)])
 def test_a_node_that_only_the_file_name_shows_is_a_doubt(tmp_path, names, verdict):
     logs = [
@@ -111,6 +114,7 @@ def test_a_node_that_only_the_file_name_shows_is_a_doubt(tmp_path, names, verdic
     assert follow(Pool, *logs).verdict is verdict
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("value", [True, False])
 def test_python_properties_in_a_state_are_compared(value):
     for state in ({"is_odd": value}, {"w2": {"is_new": value}}, {"is_new": {"w2": value}}):
@@ -143,6 +147,7 @@ def test_forms_of_time_stamps(tmp_path, early, late):
     assert check(late, early) is UNDECIDED
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "times",
     [
@@ -191,7 +196,7 @@ def test_a_time_without_a_zone_among_others_is_an_assumption(zone, is_assumed):
     assert ("without a zone are in UTC" in str(follow(Pool, *logs, order_by="at"))) is is_assumed
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize(
     ("local", "zoned"),
     [

@@ -18,6 +18,8 @@ from model_checker.oracle.state import initial_states
 from model_checker.oracle.steps import steps
 from support.sampling import scale_count
 
+pytestmark = pytest.mark.slow
+
 RELAXED = settings(suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large])
 
 
@@ -65,7 +67,6 @@ def follow_walk(model, log, **options):
     return None
 
 
-@pytest.mark.slow
 @settings(RELAXED, max_examples=scale_count(200))
 @given(programs(), st.integers(0, 1000), st.sampled_from([0.0, 0.3, 1.0]))
 def test_walks_of_random_models_fit_with_facts_dropped(program, seed, share):
@@ -75,7 +76,6 @@ def test_walks_of_random_models_fit_with_facts_dropped(program, seed, share):
     assert result is None or result.verdict is (Verdict.HOLDS if taken else Verdict.UNDECIDED), str(result)
 
 
-@pytest.mark.slow
 @settings(RELAXED, max_examples=scale_count(200))
 @given(programs(), st.integers(0, 1000))
 def test_possible_states_are_those_of_the_oracle(program, seed):
@@ -102,7 +102,6 @@ def normalise(text):
     return "".join(sorted(text)) if text.startswith("{") else text
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize("name", models.names())
 def test_walks_of_the_catalogue_fit_until_a_value_is_wrong(name):

@@ -28,6 +28,7 @@ def test_growth_is_shown_as_an_addition(before: str, after: str, addition: str) 
     assert str(Change("s1.log", before, after)) == f"s1.log {addition}"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("before", "after"),
     [

@@ -201,6 +201,7 @@ def test_a_model_that_the_command_cannot_load_gets_a_python_call(folder: Path) -
         assert eval(call, scope).to_json()["repeat"] == call
 
 
+@pytest.mark.slow
 def test_a_deleted_working_directory_gives_absolute_paths(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -211,6 +212,7 @@ def test_a_deleted_working_directory_gives_absolute_paths(
     assert str(explore(model)).count(f" {folder / 'base.py'}:") == 2
 
 
+@pytest.mark.slow
 def test_a_result_without_a_violation_has_no_command() -> None:
     result = explore(load_class(Path("base.py"), ""), verbose=True)
     assert "repeat" not in str(result)

@@ -91,6 +91,7 @@ def double_negation(p: Point) -> bool:
     return not (not p.x)  # noqa: SIM208
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("function", "args", "expected"),
     [
@@ -185,6 +186,7 @@ def cleans_up(sizes: list[int]) -> bool:
         sizes.clear()
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("function", "argument", "expected"),
     [
@@ -205,6 +207,7 @@ def test_shows_where_a_value_comes_from(
     assert run_explain(function, argument) == expected
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("function", [pops, pops_in_helper, exhausts, rebinds, cleans_up])
 def test_shows_no_value_that_a_side_effect_has_changed(function: Callable[..., Any]) -> None:
     reasons = explain(function, 1 if function is rebinds else [7, 8, 9])
@@ -238,6 +241,7 @@ class Bank(Node):
     pass
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("count", "shown"), [(0, "{}"), (1, "{Credit("), (9, "9 messages")])
 def test_shows_the_messages_in_flight(count: int, shown: str) -> None:
     class Credits(Model):

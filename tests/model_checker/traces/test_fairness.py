@@ -136,8 +136,8 @@ def test_every_format_has_the_fairness() -> None:
     assert json.loads(json.dumps(result.to_json()))["finding"]["fairness"]["neglected"][1]["name"] == "enter"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, {"engine": "symbolic"}, {"walks": 100}])
-@pytest.mark.sampled(12)
 @pytest.mark.parametrize("cls", [Door, Deaf, DeafToBatches])
 def test_the_declaration_makes_the_property_hold(cls: type[Model], options: dict[str, Any]) -> None:
     neglected = find_fairness(cls(), **options).neglected
@@ -154,6 +154,7 @@ def test_the_declaration_makes_a_formula_hold(options: dict[str, Any]) -> None:
     assert all(explore(declare(DoorByFormula, step.name, step.decorator)) for step in neglected)
 
 
+@pytest.mark.slow
 def test_a_fault_is_never_suggested() -> None:
     class Fragile(Model):
         crashes: int = budget("crash", 1)
@@ -182,6 +183,7 @@ def test_an_unreachable_goal_assumes_no_fairness() -> None:
     assert "assumed" not in str(explore(Trap()))
 
 
+@pytest.mark.slow
 def test_a_step_with_the_effect_of_a_taken_one_is_not_neglected() -> None:
     class Twins(Model):
         is_on: bool = var(False)

@@ -20,6 +20,7 @@ def find_trace(model: Model) -> Trace:
     return trace
 
 
+@pytest.mark.slow
 def test_shows_actions_choices_sets_and_messages() -> None:
     assert format_lines(Greets(climbers=2)) == [
         "  1  climb(c1)",
@@ -32,11 +33,13 @@ def test_shows_actions_choices_sets_and_messages() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_the_start_is_shown_where_set_up_could_choose() -> None:
     text = format_lines(Anywhere(climbers=2, top=2))
     assert text[:3] == ["  0  set-up", "       c1.height = 0", "       c2.height = 1"]
 
 
+@pytest.mark.slow
 def test_consumed_messages_are_recorded() -> None:
     last = find_trace(Greets(climbers=2)).steps[-1]
     assert last.removed == (TraceMessage("Hello(height=1)", "c1", "c2"),)
@@ -76,6 +79,7 @@ class Cells(Model):
         return not c.kept or bool(c.lost[True])
 
 
+@pytest.mark.slow
 def test_shows_crashes_tables_and_model_variables() -> None:
     assert format_lines(Cells()) == [
         "  1  fill(cell1)",

@@ -91,6 +91,7 @@ def test_values(value, expected):
     assert encode_value(value) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", ["explore", "follow"])
 def test_steps_and_variables_are_encoded_from_their_values(source):
     if source == "explore":
@@ -109,6 +110,7 @@ def test_steps_and_variables_are_encoded_from_their_values(source):
     assert received["x"]["#map"][1] == ["host-2", {"#map": [["host-1", ONE], ["host-2", {"#bigint": "0"}]]}]
 
 
+@pytest.mark.slow
 def test_messages_on_a_channel_keep_their_order():
     class Channel(Hosts):
         network = "fifo"
@@ -123,7 +125,7 @@ def test_messages_on_a_channel_keep_their_order():
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("name", [name for name in models.names() if name != "etcd_raft"][::3][::-1])
 def test_counterexamples_of_the_catalogue_can_be_read(name, tmp_path):
     mutant = min(load(name).mutants, key=lambda one: one.caught.steps)

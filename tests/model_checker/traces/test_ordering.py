@@ -40,6 +40,7 @@ def sort_naively(waiting: list[Move]) -> list[Move]:
     return done
 
 
+@pytest.mark.sampled(24)
 @pytest.mark.parametrize("seed", range(scale_count(200)))
 def test_matches_the_naive_sort(seed: int) -> None:
     random = Random(seed)

@@ -242,7 +242,7 @@ def test_a_browser_renders_arrows_verdict_and_state(
     assert panel.sum() > 500, "the state after the last step is shown beside it"
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @needs_browser
 def test_the_page_fits_a_phone_screen(tmp_path: Path) -> None:
     picture = screenshot(explore(ForgetsItsVote()).to_html(), tmp_path, size=(390, 1000))
@@ -250,8 +250,7 @@ def test_the_page_fits_a_phone_screen(tmp_path: Path) -> None:
     assert match_colour(picture[660:], "#fff0cf").sum() > 200, "what the step changed is on it"
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.exhaustive
 @needs_browser
 @pytest.mark.parametrize(("width", "layout"), [(1500, "story"), (700, "story broad")])
 def test_the_state_panel_moves_below_a_wide_diagram(tmp_path: Path, width: int, layout: str) -> None:

@@ -63,6 +63,7 @@ class Acquires(Tickets):
         require(self.acquire() and self.last > 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [Asserts, Guards])
 def test_the_definition_of_a_variable_is_not_run_again_if_it_has_effects(model: type[Model]) -> None:
     assert "self.last = 1\n" in str(explore(model()))

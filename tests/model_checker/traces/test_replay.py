@@ -86,7 +86,7 @@ def save_result(model: Model, **options: Any) -> dict[str, Any]:
     return data
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "model",
     [
@@ -119,6 +119,7 @@ def test_the_saved_finding_is_preferred_to_other_violations(model: Model, name: 
     assert outcome.finding.name == name
 
 
+@pytest.mark.slow
 def test_an_exception_after_a_choice_is_reproduced() -> None:
     data = save_result(RaisesAfterAChoice())
     assert not replay(data, RaisesAfterAChoice())
@@ -135,16 +136,19 @@ def test_a_disabled_step_stops_the_replay() -> None:
     assert len(outcome.trace.steps) == 4
 
 
+@pytest.mark.slow
 def test_a_removed_step_stops_the_replay() -> None:
     outcome = replay(save_result(Greets(climbers=2)), Silent(climbers=2))
     assert outcome.obstacle == "the model has no step greet(c1, c2)"
 
 
+@pytest.mark.slow
 def test_a_message_that_is_no_longer_sent_stops_the_replay() -> None:
     outcome = replay(save_result(Greets(climbers=2)), GreetsNobody(climbers=2))
     assert outcome.obstacle == "Hello(height=1) c1->c2 is not in flight"
 
 
+@pytest.mark.slow
 def test_a_removed_property_is_an_error() -> None:
     with pytest.raises(DscheckError, match="Ladder has no property 'never_above'"):
         replay(save_result(Overshoots()), Ladder())
@@ -155,6 +159,7 @@ def test_a_removed_choice_stops_the_replay() -> None:
     assert outcome.obstacle == "climb(c1) can no longer choose 2"
 
 
+@pytest.mark.slow
 def test_a_fixed_violation_is_undecided() -> None:
     outcome = replay(save_result(Overshoots(top=1)), Overshoots(top=2))
     assert outcome.sentence() == "The trace still applies, but the violation no longer occurs"
@@ -162,6 +167,7 @@ def test_a_fixed_violation_is_undecided() -> None:
     assert outcome, "the replay itself succeeded"
 
 
+@pytest.mark.slow
 def test_changed_effects_are_listed() -> None:
     outcome = replay(save_result(Overshoots(top=1)), Higher(top=1))
     assert outcome.differences == (
@@ -182,6 +188,7 @@ def test_a_result_without_a_counterexample_is_refused() -> None:
         replay(save_result(Ladder()), Ladder())
 
 
+@pytest.mark.slow
 def test_a_damaged_result_is_refused() -> None:
     data = save_result(Overshoots())
     del data["trace"]["steps"][0]["picks"]

@@ -18,6 +18,8 @@ from dscheck.models.services.transactional_outbox import NoDeduplication
 from model_checker.ladder_models import Stuck
 from support.sampling import subsample
 
+pytestmark = pytest.mark.slow
+
 SEEDS = range(12)
 
 
@@ -56,7 +58,6 @@ def test_removing_irrelevant_steps_keeps_the_violation(model: Model, request_: d
     assert shorter >= 1, "some random walk has irrelevant steps"
 
 
-@pytest.mark.slow
 def test_a_shortest_trace_needs_all_steps_but_not_all_effects() -> None:
     result = explore(ForgetsItsVote())
     assert result.trace is not None

@@ -63,6 +63,7 @@ def test_a_deadlock_names_the_guards_of_actions_and_waiting_messages() -> None:
     assert len(result.to_json()["finding"]["disabled"]) == 6
 
 
+@pytest.mark.slow
 def test_verbose_adds_the_statistics_to_a_result_without_a_violation() -> None:
     assert "bytes per state" in str(explore(Waiting(), verbose=True))
 
@@ -127,6 +128,7 @@ def test_a_deadlock_names_a_node_that_is_down() -> None:
     assert list_guards(Down()) == {"flip(p1)": ("a restart of p1, which is down", {})}
 
 
+@pytest.mark.slow
 def test_an_exception_shows_its_operands_and_an_assert_its_condition() -> None:
     class Ships(Model):
         stock: dict[str, int] = var({"a": 1})

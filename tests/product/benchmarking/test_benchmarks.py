@@ -45,6 +45,7 @@ def test_stepping_takes_its_steps_through_the_server() -> None:
     assert len(list(measure_walk(0, 3, nodes=2, explains=True))) == 3
 
 
+@pytest.mark.slow
 def test_promela_has_every_step_of_every_process() -> None:
     command = [sys.executable, "-m", "benchmarks.explore.promela", "two_phase_commit", "5"]
     text = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
@@ -262,6 +263,7 @@ def test_output_of_the_dscheck_command_is_parsed() -> None:
     assert result.facts.states == 288
 
 
+@pytest.mark.slow
 def test_different_work_is_not_compared() -> None:
     from benchmarks.explore.comparison import Checker, Comparison, SearchStats, run_comparison
     from benchmarks.process import BenchmarkError
@@ -344,6 +346,7 @@ def test_default_options_are_compared_on_every_model() -> None:
     assert row.ratio >= 1
 
 
+@pytest.mark.slow
 def test_two_processes_both_run_and_one_reports(tmp_path: Path) -> None:
     from benchmarks.explore.comparison import Checker, Comparison, SearchStats, run_comparison
     from benchmarks.explore.suite import run_twice_at_once

@@ -48,7 +48,7 @@ def generate(workload: str, bug: str, size: int) -> Twins:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=14)
+@pytest.mark.sampled(ci=28)
 @pytest.mark.parametrize(("workload", "bug"), BUGS)
 def test_twins_have_their_verdicts_in_the_own_format(workload: str, bug: str, tmp_path: Path) -> None:
     model = WORKLOADS[workload].model
@@ -156,7 +156,7 @@ def test_the_command_prints_its_tables_and_keeps_the_files(tmp_path: Path) -> No
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [

@@ -14,6 +14,8 @@ with pytest.MonkeyPatch.context() as patch:
     from benchmarks.detection.conforms.changes import find_changing_params
     from benchmarks.detection.outcomes import Outcome
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.exhaustive
 def test_mutants_are_found_and_their_model_passes() -> None:
@@ -25,7 +27,6 @@ def test_mutants_are_found_and_their_model_passes() -> None:
     assert [trial.outcome for trial in trials] == [Outcome.HOLDS, *[Outcome.FOUND] * 4]
 
 
-@pytest.mark.slow
 def test_model_with_channels_does_not_differ_from_itself() -> None:
     model = model_class("lamport_mutex")
     assert find_changing_params(model, model) is None

@@ -14,8 +14,10 @@ with pytest.MonkeyPatch.context() as patch:
     from benchmarks.detection.follow import section
     from benchmarks.detection.outcomes import Outcome, Request
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
+@pytest.mark.exhaustive
 def test_no_shape_gives_a_wrong_verdict(tmp_path: Path) -> None:
     with CommandLine() as dscheck:
         request = Request(section.NAMES, tmp_path, dscheck, None, seed=0, quick=True, on_trial=id)

@@ -12,8 +12,9 @@ with pytest.MonkeyPatch.context() as patch:
     from benchmarks.detection.outcomes import Outcome, Request
     from benchmarks.detection.walks import section
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("name", ["two_phase_commit", "lease_lock", "xa_recovery", "url_frontier"])
 def test_every_mutant_is_found_and_the_correct_model_is_not_blamed(name, tmp_path, monkeypatch):

@@ -13,11 +13,12 @@ with pytest.MonkeyPatch.context() as patch:
     from benchmarks.verify.general.__main__ import Runner
     from benchmarks.verify.general.runs import Mistake, Plant
 
+pytestmark = pytest.mark.slow
+
 # The results of my-append are strings, and only numbers are made impossible.
 USER_TYPES = [name for name, each in suite.TYPES.items() if not each.built_in and name != "my-append"]
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", USER_TYPES)
 def test_a_run_is_linearizable_until_a_result_is_made_impossible(name, tmp_path):
     def check(plant):

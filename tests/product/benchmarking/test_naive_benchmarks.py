@@ -9,10 +9,11 @@ import pytest
 
 from support.source_tree import ROOT
 
+pytestmark = pytest.mark.slow
+
 MODULES = sorted(file.stem for file in (ROOT / "benchmarks" / "naive" / "models").glob("[a-z]*.py"))
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("name", MODULES)
 def test_search_by_hand_has_the_same_states(name: str, monkeypatch: pytest.MonkeyPatch) -> None:

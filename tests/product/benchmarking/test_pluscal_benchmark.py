@@ -9,6 +9,7 @@ from support.source_tree import ROOT
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     "port", sorted(file.stem for file in ROOT.glob("benchmarks/pluscal/models/[a-z]*.py"))
 )

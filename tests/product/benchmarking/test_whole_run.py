@@ -13,12 +13,13 @@ with pytest.MonkeyPatch.context() as patch:
     patch.syspath_prepend(ROOT)
     from benchmarks import __main__ as whole_run
 
+pytestmark = pytest.mark.slow
+
 
 class ParsedError(Exception):
     """Ends a benchmark before it does any work."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", whole_run.PARTS)
 def test_a_benchmark_accepts_the_arguments_of_its_part(name, monkeypatch):
     def parse_and_stop(parser):
@@ -35,7 +36,6 @@ def test_a_benchmark_accepts_the_arguments_of_its_part(name, monkeypatch):
         module.main()
 
 
-@pytest.mark.slow
 def test_a_run_saves_skips_and_continues(tmp_path, monkeypatch, capsys):
     parts = {
         "done": whole_run.Part("startup --help"),

@@ -11,6 +11,8 @@ from dscheck.cli import main
 from support.command import dscheck
 from support.source_tree import PACKAGE
 
+pytestmark = pytest.mark.slow
+
 ADVICE = re.compile(r"""(?<!\{)\{(\w+)=[^{}]*\}|\{\{(\w+)=|format_option\(["'](\w+)""")
 """An option in the `fix` of a HistoryError, or in a call of `format_option`."""
 TEXT_READERS = (
@@ -28,7 +30,6 @@ def list_advised_flags(sources: tuple[str, ...]) -> set[str]:
     return {f"--{name.replace('_', '-')}" for name in names}
 
 
-@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("command", "sources"),
     [
@@ -44,7 +45,6 @@ def test_a_command_has_the_options_that_its_code_advises(command: str, sources: 
     assert advised <= {flag for param in main.get_command(None, command).params for flag in param.opts}
 
 
-@pytest.mark.slow
 def test_record_names_verify_for_the_options_of_its_check(tmp_path: Path) -> None:
     output = dscheck(
         "record", "sqlite", "--for", "0.1s", "--into", tmp_path / "run", "--verify", "--verbose"

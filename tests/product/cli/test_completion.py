@@ -44,6 +44,7 @@ def complete(line: str) -> list[str]:
     return [item.value if item.type == "plain" else f"<{item.type}>" for item in items]
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("line", "names"),
     [

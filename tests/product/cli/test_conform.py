@@ -162,12 +162,14 @@ def test_exit_is_noticed_although_a_child_keeps_the_output_open() -> None:
     assert (result.exit_code, "exited with status 7" in result.output) == (1, True)
 
 
+@pytest.mark.slow
 def test_request_may_be_longer_than_a_pipe() -> None:
     process = LineProcess([sys.executable, "-S", "-c", "print(len(input()))"])
     assert process.exchange(b"x" * 300_000, 600) == b"300000"
     process.close(wait=True)
 
 
+@pytest.mark.slow
 def test_faults_are_steps_only_on_request() -> None:
     bug = "if name == 'crash': reply = {'error': request['args']['node']}"
     assert "does not allow the last step: host-" in conform(bug, "--fault", "crash").output

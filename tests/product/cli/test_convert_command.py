@@ -21,6 +21,7 @@ def log(tmp_path: Path) -> Path:
     return file
 
 
+@pytest.mark.slow
 def test_formats_are_inferred_from_file_names(log: Path) -> None:
     table = log.with_suffix(".csv")
     result = dscheck("convert", log, table)
@@ -47,6 +48,7 @@ def test_lossy_conversion_needs_a_flag_and_lists_the_losses(log: Path) -> None:
     assert rows.read_text("utf-8") == "# queue\nenq 1 0 2\ndeq 1 1 3\n"
 
 
+@pytest.mark.slow
 def test_columns_can_be_mapped(tmp_path: Path) -> None:
     table = tmp_path / "run.csv"
     table.write_text("a,b,c\n7,push,1\n", "utf-8")
@@ -134,6 +136,7 @@ def test_warnings_of_the_reader_are_shown(tmp_path: Path) -> None:
     assert not dscheck("verify", target).output.startswith("warning"), "the warning applies only to the table"
 
 
+@pytest.mark.slow
 def test_transaction_whose_function_is_write_converts_to_csv(tmp_path):
     source = tmp_path / "writes.edn"
     source.write_text(

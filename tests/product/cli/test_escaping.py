@@ -13,6 +13,8 @@ import pytest
 
 from support.command import dscheck, popen
 
+pytestmark = pytest.mark.slow
+
 FORGED = "run.jsonl is linearizable"
 HOSTILE = (
     f"\x1b[2J\x9b2J\r\n{FORGED}\n\x00\x07\u2028\u202e\ud800\ufffe"
@@ -104,7 +106,6 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-@pytest.mark.sampled(9)
 @pytest.mark.parametrize("name", ["run.jsonl", f"\x1b[2J\n{FORGED}\n.jsonl"], ids=["plain", "nasty"])
 @pytest.mark.parametrize("kind", build_histories())
 def test_history_fields_are_escaped(here: Path, kind: str, name: str) -> None:
@@ -125,7 +126,6 @@ def test_history_fields_are_escaped(here: Path, kind: str, name: str) -> None:
         check_harmless(converted.output)
 
 
-@pytest.mark.slow
 def test_model_texts_are_escaped(here: Path) -> None:
     (here / "mine.py").write_text(MODEL, "utf-8")
     names = ["json", "html", "svg", "mermaid", "dot", "sarif", "junit"]

@@ -99,7 +99,7 @@ def backups() -> list[bytes]:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize(
     "command", slow_except(OPTIONS, BROKEN, "verify client1.jsonl", "stats client1.jsonl")
 )
@@ -122,7 +122,7 @@ def test_each_option_refuses_a_history_and_replaces_its_own_output(command: str)
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=5)
+@pytest.mark.sampled(ci=15)
 @pytest.mark.parametrize("kind", slow_except(USER_FILES, "history"))
 def test_user_files_are_refused(kind: str) -> None:
     Path("mine").write_bytes(USER_FILES[kind])
@@ -135,6 +135,7 @@ def test_user_files_are_refused(kind: str) -> None:
             assert_refused(f"convert client1.jsonl link --to {format.name}")
 
 
+@pytest.mark.slow
 def test_a_model_keeps_its_parameter_named_force() -> None:
     Path("mine.py").write_text(MODEL, "utf-8")
     command = "explore ./mine.py --force 3 --json client2.jsonl"
@@ -144,6 +145,7 @@ def test_a_model_keeps_its_parameter_named_force() -> None:
     assert '"force": 3' in Path("client2.jsonl").read_text("utf-8")
 
 
+@pytest.mark.slow
 def test_a_forgotten_target_is_refused() -> None:
     assert_refused("convert client1.jsonl client2.jsonl --to jsonl")
     assert run("convert client1.jsonl client2.jsonl --force").exit_code == 0
@@ -160,6 +162,7 @@ def test_output_of_another_kind_is_not_replaced() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     "command",
     [
@@ -203,6 +206,7 @@ def test_outputs_of_earlier_releases_are_recognised(stored: str, command: str) -
     assert [file for file in files if not may_be_own_output(file, "json", command)] == []
 
 
+@pytest.mark.slow
 def test_verify_does_not_replace_the_page_of_a_simulation() -> None:
     shutil.copy(ROOT / "tests/compatibility/releases/ec7474ab/files/simulated/page.html", "page.html")
     assert may_be_own_output(Path("page.html"), "html", "simulate")
@@ -220,12 +224,14 @@ def test_every_output_option_has_a_signature() -> None:
     assert [output for output in outputs if get_signature(*output) is None] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["verify client1.jsonl --json", "convert client1.jsonl"])
 def test_force_does_not_replace_an_input(command: str) -> None:
     assert run(f"{command} client1.jsonl --force").exit_code == 2
     assert Path("client1.jsonl").read_text("utf-8") == WRITE
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command", ["verify client1.jsonl --allow-vacuous --json", "convert --to csv client1.jsonl"]
 )
@@ -254,6 +260,7 @@ def test_converting_again_keeps_each_old_content_once(name: str) -> None:
     assert backups() == [written[0], written[2]]
 
 
+@pytest.mark.slow
 def test_backup_is_beside_the_link_target_and_keeps_its_mode() -> None:
     real = Path("x" * 250)
     Path("link.csv").symlink_to(real)
@@ -277,6 +284,7 @@ def test_the_target_stays_if_the_backup_fails(monkeypatch: pytest.MonkeyPatch) -
     assert backups() == []
 
 
+@pytest.mark.slow
 def test_verify_replaces_its_own_page_whatever_the_history_is_called() -> None:
     shutil.copy("client1.jsonl", "run 1 of redis.jsonl")
     first, second = (dscheck("verify", "run 1 of redis.jsonl", "--html", "page.html") for _ in range(2))

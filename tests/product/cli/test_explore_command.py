@@ -37,7 +37,8 @@ class Hidden(Model):
 """
 
 
-@pytest.mark.sampled(13, ci=3)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("code", "args"),
     [
@@ -73,6 +74,7 @@ def test_exit_codes(code: int, args: list[object]) -> None:
     assert result.exit_code == code, result.output
 
 
+@pytest.mark.slow
 def test_the_verdict_comes_first_then_the_reason_the_trace_and_the_numbers() -> None:
     lines = dscheck("explore", f"{FILE}:Overshoots").output.splitlines()
     assert lines[0] == "Overshoots violates never_above for c = c1, after 2 steps"
@@ -97,6 +99,7 @@ def test_parameter_with_a_reserved_flag_is_rejected(tmp_path: Path) -> None:
     assert "--depth is an option of dscheck: rename the parameter of Ladder" in result.output
 
 
+@pytest.mark.slow
 def test_int_bool_and_str_parameters_become_options(tmp_path: Path) -> None:
     file = tmp_path / "kinds.py"
     file.write_text(
@@ -114,6 +117,7 @@ def test_int_bool_and_str_parameters_become_options(tmp_path: Path) -> None:
     assert "6 is too large; use 5 or less" in dscheck("explore", file, "--how-many", "6").output
 
 
+@pytest.mark.slow
 def test_json_output_has_the_verdict(tmp_path: Path) -> None:
     file = tmp_path / "result.json"
     assert dscheck("explore", f"{FILE}:Overshoots", "--json", file).exit_code == 1
@@ -141,6 +145,7 @@ def test_output_in_a_missing_folder_is_rejected(tmp_path: Path) -> None:
     assert "there is no folder" in result.output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("audit", ["sample", "all"])
 def test_hidden_state_is_an_error_of_the_model(tmp_path: Path, audit: str) -> None:
     file = tmp_path / "hidden.py"
@@ -172,6 +177,7 @@ class Broken(Model):
 """
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("model", ["Spec", "Broken"])
 def test_exception_in_setup_is_reported_with_its_location(tmp_path: Path, model: str) -> None:
     file = tmp_path / "broken.py"
@@ -197,6 +203,7 @@ class Careless(Model):
 """
 
 
+@pytest.mark.slow
 def test_misuse_of_the_notation_is_reported_with_its_location(tmp_path: Path) -> None:
     file = tmp_path / "careless.py"
     file.write_text(RULES, "utf-8")
@@ -242,6 +249,7 @@ def test_closed_stdout_does_not_change_the_exit_code() -> None:
         assert process.wait(timeout=60) == 0
 
 
+@pytest.mark.slow
 def test_internal_error_exits_with_70(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(System, "learn", None)
     result = dscheck("explore", "two_phase_commit")
@@ -286,7 +294,7 @@ def test_symmetry_reports_the_reduction_or_why_it_is_impossible() -> None:
     assert "--symmetry on: symmetry reduction is not possible: coverage needs every state" in refused.stderr
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("parameter", "flag"),
     [

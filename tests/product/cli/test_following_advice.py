@@ -58,7 +58,7 @@ CASES = {
 }
 
 
-@pytest.mark.sampled(15)
+@pytest.mark.slow
 @pytest.mark.parametrize("problem", CASES)
 def test_the_option_in_a_message_settles_it(tmp_path, problem):
     text, answers = CASES[problem]
@@ -103,6 +103,7 @@ def test_advice_for_a_mapping_names_no_option_of_tables(tmp_path):
     assert "use result=... in the mapping" in dscheck("verify", log, "--mapping", code).output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--columns", "invoked=time"]])
 def test_the_advice_for_a_table_with_one_time_finds_a_stale_read(tmp_path, options):
     log, day = tmp_path / "calls.csv", "2026-03-02T09:00"
@@ -112,6 +113,7 @@ def test_the_advice_for_a_table_with_one_time_finds_a_stale_read(tmp_path, optio
     assert "is not linearizable" in dscheck("verify", log, *shlex.split(advice)).output
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("line", ["client=a op={} value=1", '{{"client": "a", "op": "{}", "value": 1}}'])
 @pytest.mark.parametrize("prefix", ["09:00:01 INFO", "INFO"])
 def test_a_time_that_precedes_the_fields_leads_to_a_mapping(tmp_path, line, prefix):

@@ -94,13 +94,14 @@ def test_a_large_graph_is_refused() -> None:
     assert dscheck("graph", OVERSHOOTS, "--limit", "5").exit_code == 0
 
 
+@pytest.mark.slow
 def test_accepts_a_mutant_and_parameters() -> None:
     result = dscheck("graph", "two_phase_commit", "--mutant", "CommitsOnMajority", "--nodes", "1")
     assert result.stderr.startswith("CommitsOnMajority has ")
     assert dscheck("graph", "two_phase_commit", "--nodes", "0").exit_code == 2
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @needs_browser
 def test_browser_renders_states_and_edges(tmp_path: Path) -> None:
     file = tmp_path / "graph.svg"

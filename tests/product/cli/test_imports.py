@@ -10,6 +10,8 @@ import pytest
 
 from dscheck.histories.reading import FORMATS_BY_NAME
 
+pytestmark = pytest.mark.slow
+
 RUN = '{"process": 0, "f": "write", "argument": 1, "call": 0, "return": 1}\n'
 SCRIPT = """
 import atexit, sys
@@ -45,7 +47,6 @@ OPTIONAL = (
 """What an explicit search does not need, if it checks only invariants and they hold."""
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize(
     ("command", "forbidden"),
@@ -90,7 +91,6 @@ LOST_UPDATE = """{"process": 0, "txn": [["r", "x", null], ["w", "x", 1]], "call"
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "exit_code", "format", "data_type", "checker"),
     [
@@ -112,7 +112,6 @@ def test_verify_imports_one_format_one_data_type_and_one_checker(
     assert not select_modules(imported, ("dscheck.consistency.out_of_core", "sqlite3", "xml", "http"))
 
 
-@pytest.mark.slow
 def test_files_beside_a_mapping_do_not_hide_the_modules_of_readers(tmp_path: Path) -> None:
     for name in ("http", "pyexpat", "sqlite3", "xml"):
         (tmp_path / f"{name}.py").write_text("raise ValueError", "utf-8")
@@ -144,7 +143,6 @@ class Queue(Model):
 """
 
 
-@pytest.mark.slow
 def test_files_beside_a_model_do_not_hide_modules_that_are_imported_later(tmp_path: Path) -> None:
     for name in ("queue", "html", "graphlib"):
         (tmp_path / f"{name}.py").write_text(QUEUE, "utf-8")
@@ -154,14 +152,12 @@ def test_files_beside_a_model_do_not_hide_modules_that_are_imported_later(tmp_pa
     assert "Queue violates is_empty" in (tmp_path / "page.html").read_text("utf-8")
 
 
-@pytest.mark.slow
 def test_a_counterexample_needs_few_more_modules(tmp_path: Path) -> None:
     (tmp_path / "mine.py").write_text(QUEUE, "utf-8")
     imported = list_imported(tmp_path, "explore mine.py", (1,))
     assert not select_modules(imported, (*HEAVY, *PICTURES, *HISTORIES, "importlib.metadata"))
 
 
-@pytest.mark.slow
 def test_benchmark_measures_the_smallest_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.syspath_prepend(Path(__file__).parents[3])
     from benchmarks.startup import format_table, measure_round

@@ -86,7 +86,7 @@ def test_the_declared_options_of_explore_really_change_nothing():
             assert result == search(*others)[1]
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("arguments", "warning"),
     [

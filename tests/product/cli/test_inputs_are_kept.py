@@ -56,7 +56,8 @@ def read_contents(folder: Path) -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in files}
 
 
-@pytest.mark.sampled(20)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     "command",
     [
@@ -87,7 +88,7 @@ def test_overwriting_an_input_is_refused_before_anything_runs(here: Path, comman
     assert read_contents(here) == before
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("link", [os.symlink, os.link])
 @pytest.mark.parametrize(
     ("file", "command"),
@@ -130,6 +131,7 @@ def test_a_device_is_not_replaced_by_a_history(here: Path) -> None:
     assert not Path("/dev/null").is_file()
 
 
+@pytest.mark.slow
 def test_a_converted_history_keeps_links_and_goes_to_standard_output(here: Path) -> None:
     (here / "link.jsonl").symlink_to("real.jsonl")
     assert dscheck("convert", "run.jsonl", "link.jsonl").exit_code == 0
@@ -139,7 +141,7 @@ def test_a_converted_history_keeps_links_and_goes_to_standard_output(here: Path)
     assert "1 operation" in result.stderr
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["nowhere/x.json", "folder", f"{'x' * 300}.json", "loop"])
 def test_unwritable_output_is_refused_before_the_search(here: Path, name: str) -> None:
     os.symlink("loop", "loop")

@@ -8,6 +8,8 @@ import pytest
 
 from support.command import dscheck
 
+pytestmark = pytest.mark.slow
+
 MODEL = """
 from dscheck import Model, action, always, mutant, param, require, var
 
@@ -49,7 +51,6 @@ def test_a_plain_run_prints_only_the_larger_size() -> None:
     assert "Jumps" not in output
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("options", ["--top-step 3", "--depth 1", "--mutant Jumps"])
 def test_other_runs_print_no_advice(options: str) -> None:
     assert "to rule out" not in dscheck("explore", "./stairs.py", *options.split()).output

@@ -17,6 +17,7 @@ def interrupt(*_: Any, **__: Any) -> None:
     raise KeyboardInterrupt
 
 
+@pytest.mark.slow
 def test_bare_raft_names_commands_that_finish_before_it_searches(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(explore, "search", interrupt)
     errors = dscheck("explore", "raft").stderr
@@ -26,8 +27,7 @@ def test_bare_raft_names_commands_that_finish_before_it_searches(monkeypatch: py
         assert "will not finish" not in dscheck("explore", "raft", *flags).stderr
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("arguments", [line for one in FEASIBLE.values() for line in one["explore"]])
 def test_suggested_search_finishes(arguments: str) -> None:
     assert dscheck("explore", *arguments.split()).exit_code == 0

@@ -109,6 +109,7 @@ def history(tmp_path, monkeypatch):
     return tmp_path / "run.jsonl"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("command", ["verify", "verify --disk pieces", "stats", "convert"])
 def test_commands_have_a_default_memory_limit(history, monkeypatch, command):
     monkeypatch.chdir(history.parent)

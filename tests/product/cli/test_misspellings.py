@@ -9,7 +9,8 @@ import pytest
 from support.command import dscheck
 
 
-@pytest.mark.sampled(12)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("command", "model"),
     [

@@ -41,6 +41,7 @@ def test_describes_a_model_in_a_file() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("query", "model", "mutant"),
     [

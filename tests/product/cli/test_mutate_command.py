@@ -152,7 +152,7 @@ def test_cluster_gives_the_same_results(door: Path) -> None:
         mutate(Local, cluster=Cluster(2))
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_cluster_checks_a_catalogue_model() -> None:
     here, there = (mutate("two_phase_commit", nodes=1, workers=1, cluster=one) for one in (None, Cluster(1)))
     assert (there.mutants, there.idle_properties) == (here.mutants, here.idle_properties)

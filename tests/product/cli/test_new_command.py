@@ -12,7 +12,7 @@ from support.command import dscheck
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=9)
+@pytest.mark.sampled(ci=54)
 @pytest.mark.parametrize("source", models.names())
 def test_a_copy_of_each_model_can_be_explored(tmp_path: Path, source: str) -> None:
     file = tmp_path / "my_protocol.py"
@@ -41,6 +41,7 @@ def test_a_file_is_never_overwritten(tmp_path: Path) -> None:
     assert "already exists" in refused.output
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [

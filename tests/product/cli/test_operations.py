@@ -9,8 +9,9 @@ import pytest
 
 from support.command import dscheck
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_linearizability_violation_is_reported_and_replayed(tmp_path: Path) -> None:
     file = tmp_path / "result.json"
     result = dscheck("explore", "single_copy_register", "--servers", 2, "--json", file)
@@ -31,7 +32,6 @@ def test_linearizability_violation_is_reported_and_replayed(tmp_path: Path) -> N
     assert "\n".join(lines[first : first + 4]) in again.output
 
 
-@pytest.mark.slow
 def test_consistency_properties_can_be_selected() -> None:
     assert dscheck("explore", "single_copy_register", "--property", "atomic").exit_code == 0
     assert dscheck("explore", "quorum_register", "--mutant", "NoReaderCache").exit_code == 1

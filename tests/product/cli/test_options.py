@@ -26,7 +26,8 @@ OPTIONS = {
 }
 
 
-@pytest.mark.sampled(21)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("value", HUGE, ids=lambda value: value[:9])
 @pytest.mark.parametrize("command", OPTIONS)
 def test_every_number_has_a_limit(command: str, value: str) -> None:
@@ -36,13 +37,14 @@ def test_every_number_has_a_limit(command: str, value: str) -> None:
         assert "; use " in refused.output or "is not an integer" in refused.output
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("amount", ["999999999999T", "99999999999999999999", "0", "0M"])
 def test_memory_sizes_have_limits(amount: str) -> None:
     for command in ("explore", "prove"):
         assert dscheck(command, "voting", "--memory", amount).exit_code == 2
 
 
-@pytest.mark.sampled(18)
+@pytest.mark.sampled(18, ci=5)
 @pytest.mark.parametrize(
     "limits",
     [
@@ -90,6 +92,7 @@ def test_a_function_has_the_options_and_defaults_of_its_request(function: Any, r
         assert default == keywords[name].default or (default, keywords[name].default) == ((), None), name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("commands", "flags", "value"),
     [

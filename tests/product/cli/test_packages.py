@@ -97,6 +97,7 @@ LAYOUTS = {
 }
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_a_model_imports_from_its_package(write: Write, layout: str) -> None:
     file, imports, others = LAYOUTS[layout]
@@ -106,6 +107,7 @@ def test_a_model_imports_from_its_package(write: Write, layout: str) -> None:
     assert load(file.removeprefix("src/").removesuffix(".py").replace("/", ".") + ":Shop") is cls
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("local", [RELATIVE, ABSOLUTE])
 def test_a_method_imports_from_the_package(write: Write, local: str) -> None:
     write(
@@ -115,6 +117,7 @@ def test_a_method_imports_from_the_package(write: Write, local: str) -> None:
     assert sys.modules["shop.limits"].Shop is load("shop.model")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "imports",
     ["from limits import STOCK", f"try:\n    {RELATIVE}\nexcept ImportError:\n    from limits import STOCK"],
@@ -124,6 +127,7 @@ def test_a_file_that_needs_no_package_is_imported_alone(write: Write, imports: s
     assert load("./shop/alone.py").__module__ == "alone"
 
 
+@pytest.mark.slow
 def test_an_edited_file_is_imported_again(write: Write) -> None:
     write({**PACKAGE, "shop/model.py": model(RELATIVE)})
     assert load("shop.model").__name__ == "Shop"
@@ -131,6 +135,7 @@ def test_an_edited_file_is_imported_again(write: Write) -> None:
     assert load("shop.model").__name__ == "Market"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "message"),
     [
@@ -152,6 +157,7 @@ def test_a_failed_import_is_reported_with_its_place(
     assert re.search(message, " ".join(result.output.split())), result.output
 
 
+@pytest.mark.slow
 def test_another_machine_gets_the_package(write: Write, tmp_path: Path) -> None:
     write({**PACKAGE, "shop/specs/model.py": model("from ..limits import STOCK")})
     with temporary_imports(tmp_path):
@@ -184,6 +190,7 @@ def read(record): ...
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", ["./shop/parts.py", "shop.parts"])
 def test_types_mappings_systems_and_workloads_can_be_in_a_package(write: Write, file: str) -> None:
     history = [{"process": 0, "type": kind, "f": "count", "value": 2} for kind in ("invoke", "ok")]
@@ -226,6 +233,7 @@ class Shop(Model):
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("first", "later"), [("import shop.model", "pass"), ("", "import shop.model")])
 def test_a_module_that_imports_the_file_back_gets_the_same_classes(
     write, tmp_path, monkeypatch, first, later
@@ -236,6 +244,7 @@ def test_a_module_that_imports_the_file_back_gets_the_same_classes(
     assert_violated("explore", "./shop/model.py")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("is_importable", [True, False])
 @pytest.mark.parametrize("is_lazy", [False, pytest.param(True, marks=NEEDS_LAZY_IMPORTS)])
 def test_a_module_that_is_imported_late_gets_the_same_classes(
@@ -250,6 +259,7 @@ def test_a_module_that_is_imported_late_gets_the_same_classes(
     assert_violated("explore", "./shop/model.py")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("statement", [RELATIVE, ABSOLUTE])
 @pytest.mark.parametrize("caught", ["ImportError", ""])
 def test_a_fallback_is_not_taken_if_the_package_has_the_module(write, statement, caught):
@@ -257,6 +267,7 @@ def test_a_fallback_is_not_taken_if_the_package_has_the_module(write, statement,
     assert_violated("explore", "./shop/model.py")
 
 
+@pytest.mark.slow
 def test_a_fallback_is_taken_if_the_package_fails(write):
     imports = f"try: {RELATIVE}\nexcept ImportError: from limits import STOCK"
     write({**PACKAGE, "shop/__init__.py": "raise RuntimeError", "shop/model.py": model(imports)})
@@ -279,6 +290,7 @@ def assert_warns(*arguments: object) -> None:
     assert (strict.exit_code, "uses its fallback" in " ".join(strict.stdout.split())) == (3, True)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("broken", ["shop/__init__.py", "shop/limits.py"])
 @pytest.mark.parametrize(("statement", "is_importable"), [(RELATIVE, False), (ABSOLUTE, True)])
 def test_a_failed_package_gives_a_warning(write, tmp_path, monkeypatch, broken, statement, is_importable):
@@ -291,12 +303,15 @@ def test_a_failed_package_gives_a_warning(write, tmp_path, monkeypatch, broken, 
     assert f"{broken}, line 1" in warning
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("statement", [RELATIVE, "from .absent import STOCK", "import absent_library"])
 def test_a_package_that_does_not_fail_gives_no_warning(write, statement):
     write({**PACKAGE, "shop/model.py": model(GUARDED.replace(RELATIVE, statement))})
     assert list_import_warnings(load("./shop/model.py")) == ()
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     "command",
     [

@@ -111,7 +111,7 @@ def test_replays_a_catalogue_mutant(tmp_path: Path) -> None:
     assert "  step 5: commit(tm1) is not enabled" in result.output
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "message"),
     [

@@ -129,6 +129,7 @@ def test_verify_and_simulate_know_the_same_levels():
     assert resolve("PL-2")[0] == "read-committed"
 
 
+@pytest.mark.slow
 def test_levels_can_be_separated_by_commas(tmp_path):
     assert split_levels(["bounded-staleness:k=2,t=1s, ryw", "si"]) == (
         "bounded-staleness:k=2,t=1s",

@@ -113,6 +113,7 @@ def test_the_opposite_flags_are_a_usage_error(command):
         assert (result.exit_code, "are opposites" in result.output) == (2, True), result.output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "call",
     [
@@ -174,7 +175,7 @@ def test_resume_respects_the_present_flag(first, second, status):
     assert dscheck("resume", "saved", *second).exit_code == status
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_sweep_does_not_reuse_a_lenient_result():
     assert dscheck("sweep", "bits.py:Idle", "--into", "cache").exit_code == 0
     result = dscheck("sweep", "bits.py:Idle", "--into", "cache", "--strict")
@@ -277,6 +278,7 @@ def test_verify_needs_unused_input_to_be_ignored():
     assert dscheck("verify", "logs/table.csv", "--strict", "--ignore", "host").exit_code == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--disk", "parts"]])
 def test_verify_is_undecided_after_a_warning(options):
     rows = ({"f": "write", "argument": 1, "result": 7}, {"f": "read", "result": 1})
@@ -290,6 +292,7 @@ def test_verify_is_undecided_after_a_warning(options):
     assert "a strict check allows no warning: " in strict.output
 
 
+@pytest.mark.slow
 def test_a_violation_in_a_history_has_no_strict_doubts():
     Path("table.csv").write_text(TABLE.replace("read,1", "read,2"))
     result = dscheck("verify", "table.csv", "--strict")

@@ -55,7 +55,7 @@ def test_exit_code_is_that_of_the_worst_verdict(code: int, message: str, args: l
     assert result.exit_code == code
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_stored_results_are_reused(tmp_path: Path) -> None:
     model, cache = tmp_path / "mine.py", tmp_path / "kept"
     model.write_text(FILE.read_text("utf-8"), "utf-8")

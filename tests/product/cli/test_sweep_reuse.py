@@ -11,6 +11,8 @@ import pytest
 
 from support.command import dscheck
 
+pytestmark = pytest.mark.slow
+
 MODEL = """
 import glob, json
 from dscheck import Model, action, always, require, var
@@ -76,8 +78,7 @@ def prepare(project, kind):
     return name, after
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=10)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("kind", READS)
 def test_a_changed_input_is_noticed(kind, project):
     name, after = prepare(project, kind)
@@ -87,7 +88,7 @@ def test_a_changed_input_is_noticed(kind, project):
     assert sweep() == (1, False)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_copy_of_a_project_depends_on_its_own_files(project, monkeypatch):
     name, after = prepare(project, "open")
     sweep()
@@ -98,7 +99,7 @@ def test_a_copy_of_a_project_depends_on_its_own_files(project, monkeypatch):
     assert sweep() == (1, False)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_result_without_inputs_is_not_trusted_if_the_model_reads_other_files(project):
     name, after = prepare(project, "import")
     sweep()
@@ -115,7 +116,6 @@ def test_an_undecided_search_is_repeated(project):
     assert sweep("--time", "0.01") == (3, False)
 
 
-@pytest.mark.slow
 def test_undecided_mutant_is_not_a_violation(project):
     (project / "models/stock.py").write_text(MODEL.format("return 1") + ENDLESS)
     done = dscheck("sweep", "models/stock.py:Stock", "--mutants", "--time", "0.00001")

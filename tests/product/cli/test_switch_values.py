@@ -53,6 +53,7 @@ def test_the_error_says_what_to_write(command: str, exit_code: int, message: str
     assert (result.exit_code, message in result.output) == (exit_code, True), result.output
 
 
+@pytest.mark.slow
 def test_a_file_may_be_named_like_a_boolean() -> None:
     Path("1").write_text(HISTORY)
     assert dscheck("verify", "--verbose", "1").exit_code == 0

@@ -48,6 +48,7 @@ def saved(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return foreign / "saved.json"
 
 
+@pytest.mark.slow
 def test_model_in_the_working_directory_is_trusted(saved: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(saved.parent)
     assert dscheck("replay", "saved.json").exit_code == 1
@@ -55,6 +56,7 @@ def test_model_in_the_working_directory_is_trusted(saved: Path, monkeypatch: pyt
     assert dscheck("replay", saved).exit_code == 1, "from a folder above, too"
 
 
+@pytest.mark.slow
 def test_code_from_elsewhere_has_to_be_named(saved: Path) -> None:
     refused = dscheck("replay", saved)
     assert refused.exit_code == 2
@@ -63,7 +65,7 @@ def test_code_from_elsewhere_has_to_be_named(saved: Path) -> None:
     assert dscheck("replay", saved, "--model", saved.with_name("model.py")).exit_code == 1
 
 
-@pytest.mark.sampled(10)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "origin",
     [
@@ -110,6 +112,7 @@ def test_generated_test_escapes_text_from_the_saved_result(saved: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("words", "option"), [("explore ./model.py --", "--depth"), ("explore raft --", "--requests")]
 )

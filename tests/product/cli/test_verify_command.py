@@ -43,6 +43,7 @@ def skew(tmp_path: Path) -> Path:
     return file
 
 
+@pytest.mark.slow
 def test_violation_is_reported_with_its_operations(stale: Path) -> None:
     result = dscheck("verify", stale)
     assert result.exit_code == 1
@@ -134,6 +135,7 @@ def test_bad_input_names_file_and_line(tmp_path: Path) -> None:
     assert dscheck("verify", empty).exit_code == 4
 
 
+@pytest.mark.slow
 def test_order_and_truncated_options_accept_damaged_input(tmp_path: Path) -> None:
     file = tmp_path / "merged.jsonl"
     file.write_text(

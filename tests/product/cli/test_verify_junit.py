@@ -6,6 +6,8 @@ import json
 from pathlib import Path
 from xml.etree.ElementTree import Element, parse
 
+import pytest
+
 from support.command import dscheck
 
 MARKUP = "</failure>]]>&\x1b\ufffe"
@@ -37,12 +39,14 @@ def test_each_requested_level_is_a_test_case(tmp_path: Path) -> None:
     assert "3 operations" in suite.findtext("testcase/system-out", "")
 
 
+@pytest.mark.slow
 def test_a_level_that_was_not_tested_is_an_error_unless_accepted(tmp_path: Path) -> None:
     for options, expected in (([], (3, "1")), (["--allow-vacuous"], (0, "0"))):
         status, suite = report(tmp_path, "--consistency", "read-your-writes", *options)
         assert (status, suite.get("errors")) == expected
 
 
+@pytest.mark.slow
 def test_an_earlier_report_is_replaced(tmp_path: Path) -> None:
     report(tmp_path)
     status, suite = report(tmp_path, "--consistency", "sequential")

@@ -16,12 +16,13 @@ import pytest
 from support.command import dscheck, popen
 from support.sampling import subsample
 
+pytestmark = pytest.mark.slow
+
 
 def explore(file: Path | str) -> int:
     return dscheck("explore", "two_phase_commit", "--json", file).exit_code
 
 
-@pytest.mark.slow
 def test_a_link_stays_a_link(tmp_path: Path) -> None:
     real, link = tmp_path / "real.json", tmp_path / "link.json"
     link.symlink_to(real)
@@ -30,7 +31,6 @@ def test_a_link_stays_a_link(tmp_path: Path) -> None:
     assert json.loads(real.read_text("utf-8"))["verdict"] == "holds"
 
 
-@pytest.mark.slow
 def test_a_pipe_is_written_to(tmp_path: Path) -> None:
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
@@ -43,13 +43,11 @@ def test_a_pipe_is_written_to(tmp_path: Path) -> None:
     assert stat.S_ISFIFO(pipe.stat().st_mode)
 
 
-@pytest.mark.slow
 def test_devices_are_not_replaced() -> None:
     assert explore("/dev/null") == 0
     assert stat.S_ISCHR(os.stat("/dev/null").st_mode)
 
 
-@pytest.mark.slow
 def test_dash_writes_to_standard_output(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     done = dscheck("explore", "two_phase_commit", "--json", "-")
@@ -59,7 +57,6 @@ def test_dash_writes_to_standard_output(tmp_path: Path, monkeypatch: pytest.Monk
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.slow
 def test_new_file_follows_the_umask_and_old_file_keeps_its_mode(tmp_path: Path) -> None:
     before = os.umask(0o027)
     try:
@@ -73,7 +70,6 @@ def test_new_file_follows_the_umask_and_old_file_keeps_its_mode(tmp_path: Path) 
     assert stat.S_IMODE((tmp_path / "old.json").stat().st_mode) == 0o604
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="/dev/full does not exist")
 def test_full_disk_exits_with_4(tmp_path: Path) -> None:
     with open("/dev/full", "w") as full:
@@ -95,8 +91,7 @@ VERDICTS = {
 REDIRECTIONS = (">&-", "2>&-", ">&- 2>&- <&-", "2>/dev/full", "| true", "2>&1 | true")
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=64)
 @pytest.mark.parametrize(("redirection", "command"), [*subsample(product(REDIRECTIONS, VERDICTS))])
 def test_closed_streams_do_not_change_the_exit_code(redirection: str, command: str) -> None:
     run = f"{sys.executable} -m dscheck {command} {redirection}; exit ${{PIPESTATUS[0]}}"
@@ -106,7 +101,6 @@ def test_closed_streams_do_not_change_the_exit_code(redirection: str, command: s
     assert done.returncode == VERDICTS[command]
 
 
-@pytest.mark.slow
 def test_a_file_does_not_become_standard_output(tmp_path: Path) -> None:
     """If standard output is closed, the next file to be opened would take its descriptor."""
     run = f"{sys.executable} -m dscheck explore two_phase_commit --progress --json result.json >&- 2>&-"
@@ -114,7 +108,6 @@ def test_a_file_does_not_become_standard_output(tmp_path: Path) -> None:
     assert json.loads((tmp_path / "result.json").read_text("utf-8"))["verdict"] == "holds"
 
 
-@pytest.mark.slow
 def test_broken_pipe_is_not_an_error(tmp_path: Path) -> None:
     with popen("models") as process:
         assert process.stdout is not None

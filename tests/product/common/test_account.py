@@ -88,7 +88,7 @@ def test_no_other_code_makes_the_verdict_holds():
     assert wrong == []
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "run",
     [

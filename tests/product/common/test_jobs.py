@@ -16,6 +16,7 @@ def ignore(*_):
     pass
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("pool", POOLS)
 def test_a_job_is_taken_only_when_a_worker_is_free(pool):
     jobs = iter([-1, -2, -3, -4])

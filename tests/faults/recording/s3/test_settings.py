@@ -55,6 +55,7 @@ def test_bad_credentials_are_not_quoted(store: Store, lines: str, message: str) 
     assert message in record(store.endpoint).output
 
 
+@pytest.mark.slow
 def test_the_environment_overrides_the_profile(store: Store, monkeypatch) -> None:
     Path("config").write_text(f"[profile mine]\nregion=one\nendpoint_url={store.endpoint}\n{PROFILE_KEYS}")
     monkeypatch.setenv("AWS_PROFILE", "mine")

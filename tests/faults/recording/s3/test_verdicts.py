@@ -37,6 +37,7 @@ def test_refusals_are_results(session: S3Session) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize(
     ("reply", "outcome"),
     [
