@@ -26,7 +26,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import NamedTuple
 from zlib import crc32
-from dscheck import *
+from dscheck.checker.notation import *
 from dscheck.checker.notation.values import format_value
 
 class Kind(Enum):

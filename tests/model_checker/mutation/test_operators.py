@@ -41,7 +41,7 @@ def test_descriptions(body: str, descriptions: list[str]) -> None:
 
 HELPERS = """
 from functools import cache, wraps
-from dscheck import *
+from dscheck.checker.notation import *
 
 def logged(method):
     @wraps(method)
@@ -67,7 +67,7 @@ class Base(Model):
 """
 MODEL = """
 from typing import NamedTuple
-from dscheck import *
+from dscheck.checker.notation import *
 import mutated_helpers
 from mutated_helpers import Base, limit, logged
 
@@ -131,7 +131,7 @@ def test_helpers_of_steps_are_mutated_and_nothing_else(
 
 
 SMALL = """
-from dscheck import *
+from dscheck.checker.notation import *
 class Small(Model):
     n: int = var(0)
     @action

@@ -19,7 +19,7 @@ import copy
 import heapq
 from dataclasses import dataclass
 from typing import *
-from dscheck import *
+from dscheck.checker.notation import *
 from collections import Counter
 if TYPE_CHECKING:
     import decimal

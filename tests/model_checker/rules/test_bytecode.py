@@ -36,7 +36,7 @@ RECOGNISED = sorted(
 
 TEMPLATE = """
 import json, operator
-from dscheck import *
+from dscheck.checker.notation import *
 
 CALLS = 0
 QUORUMS = {{frozenset({{0, 1}})}}
@@ -274,7 +274,7 @@ def test_a_checkpoint_is_resumed_with_other_bytecode(tmp_path, is_saved_unknown)
 
 
 CHOOSER = """
-from dscheck import *
+from dscheck.checker.notation import *
 
 class Dice(Model):
     last: int = var(0)
@@ -341,7 +341,7 @@ def test_a_subclass_without_source_is_refused_only_if_it_names_the_attribute():
 
 
 MUTATED = """
-from dscheck import *
+from dscheck.checker.notation import *
 
 class Tally(Model):
     seen: set[int] = var(set())

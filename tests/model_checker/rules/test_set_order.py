@@ -25,7 +25,7 @@ from functools import reduce
 from itertools import chain, islice
 from typing import Literal
 
-from dscheck import *
+from dscheck.checker.notation import *
 
 Name = Literal["a", "b", "c"]
 NAMES = frozenset("abc")

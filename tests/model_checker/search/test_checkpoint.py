@@ -367,7 +367,8 @@ def test_a_checkpoint_is_locked_on_windows_too(tmp_path: Path, monkeypatch: Any)
 def test_the_command_for_a_new_search_has_each_option_once(tmp_path: Path, monkeypatch: Any) -> None:
     monkeypatch.chdir(tmp_path)
     Path("up.py").write_text(
-        "import os\nfrom dscheck import *\nclass Up(Model):\n n: int = var(0)\n"
+        "import os\nfrom dscheck.checker.notation import *\n"
+        "class Up(Model):\n n: int = var(0)\n"
         " def setup(self): self.n = int(os.environ['START'])\n @action\n def up(self): self.n += self.n"
     )
     monkeypatch.setenv("START", "1")

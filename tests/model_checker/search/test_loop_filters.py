@@ -16,7 +16,7 @@ from dscheck.checker.search.checkpoint import Checkpoint
 TEMPLATE = """
 from dataclasses import dataclass
 from typing import NamedTuple
-from dscheck import *
+from dscheck.checker.notation import *
 
 class Pair(NamedTuple):
     kind: str

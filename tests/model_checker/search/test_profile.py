@@ -129,7 +129,7 @@ def test_command_prints_the_table() -> None:
 def test_parameter_named_profile_stays_the_models(tmp_path: Path) -> None:
     file = tmp_path / "tuned.py"
     file.write_text(
-        "from dscheck import *\n"
+        "from dscheck.checker.notation import *\n"
         "class Tuned(Model):\n"
         "    profile: int = param(1)\n"
         "    x: int = var(0)\n"

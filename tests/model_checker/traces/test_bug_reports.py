@@ -22,7 +22,7 @@ from model_checker.ladder_models import Greets
 from support.command import dscheck
 
 SOURCE = """
-from dscheck import *
+from dscheck.checker.notation import *
 
 class Abstract(Model):
     x: int = var(0)

@@ -57,6 +57,7 @@ OPTIONAL = (
         ("graph two_phase_commit --nodes 1 --dot /dev/null", ("numpy", "z3", *HISTORIES)),
         ("replay --help", (*HEAVY, *HISTORIES, *MODELS)),
         ("convert run.jsonl run.edn", (*HEAVY[1:], *MODELS, *FAULTS, "dscheck.consistency")),
+        ("matrix --help", MODELS),
         ("models", (*HEAVY, *PICTURES, *HISTORIES)),
         ("prove voting --nodes 2", ("numpy", "networkx", *HISTORIES)),
         ("verify run.jsonl", (*HEAVY[1:], *PICTURES, *MODELS, *FAULTS, "asyncio")),

@@ -16,27 +16,32 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing
 from itertools import groupby, product, tee
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from dscheck.checker.search.explore import explore
 from dscheck.cli.options.common import derive_option, strictness_options
 from dscheck.cli.options.sections import SectionedCommand, option
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.common import shared_options
 from dscheck.common.account import Account, Doubt, Exercise
+from dscheck.common.lazy import LazyModule
 from dscheck.common.shared_options import ISOLATION, PROGRAM
 from dscheck.common.verdict import Verdict
-from dscheck.models.transactions.isolation import LEVELS, Isolation
 from dscheck.recording.matrix.cells import Cell, Row, sum_accounts
 from dscheck.recording.matrix.report import format_footer, format_system
 from dscheck.recording.matrix.schedules import SCHEDULES, Schedule
 from dscheck.recording.matrix.table import Table, compute_rows
 from dscheck.recording.systems import resolve_database
 
-_MUTANTS: Final = {mutant.__name__: mutant for mutant in Isolation.mutants}
+if TYPE_CHECKING:
+    from dscheck.checker.search import explore as search
+    from dscheck.models.transactions import isolation as isolation_model
+else:  # only for `--models`
+    search = LazyModule("dscheck.checker.search.explore")
+    isolation_model = LazyModule("dscheck.models.transactions.isolation")
+
 _outputs: Final = Outputs(
     Output(shared_options.HTML, HTML),
     Output(shared_options.JSON, JSON),
@@ -116,19 +121,20 @@ def _show_rows(rows: Iterator[Row], *, err: bool) -> list[Row]:
 
 def compute_model_rows(levels: Sequence[str] = ()) -> Iterator[Row]:
     schedules = [schedule for schedule in SCHEDULES if schedule.mutant]
-    for level in levels or LEVELS:
+    for level in levels or isolation_model.LEVELS:
         yield Row(
             "isolation, a model", level, tuple(_compute_cell(schedule, level) for schedule in schedules)
         )
 
 
 def _compute_cell(schedule: Schedule, level: str) -> Cell:
-    mutant = _MUTANTS[schedule.mutant]
+    mutants = {mutant.__name__: mutant for mutant in isolation_model.Isolation.mutants}
+    mutant = mutants[schedule.mutant]
     assert mutant.caught is not None
     assert mutant.breaks is not None
     params = mutant(**mutant.caught.params).params
-    model = Isolation(**{**params, "level": level})
-    result = explore(model, properties=[mutant.breaks])
+    model = isolation_model.Isolation(**{**params, "level": level})
+    result = search.explore(model, properties=[mutant.breaks])
     steps = len(result.trace.steps) if result.trace else None
     # "X5": the anomaly occurs in 5 steps. "v": the level prevents it. "?": undecided.
     mark = {Verdict.VIOLATED: f"X{steps}", Verdict.HOLDS: "v"}.get(result.verdict, "?")
