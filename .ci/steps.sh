@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 NEWEST=3.15
-AREAS=(history_checker model_checker concurrency faults compatibility product manual)
+AREAS=(model_checker faults history_checker manual product compatibility concurrency) # the longest first
 
 # Each script has a workspace in the cache, which all checkouts share. The cache is not in the home folder,
 # because some servers are installed in it and run as their own users.
@@ -37,18 +37,18 @@ step() (
     time "$@"
 )
 
-# `begin NAME [ARGUMENT...]` runs a step in the background. `finish NAME` waits for it, and prints its output.
+# `begin NAME [ARGUMENT...]` runs a step in the background. `finish`, with the same words, waits for it, and prints its output.
 begin() {
     set -m # a process group of its own, for clean_up
-    step "$@" </dev/null >"$scratch/$1.log" 2>&1 &
+    step "$@" </dev/null >"$scratch/$*.log" 2>&1 &
     set +m
-    echo $! >"$scratch/$1.pid"
+    echo $! >"$scratch/$*.pid"
 }
 finish() {
     local status=0
-    wait "$(<"$scratch/$1.pid")" || status=$?
-    cat "$scratch/$1.log"
-    rm "$scratch/$1.pid"
+    wait "$(<"$scratch/$*.pid")" || status=$?
+    cat "$scratch/$*.log"
+    rm "$scratch/$*.pid"
     return "$status"
 }
 
@@ -161,7 +161,7 @@ from_conda() {
         micromamba create --yes --quiet --prefix "$installed/$1" --override-channels --channel conda-forge "$2"
 }
 
-use_newest() {
+install_newest() {
     local python=python$NEWEST
     if ! "$python" -c '' 2>/dev/null; then
         from_conda python "python=$NEWEST"

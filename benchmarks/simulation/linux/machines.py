@@ -65,12 +65,13 @@ def run_supervised(program: Program, revision: int = REVISION, caveats: Caveats 
 
 def _execute_isolated(command: list[str]) -> None:
     folders = ["/tmp", "/var/tmp", "/dev/shm"]
-    paths = [Path(word) for word in command if word.startswith("/tmp/")]
+    paths = (path for word in command for path in (Path(word), *Path(word).parents))
+    kept = {str(path) for path in paths if str(path.parent) in folders}
     _engine.enter_namespaces()
     if child := os.fork():
         os.waitpid(child, 0)
         return
-    _engine.set_up_namespaces(folders, sorted({str(Path(*path.parts[:3])) for path in paths}))
+    _engine.set_up_namespaces(folders, sorted(kept))
     os.mkdir("/tmp/work")
     subprocess.run(command, cwd="/tmp/work", check=False)
 

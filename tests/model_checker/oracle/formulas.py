@@ -129,7 +129,7 @@ def annotate(
 
 def has_fair_cycle(edges: list[Edge], enabled: list[list[Step]], temporal: list[Formula]) -> bool:
     """Return whether some of the edges form a fair cycle whose annotations are true."""
-    network = nx.DiGraph((edge.source, edge.target) for edge in edges)
+    network = nx.from_edgelist(((edge.source, edge.target) for edge in edges), nx.DiGraph)
     component_of = {
         node: n for n, nodes in enumerate(nx.strongly_connected_components(network)) for node in nodes
     }

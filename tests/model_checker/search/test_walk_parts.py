@@ -138,7 +138,7 @@ def test_a_time_limit_ends_all_processes() -> None:
 
 AT_A_PROMPT = """
 import os
-from dscheck.checker.notation import *
+from dscheck import *
 from dscheck.checker.search import walks
 
 walks.MIN_DIRECT_RUNS = 1
