@@ -4,7 +4,8 @@
 
 When the last test of a file has passed, the folder gets an empty file, so an interrupted run resumes. Its
 name is a digest of the inputs (see areas.py), the arguments, and the versions of Python and its packages.
-The caller chooses another folder if other things change, such as the compilers or the servers.
+It is meant for the scripts in .ci/, which install the checkout first, and choose another folder if other
+things change, such as the compilers or the servers.
 """
 
 from __future__ import annotations

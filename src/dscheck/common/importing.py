@@ -46,8 +46,9 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 _ON_DEMAND: Final = (
-    "array bz2 concurrent decimal difflib fractions graphlib heapq html logging lzma mmap multiprocessing "
-    "numbers pickle queue select selectors shutil socket string struct subprocess tempfile zlib"
+    "array bisect bz2 concurrent decimal difflib fractions glob graphlib heapq html logging lzma mmap "
+    "multiprocessing numbers pickle platform queue random select selectors shutil socket string struct "
+    "subprocess tempfile uuid zlib"
 )
 """Standard modules that dscheck may first import after a user's file, to keep start-up fast."""
 _ON_DEMAND_FOR_HISTORIES: Final = "http pyexpat sqlite3 xml"

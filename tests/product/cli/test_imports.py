@@ -153,6 +153,16 @@ def test_files_beside_a_model_do_not_hide_modules_that_are_imported_later(tmp_pa
     assert "Queue violates is_empty" in (tmp_path / "page.html").read_text("utf-8")
 
 
+def test_files_beside_a_model_do_not_hide_modules_that_only_some_versions_of_click_import(
+    tmp_path: Path,
+) -> None:
+    for name in ("platform", "uuid"):
+        (tmp_path / f"{name}.py").write_text("raise ValueError", "utf-8")
+    (tmp_path / "mine.py").write_text(QUEUE, "utf-8")
+    assert "networkx" in list_imported(tmp_path, "graph mine.py", (0,))
+
+
+@pytest.mark.slow
 def test_a_counterexample_needs_few_more_modules(tmp_path: Path) -> None:
     (tmp_path / "mine.py").write_text(QUEUE, "utf-8")
     imported = list_imported(tmp_path, "explore mine.py", (1,))
