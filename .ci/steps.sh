@@ -38,18 +38,23 @@ step() (
 )
 
 # `begin NAME [ARGUMENT...]` runs a step in the background. `finish`, with the same words, waits for it, and prints its output.
+# The status goes through a file, because bash may forget that of a job which ended long ago.
 begin() {
     set -m # a process group of its own, for clean_up
-    step "$@" </dev/null >"$scratch/$*.log" 2>&1 &
+    (
+        status_file=$scratch/$*.status
+        trap 'exit 130' HUP INT TERM
+        trap 'echo $? >"$status_file"' EXIT
+        step "$@"
+    ) </dev/null >"$scratch/$*.log" 2>&1 &
     set +m
     echo $! >"$scratch/$*.pid"
 }
 finish() {
-    local status=0
-    wait "$(<"$scratch/$*.pid")" || status=$?
+    [[ -s $scratch/$*.status ]] || wait "$(<"$scratch/$*.pid")" || true
     cat "$scratch/$*.log"
     rm "$scratch/$*.pid"
-    return "$status"
+    grep --quiet --line-regexp 0 "$scratch/$*.status"
 }
 
 # After a failure, the steps in the background are interrupted, and report how far they got.
@@ -57,7 +62,9 @@ clean_up() {
     local file
     for file in "$scratch"/*.pid; do
         [[ -e $file ]] || continue
-        kill -INT -- "-$(<"$file")" 2>/dev/null && printf '\nInterrupted because of the failure above:'
+        if [[ ! -e ${file%.pid}.status ]] && kill -INT -- "-$(<"$file")"; then
+            printf '\nInterrupted because of the failure above:'
+        fi
         finish "$(basename "$file" .pid)" || true
     done
 }

@@ -142,3 +142,13 @@ def test_an_environment_in_the_checkout_is_not_taken_for_source(
         write_script(tmp_path / name, "")
     monkeypatch.setattr(source_tree, "ROOT", tmp_path)
     assert list_files(".py") == [tmp_path / "src/own.py"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("body", "status"), [("true", 0), ("false; true", 1), ("kill -KILL $BASHPID", 1)])
+def test_ci_passes_only_if_its_step_in_the_background_does(tmp_path: Path, body: str, status: int) -> None:
+    """`wait` makes bash forget the job, as a long run can."""
+    script = f"source .ci/steps.sh; scratch=$1; work() {{ {body}; }}; begin work a b; wait; finish work a b"
+    done = subprocess.run(["bash", "-c", script, "run", tmp_path], cwd=ROOT, capture_output=True, text=True)
+    assert done.returncode == status, done.stderr
+    assert "== work a b" in done.stdout
