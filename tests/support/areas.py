@@ -56,7 +56,7 @@ AREAS = {
     ),
     "concurrency": Area(("src/dscheck/testing/concurrency/",), uses=("history_checker",)),
     "compatibility": Area((), uses=_ALL_SOURCE),
-    "product": Area(_SPANNING_TESTS, uses=_ALL_SOURCE),
+    "product": Area((*_SPANNING_TESTS, "benchmarks/mutants/"), uses=_ALL_SOURCE),
     "manual": Area(
         ("docs/", "mkdocs.yml", "README.md", "CONTRIBUTING.md", ".ci/", ".github/"),
         uses=(*_ALL_SOURCE, "compatibility"),

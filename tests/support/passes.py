@@ -42,6 +42,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 class Passes:
     def __init__(self, config: pytest.Config, area: str, folder: Path) -> None:
+        self._config = config
         self._area = area
         self._folder = folder
         self._is_worker = hasattr(config, "workerinput")
@@ -57,8 +58,8 @@ class Passes:
         self._tests_left: Counter[str] = Counter()
         self._failed: set[str] = set()
         self._seen_modules: set[str] = set()
-        self._undeclared_import: str | None = None
-        """The first import from an area that this one does not use. Later passes depend on every file."""
+        self._has_undeclared_import = False
+        """After an import from an area that this one does not use, passes depend on every file."""
         if not self._pending:
             config.option.dist = "no"  # start no workers
 
@@ -72,7 +73,7 @@ class Passes:
     def _record(self, file: str) -> None:
         if not self._is_worker and file not in self._failed:
             self._folder.mkdir(parents=True, exist_ok=True)
-            self._locate(file, depends_on_all=self._undeclared_import is not None).touch()
+            self._locate(file, depends_on_all=self._has_undeclared_import).touch()
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_configure_node(self, node) -> None:
@@ -111,12 +112,24 @@ class Passes:
         file = _get_file(report.nodeid)
         if report.failed:
             self._failed.add(file)
+            self._print_now(f"{report.nodeid} failed")
         if report.when == "teardown":
-            if report.undeclared_imports and self._undeclared_import is None:
-                self._undeclared_import = f"{report.undeclared_imports[0]} by the end of {report.nodeid}"
+            if report.undeclared_imports and not self._has_undeclared_import:
+                self._has_undeclared_import = True
+                self._print_now(
+                    f"imported {report.undeclared_imports[0]} by the end of {report.nodeid}, so any edit "
+                    "will run these tests again. Move the test that needs it to an area that uses it: "
+                    "see tests/support/areas.py."
+                )
             self._tests_left[file] -= 1
             if self._tests_left[file] == 0:
                 self._record(file)
+
+    def _print_now(self, text: str) -> None:
+        """An area can take most of an hour, and pytest names the failed tests only at its end."""
+        if not self._is_worker:
+            writer = self._config.get_terminal_writer()
+            writer.write(f"\n{self._area}: {text}\n", flush=True)
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         """A file without a test of this tier has nothing left to pass."""
@@ -131,11 +144,6 @@ class Passes:
         if skipped := total - len(self._pending):
             terminalreporter.write_line(
                 f"{self._area}: skipped {skipped} of {total} files, which have passed with the same inputs"
-            )
-        if self._undeclared_import:
-            terminalreporter.write_line(
-                f"{self._area}: imported {self._undeclared_import}, so any edit will run these tests again. "
-                "Move the test that needs it to an area that uses it: see tests/support/areas.py."
             )
 
 

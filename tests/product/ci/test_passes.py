@@ -94,6 +94,14 @@ def test_an_import_from_an_unrelated_area_makes_every_file_an_input(project):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("options", ["", pytest.param("-n1", marks=pytest.mark.exhaustive)])
+def test_a_failure_is_named_before_the_run_ends(project, options):
+    write_files(project, {"tests/faults/test_first.py": "def test_first(): assert False"})
+    progress, _ = run_pytest(project, f"{ARGUMENTS} {options}", exit_code=1).split("100%")
+    assert progress.count("faults: tests/faults/test_first.py::test_first failed") == 1
+
+
+@pytest.mark.slow
 def test_a_run_prints_what_exceeds_its_budget(project):
     budgets = "one_test.quick = -1\nareas.faults.quick = -1\nareas.model_checker.quick = inf"
     write_files(project, {"tests/budgets.toml": budgets})
