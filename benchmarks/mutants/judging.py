@@ -2,8 +2,9 @@
 
 1. One run with a probe at each mutant shows which tests reach it.
 2. Each mutant runs alone on the cheapest of these tests, within `_BUDGET_SECONDS`.
-3. The remaining mutants are applied together, and all tests run. Bisection finds the mutant behind a failure.
-   This step adds the costly tests, and those that depend on a mutant through a cache or a constant.
+3. The remaining mutants are applied together, and all tests run. Bisection finds the mutant behind a failure,
+   which is removed at once, since it may make hundreds of tests hang. This step adds the costly tests, and
+   those that depend on a mutant through a cache or a constant.
 """
 
 from __future__ import annotations
@@ -19,8 +20,8 @@ from benchmarks.process import BenchmarkError, log
 
 _BUDGET_SECONDS: Final = 0.6
 """The CPU time for the tests of one mutant in step 2. It is short, because most mutants fail at once."""
-_BATCH_SIZE: Final = 30
-"""The number of failed tests that step 3 repeats in one run, which collects all their files."""
+_BATCH_SIZE: Final = 300
+"""The number of tests in one run of step 3, which collects all their files."""
 _FILE_SECONDS: Final = 0.08
 """The estimated cost of collecting a file."""
 
@@ -79,25 +80,17 @@ class Judge:
 
     def _try_together(self, mutants: list[Mutant]) -> Iterator[tuple[Mutant, str]]:
         """Yield each mutant that fails some test by itself, with that test."""
-        failing = self._list_failures(mutants)
-        log(f"{len(failing)} tests fail with {len(mutants)} mutants together")
-        while failing:
-            batch = failing[:_BATCH_SIZE]
-            if not (test := self._find_failure(mutants, batch)):
-                failing = failing[len(batch) :]
+        tests = sorted(outcome.test for outcome in self._tests)
+        while tests and mutants:
+            log(f"{len(tests)} tests are left for {len(mutants)} mutants together")
+            if not (test := self._find_failure(mutants, tests[:_BATCH_SIZE])):
+                tests = tests[_BATCH_SIZE:]
                 continue
             if mutant := self._bisect(mutants, test):
                 log(f"{mutant.file}:{mutant.line} {test}")
                 yield mutant, test
                 mutants = [other for other in mutants if other != mutant]
-            failing = failing[failing.index(test) + (mutant is None) :]
-
-    def _list_failures(self, mutants: list[Mutant]) -> list[str]:
-        with self._with_mutants(mutants):
-            failed = {outcome.test for outcome in self._runner.run() if outcome.has_failed}
-        if "tests" in failed:  # the collection failed
-            return list({outcome.test.partition("::")[0]: outcome.test for outcome in self._tests}.values())
-        return sorted(outcome.test for outcome in self._tests if outcome.test in failed)
+            tests = tests[tests.index(test) + (mutant is None) :]
 
     def _bisect(self, mutants: list[Mutant], test: str) -> Mutant | None:
         probes = next(outcome.probes for outcome in self._tests if outcome.test == test)
