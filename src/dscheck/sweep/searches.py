@@ -6,6 +6,7 @@ mutants, each of them gets four more. The table rows are yielded as they become 
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator, Mapping
 from contextlib import closing
 from dataclasses import dataclass
@@ -14,6 +15,7 @@ from itertools import product
 from pathlib import Path
 from typing import Annotated, Any
 
+from dscheck.checker.catalogue import model_class
 from dscheck.checker.notation.model import Model
 from dscheck.common.cluster import connected
 from dscheck.common.jobs import Sources, ThreadPool
@@ -61,6 +63,8 @@ def build_cells(
 def run_searches(table: SweepTable, request: SweepRequest) -> Iterator[Line]:
     if request.into is not None:
         request.into.mkdir(parents=True, exist_ok=True)
+    models = {cell.reference: cell.model for cell in table.cells}
+    sources = {reference: _read_sources(reference, model) for reference, model in models.items()}
     with connected(request.cluster) as cluster:
         cores = cluster.cores if cluster else default_workers()
         workers = min(request.workers or cores, len(table.cells))
@@ -68,7 +72,7 @@ def run_searches(table: SweepTable, request: SweepRequest) -> Iterator[Line]:
 
         def search(index: int) -> tuple[int, dict[str, Any], bool]:
             cell = table.cells[index]
-            job = Job([*cell.arguments, *_list_flags(request, cell)], Sources.read(cell.model))
+            job = Job([*cell.arguments, *_list_flags(request, cell)], sources[cell.reference])
             file = None if request.into is None else request.into / f"{cell.name}-{job.digest}.json"
             result, is_reused = load_or_run(job, runner, file)
             return index, result, is_reused
@@ -83,6 +87,12 @@ def run_searches(table: SweepTable, request: SweepRequest) -> Iterator[Line]:
                 while len(table.results) in waiting:
                     next_result, is_next_reused = waiting.pop(len(table.results))
                     yield table.add(next_result, is_reused=is_next_reused)
+
+
+def _read_sources(reference: str, model: type[Model]) -> Sources:
+    """Loading a second model from one file imports it again, which unloads the module of the first."""
+    is_loaded = getattr(sys.modules.get(model.__module__), model.__name__, None) is model
+    return Sources.read(model if is_loaded else model_class(reference))
 
 
 def _list_flags(request: SweepRequest, cell: SweepCell) -> list[str]:

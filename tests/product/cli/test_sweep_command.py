@@ -55,6 +55,15 @@ def test_exit_code_is_that_of_the_worst_verdict(code: int, message: str, args: l
     assert result.exit_code == code
 
 
+@pytest.mark.slow
+def test_two_models_may_come_from_one_file(tmp_path: Path) -> None:
+    """The file's name is new to this process, as it is for a user."""
+    (file := tmp_path / "two_ladders.py").write_bytes(FILE.read_bytes())
+    result = dscheck("sweep", f"{file}:Overshoots", f"{file}:Ladder")
+    assert "Overshoots violates" in result.stdout
+    assert "Ladder holds" in result.stdout
+
+
 @pytest.mark.exhaustive
 def test_stored_results_are_reused(tmp_path: Path) -> None:
     model, cache = tmp_path / "mine.py", tmp_path / "kept"
