@@ -25,6 +25,7 @@ from dscheck.common.report.tree import (
     Table,
 )
 from dscheck.common.text import Line, join_lines
+from dscheck.common.user_frames import PACKAGE
 from dscheck.common.verdict import Verdict
 from support.command import dscheck
 
@@ -103,7 +104,8 @@ def test_a_report_fits_80_columns_and_its_json_has_the_header(
 ) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     result = dscheck(*command.split(), "--json", "out.json")
-    assert not [line for line in result.output.splitlines() if len(line) > 80]
+    output = result.output.replace(str(PACKAGE), "dscheck")  # a path is never broken, wherever it is
+    assert not [line for line in output.splitlines() if len(line) > 80]
     data = json.loads(Path("out.json").read_bytes())
     assert list(data)[:2] == ["schema", "dscheck"]
     if not command.startswith("stats"):
