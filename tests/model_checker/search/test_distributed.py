@@ -94,6 +94,24 @@ def test_random_models_agree_despite_lost_workers(
     assert distributed == local
 
 
+class Joining(Model):
+    members: set[int] = var(set())
+
+    @action
+    def join(self) -> None:
+        self.members.add(min(len(self.members), 4))
+
+    @every_step
+    def keeps_its_first_member(self) -> bool:
+        return before(lambda: list(self.members)[:1]) in ([], list(self.members)[:1])
+
+
+def test_the_order_of_sets_in_a_step_property_is_audited_as_in_a_local_search() -> None:
+    distributed = search_json(Joining, cluster=Cluster(2))
+    assert "keeps_its_first_member" in distributed["warnings"][0]
+    assert distributed == search_json(Joining)
+
+
 class RaisesAtGoal(Model):
     """One walk reaches the goal in the same step in which the goal raises for another walk."""
 

@@ -66,7 +66,7 @@ class Auditor:
         stored = None
         if search is not None and isinstance(report, Report):
             scope = StoredStates(sum(report.stored), search.state)
-            stored = StoredSearch(search, scope.size)
+            stored = StoredSearch(search, scope.size, has_successors=not self._request.cluster)
         try:
             system.audit_precision(report.trace, report.states, self._budget, audit, scope)
         except KeyboardInterrupt:  # the verdict lists what is untested as an assumption

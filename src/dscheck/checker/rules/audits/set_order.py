@@ -73,6 +73,9 @@ class SearchReport(Protocol):
 class StoredSearch(NamedTuple):
     search: Search
     size: int
+    has_successors: bool = True
+    """False on a cluster, where only the workers can look up a state. `Search.successors` would number
+    the states in another way."""
 
 
 class _Subject(NamedTuple):
@@ -349,11 +352,12 @@ class _States:
 
     def __init__(self, stored: StoredSearch | None, effort: _Effort, *, is_reduced: bool) -> None:
         """With `is_reduced`, a stored state stands for others, so it may not be the real result of a step."""
-        self._stored, self._effort, self._is_reduced = stored, effort, is_reduced
+        self._stored, self._effort = stored, effort
+        self._has_successors = stored is not None and stored.has_successors and not is_reduced
 
     def _sample(self) -> Iterator[tuple[Search, int]]:
         if self._stored is not None:
-            search, size = self._stored
+            search, size, _ = self._stored
             for index in Random(0).sample(range(size), min(size, self._effort.states)):
                 yield search, index
 
@@ -368,7 +372,7 @@ class _States:
         for search, index in self._sample():
             if len(transitions) >= self._effort.runs:
                 break
-            if steps := () if self._is_reduced else search.successors(index):
+            if steps := search.successors(index) if self._has_successors else ():
                 before = search.state(index)
                 transitions += [(before, search.state(target)) for _, _, target in steps]
             else:
