@@ -22,7 +22,7 @@ STEPS = ("acquire(c1)", "on_acquire", "on_lease(c1)", "acquire(c2)", "expire(loc
 
 def capture(url: str) -> bytes:
     sys.path.insert(0, str(ROOT / "tests"))
-    from support.browser import Tab
+    from support.browser import Tab  # type: ignore[import-not-found]  # mypy does not read the tests
 
     with TemporaryDirectory() as folder, Tab(Path(folder)) as tab:
         tab.open(url, size=(1200, 680))
@@ -35,7 +35,7 @@ def capture(url: str) -> bytes:
         tab.wait_until("document.body.getAttribute('aria-busy') === 'false'")
         tab.point_at(".move", "on_acquire")
         tab.wait_until("document.querySelector('.previewed')")
-        return tab.capture()
+        return bytes(tab.capture())
 
 
 def main() -> None:

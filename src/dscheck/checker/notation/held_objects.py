@@ -33,7 +33,9 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.run import Collection, Place, Run
 
-UNCHANGED, DEFAULTS_ADDED, CHANGED = range(3)
+UNCHANGED = 0
+DEFAULTS_ADDED = 1
+CHANGED = 2
 """What a run has done to the containers of a model. Reading a `defaultdict` adds a default,
 which a property discards."""
 
