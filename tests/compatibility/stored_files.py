@@ -120,8 +120,11 @@ def answers(folder: Path) -> dict[str, Any]:
     return {path.name: answer(path) for path in sorted(folder.iterdir()) if path.suffix != ".py"}
 
 
-def answer(path: Path) -> Any:
-    """Open a copy of a stored file with the command that reads it, or that wrote it if none reads it."""
+def answer(path: Path, *, audits: bool = True) -> Any:
+    """Open a copy of a stored file with the command that reads it, or that wrote it if none reads it.
+
+    Without `audits`, a resumed search is not audited. That can take most of its time, and changes no count.
+    """
     with TemporaryDirectory() as folder, chdir(folder):
         shutil.copy(path.with_name(_choose_model_file(path.name)), ".")
         (shutil.copytree if path.is_dir() else shutil.copy)(path, path.name)
@@ -148,7 +151,8 @@ def answer(path: Path) -> Any:
                 names = [one["finding"]["name"] for one in json.loads(path.read_bytes())["violations"]]
                 return {name: run("replay", path.name, "--violation", name).exit_code for name in names}
             case "checkpoint":
-                found = _json("resume", path.name, *(() if "symmetry" in path.name else ("--states", 10_000)))
+                limit = () if "symmetry" in path.name else ("--states", 10_000)
+                found = _json("resume", path.name, *limit, *(() if audits else ("--audit", "none")))
                 return {name: found["covered"][name] for name in ("states", "transitions", "levels")}
             case "sweep":
                 table = _json("sweep", "./lamp.py:Lamp", "--most", "3,4", "--into", "sweep")

@@ -26,7 +26,8 @@ def test_a_stored_file_gives_the_same_answer(name, request, monkeypatch):
     monkeypatch.delenv("PYTHONPATH", raising=False)  # a sweep reuses no result that had another one
     if Path(name).name.startswith(("simulated", "simulation")):
         request.getfixturevalue("needs_supervisor")
-    assert answer(RELEASES / name) == ANSWERS[name]
+    audits = request.config.getoption("thorough") or "containers" not in name
+    assert answer(RELEASES / name, audits=audits) == ANSWERS[name]
 
 
 @pytest.fixture(scope="module")  # so that it precedes the fixtures of a test, as earlier tests do
