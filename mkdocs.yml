@@ -104,12 +104,14 @@ nav:
       - models/notation.md
       - models/processes.md
       - models/real-code.md
+      - models/async.md
       - models/networks-and-faults.md
       - models/properties.md
       - models/liveness.md
       - models/refinement-and-client-operations.md
       - models/counterexamples.md
       - models/stepping.md
+      - models/debugging.md
       - models/mistakes.md
       - models/proofs.md
       - models/mutation-testing.md

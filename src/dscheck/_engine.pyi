@@ -489,7 +489,10 @@ class Report:
     counted: list[int]
     """The number of states in each counted category, excluding states beyond a bound."""
     reached: list[tuple[int, int]]
-    """(tree, first state that satisfied it) for each `sometimes` goal reached. In walks the state is -1."""
+    """(tree, first state that satisfied it) for each `sometimes` goal reached. In walks the state is -1.
+
+    Unless deadlocks are checked, it also has each `ends` tree with the first terminal state that fails it.
+    """
     bytes: int
     """Memory used by the state store."""
     levels: list[int]

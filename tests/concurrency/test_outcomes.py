@@ -358,3 +358,14 @@ def test_a_race_with_a_property_advises_to_exclude_it():
     assert 'exclude=["gap"]' in report
     assert_passes(Pair, 1, exclude=["gap"], **SHORT)
     assert "exclude=" not in str(fail(Memo))
+
+
+@pytest.mark.slow
+def test_a_strict_test_fails_if_an_assertion_fails_without_a_race():
+    class Checkout:
+        def pay(self, is_reply_lost: bool) -> int:
+            assert not is_reply_lost, "charged twice"
+            return 1
+
+    with pytest.raises(DscheckError, match="an assertion of pay fails even without a race"):
+        assert_passes(Checkout, strict=True, **SHORT)

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import os
 import stat
+import sys
 from collections.abc import Collection, Iterable, Mapping
+from contextlib import redirect_stdout
 from pathlib import Path
 from typing import Any
 
@@ -35,7 +37,8 @@ def is_in_catalogue(text: str) -> bool:
 
 def load(reference: str) -> type[Model]:
     try:
-        return model_class(reference)
+        with redirect_stdout(sys.stderr):  # standard output may be JSON
+            return model_class(reference)
     except UnknownModel as error:
         raise click.BadParameter(str(error), param_hint="MODEL") from error
 
@@ -58,7 +61,8 @@ def load_saved_model(saved: Path, origin: Mapping[str, Any], flag: str = "--mode
             f"{saved} would run {file}, which is not in this folder. "
             f"If you trust that code, add {flag}{file}:{origin['name']}"
         )
-    return load_class(file, origin["name"])
+    with redirect_stdout(sys.stderr):
+        return load_class(file, origin["name"])
 
 
 def is_trusted(file: Path) -> bool:

@@ -8,17 +8,14 @@ A `Constant` of such a tree may be any object, so the code can call dscheck with
 """
 
 from __future__ import annotations
-import __future__
 
 import ast
-import warnings
 from collections.abc import Callable, Mapping
 from copy import copy
 from types import CodeType, EllipsisType, FunctionType, NoneType
 from typing import Any, Final, TypeVar
 
-from dscheck.common.syntax import Function
-from dscheck.common.user_frames import nested_codes
+from dscheck.common.syntax import Function, compile_module, get_future_flags
 
 N = TypeVar("N", bound=ast.AST)
 
@@ -92,10 +89,9 @@ def compile_function(function: Function, original: CodeType, class_name: str) ->
         f"class {class_name or '_'}:\n def outer({', '.join(original.co_freevars)}): pass"
     )
     module.body[0].body[0].body = [hide(_strip(function))]
-    flags = original.co_flags & __future__.annotations.compiler_flag
-    with warnings.catch_warnings(action="ignore"):  # they were shown when the file was loaded
-        compiled = compile(module, original.co_filename, "exec", flags, dont_inherit=True)
-    _module, _class, _outer, code, *_ = nested_codes(compiled)
+    _module, _class, _outer, code, *_ = compile_module(
+        module, original.co_filename, get_future_flags(original)
+    )
     named = code.replace(co_name=original.co_name, co_qualname=original.co_qualname)
     return insert_constants(named, constants)
 

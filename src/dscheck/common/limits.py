@@ -17,13 +17,13 @@ from __future__ import annotations
 import errno
 import math
 import signal
-import time
 import warnings
 from _thread import interrupt_main
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from threading import Event, Thread, current_thread, main_thread
+from time import monotonic, sleep  # by name, since a model may patch `time.monotonic`
 from typing import Final
 
 from dscheck._engine import address_space_left, has_room, limit_memory, resident_bytes
@@ -86,14 +86,14 @@ class Budget:
     def __init__(self, limits: Limits, spent: float = 0.0) -> None:
         """`spent` are the seconds that were used before."""
         self._seconds = None if limits.seconds is None or math.isinf(limits.seconds) else limits.seconds
-        self._start = time.monotonic() - spent
+        self._start = monotonic() - spent
         self.memory = limits.memory
         """Bytes of the whole process."""
         self.watchdog: Watchdog | None = None
         """Set by `enforce_limits`."""
 
     def elapsed(self) -> float:
-        return time.monotonic() - self._start
+        return monotonic() - self._start
 
     @property
     def seconds_left(self) -> float | None:
@@ -155,6 +155,8 @@ class Watchdog(Thread):
         self._stopped = Event()
         self.reached: str | None = None
         """`time` or `memory`, once that limit is reached."""
+        self.on_poll: Callable[[float], None] | None = None
+        """Until then, it is called often, with the elapsed seconds."""
 
     def run(self) -> None:
         while not self._stopped.wait(_REPEAT_SECONDS if self.reached else _POLL_SECONDS):
@@ -164,6 +166,8 @@ class Watchdog(Thread):
                 self.reached = self.reached or "time"
             if self.reached:
                 _signal_main_thread()
+            elif self.on_poll is not None:
+                self.on_poll(self._budget.elapsed())
 
     def stop(self) -> None:
         self._stopped.set()
@@ -215,7 +219,7 @@ def enforce_limits(seconds: float | None = None, memory: int | None = None) -> I
         is_active = False
         budget.watchdog.stop()
         limit_memory(None)
-        time.sleep(0)  # delivers a pending signal while this handler is still installed
+        sleep(0)  # delivers a pending signal while this handler is still installed
         signal.signal(_SIGNAL, previous)
 
 
@@ -231,7 +235,7 @@ def let_watchdog_run() -> Iterator[None]:
     if not can_signal or signal.getsignal(signal.SIGVTALRM) != signal.SIG_DFL:
         yield
         return
-    signal.signal(signal.SIGVTALRM, lambda *_: time.sleep(0))
+    signal.signal(signal.SIGVTALRM, lambda *_: sleep(0))
     try:
         signal.setitimer(signal.ITIMER_VIRTUAL, _POLL_SECONDS, _POLL_SECONDS)
         yield

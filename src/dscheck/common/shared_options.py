@@ -146,6 +146,9 @@ VERBOSE: Final = Option("Output", "flag", "Add the details that the report leave
 ALL_STEPS: Final = Option(
     "Output", "flag", "Print a long counterexample without folding its repeated rounds."
 )
+HIDE: Final = Option(
+    "Output", "text", "Leave the changes of this variable out of the trace; repeatable.", is_repeatable=True
+)
 INTO: Final = Option("Output", "folder", "Save the results in this folder.")
 FORCE: Final = Option(
     "Output", "flag", "Replace an existing file that would otherwise be kept.", flags=("--force",)

@@ -1,6 +1,7 @@
-"""The syntax of running code, from a file whose text compiles to that very code.
+"""The source of running code. All that examines or recompiles a user's file finds it here.
 
-A file may have been edited since it was imported. Its functions then have no source here.
+A file may have been edited since it was imported. `read_source` gives its text regardless, which will do for
+warnings and explanations. `find_source` and `find_definition` give only text that compiles to that very code.
 """
 
 from __future__ import annotations
@@ -17,20 +18,27 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.user_frames import nested_codes
 
-Function = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
+NamedFunction = ast.FunctionDef | ast.AsyncFunctionDef
+Function = NamedFunction | ast.Lambda
 
 
 class Source:
-    def __init__(self, tree: ast.AST, code: CodeType) -> None:
-        self.codes = set(nested_codes(code))
-        self.parents = {child: node for node in ast.walk(tree) for child in ast.iter_child_nodes(node)}
+    """A parsed file. Those from this module's functions are shared, and must not be changed."""
+
+    def __init__(self, tree: ast.Module) -> None:
+        self.tree = tree
+        self._codes: dict[int, set[CodeType]] = {}
+
+    @cached_property
+    def parents(self) -> dict[ast.AST, ast.AST]:
         """The parent of each node, breadth first."""
+        return {child: node for node in ast.walk(self.tree) for child in ast.iter_child_nodes(node)}
 
     @cached_property
     def functions(self) -> dict[tuple[str, int], list[Function]]:
         """The functions, by the name and first line of their code. Several lambdas may share these."""
         functions: dict[tuple[str, int], list[Function]] = {}
-        for node in self.parents:
+        for node in ast.walk(self.tree):
             if isinstance(node, Function):
                 functions.setdefault(_locate_function(node), []).append(node)
         return functions
@@ -40,31 +48,69 @@ class Source:
             node = self.parents[node]
             yield node
 
+    def find_function(self, code: CodeType) -> Function | None:
+        """Return None if it has moved, or for lambdas that share a line if Python keeps no columns."""
+        found = self.functions.get((code.co_name, code.co_firstlineno), [])
+        if len(found) > 1:
+            found = [node for node in found if isinstance(node, ast.Lambda) and _has_body(node, code)]
+        return found[-1] if found else None
+
+    def find_class_name(self, node: ast.AST) -> str:
+        return next((outer.name for outer in self.ancestors(node) if isinstance(outer, ast.ClassDef)), "")
+
+    def compiles_to(self, code: CodeType) -> bool:
+        if (flags := get_future_flags(code)) not in self._codes:
+            try:
+                self._codes[flags] = set(compile_module(self.tree, "", flags))
+            except (SyntaxError, ValueError, RecursionError):
+                self._codes[flags] = set()
+        return code in self._codes[flags]
+
+
+def get_future_flags(code: CodeType) -> int:
+    return code.co_flags & __future__.annotations.compiler_flag
+
+
+def compile_module(tree: ast.Module, file: str, flags: int = 0) -> list[CodeType]:
+    """Return its code, and that of all definitions in it."""
+    with warnings.catch_warnings(action="ignore"):  # they were shown when the file was loaded
+        return list(nested_codes(compile(tree, file, "exec", flags, dont_inherit=True)))
+
+
+def parse_for_editing(text: str | bytes) -> ast.Module:
+    """Return a new syntax tree. Raises SyntaxError."""
+    with warnings.catch_warnings(action="ignore"):
+        return ast.parse(text)
+
 
 @lru_cache(maxsize=32)
 def parse_text(text: str | bytes) -> ast.Module | None:
     """Return the syntax tree of a loaded file's text, which must not be changed; None if it is invalid."""
     try:
-        with warnings.catch_warnings(action="ignore"):  # they were shown when the file was loaded
-            return ast.parse(text)
+        return parse_for_editing(text)
     except (SyntaxError, ValueError, RecursionError):
         return None
 
 
 @lru_cache(maxsize=32)
-def _parse(text: str, flags: int) -> Source | None:
-    if (tree := parse_text(text)) is None:
-        return None
-    try:
-        with warnings.catch_warnings(action="ignore"):  # they were shown when the file was loaded
-            return Source(tree, compile(tree, "", "exec", flags, dont_inherit=True))
-    except (SyntaxError, ValueError, RecursionError):
-        return None
+def parse_source(text: str) -> Source | None:
+    tree = parse_text(text) if text else None
+    return None if tree is None else Source(tree)
+
+
+def read_text(file: str, namespace: dict[str, Any] | None = None) -> str:
+    """Return the cached text of a file or a notebook's cell. Its globals can locate a zipped file."""
+    return "".join(linecache.getlines(file, namespace))
+
+
+def read_source(file: str, namespace: dict[str, Any] | None = None) -> Source | None:
+    return parse_source(read_text(file, namespace))
 
 
 class _Generated(NamedTuple):
     source: Source
-    """It also keeps the id of the code valid."""
+    code: CodeType
+    """It keeps the ids valid."""
     original: CodeType | None
 
 
@@ -78,7 +124,7 @@ def register_definition(
     """Let `find_definition` find generated code. Give `original` if its statements are those of that code."""
     holder: Any = ast.parse(f"class {class_name}: pass").body[0] if class_name else ast.Module([], [])
     holder.body = [function]
-    entry = _Generated(Source(holder, code), original)
+    entry = _Generated(Source(ast.Module([holder], [])), code, original)
     _generated.update(dict.fromkeys(map(id, nested_codes(code)), entry))
 
 
@@ -87,15 +133,14 @@ def is_generated(code: CodeType) -> bool:
 
 
 def find_source(code: CodeType, namespace: dict[str, Any] | None = None) -> Source | None:
-    """Return the parsed file of some code. The module's globals, `namespace`, can locate a zipped file."""
+    """Return the parsed file of some code, if it still compiles to that."""
     if (generated := _generated.get(id(code))) is not None:
         return generated.original and find_source(generated.original, namespace)
-    flags = code.co_flags & __future__.annotations.compiler_flag
     for is_stale in (False, True):  # if the cached text does not match, read the file again
         if is_stale:
             linecache.checkcache(code.co_filename)
-        source = _parse("".join(linecache.getlines(code.co_filename, namespace)), flags)
-        if source is not None and code in source.codes:
+        source = read_source(code.co_filename, namespace)
+        if source is not None and source.compiles_to(code):
             return source
     return None
 
@@ -107,7 +152,7 @@ def has_rewritten_assertions(code: CodeType) -> bool:
 
 def _find_original(code: CodeType, namespace: dict[str, Any] | None = None) -> Source | None:
     if has_rewritten_assertions(code):  # its other statements keep their positions
-        return _parse("".join(linecache.getlines(code.co_filename, namespace)), 0)
+        return read_source(code.co_filename, namespace)
     return find_source(code, namespace)
 
 
@@ -126,19 +171,17 @@ def find_definition(code: CodeType) -> tuple[Function, str] | None:
     """
     if (source := _generated[id(code)].source if is_generated(code) else _find_original(code)) is None:
         return None
-    definitions = source.functions.get((code.co_name, code.co_firstlineno), [])
-    if len(definitions) > 1:
-        definitions = [node for node in definitions if isinstance(node, ast.Lambda) and _has_body(node, code)]
-    if not definitions:
-        return None
-    classes = (node.name for node in source.ancestors(definitions[0]) if isinstance(node, ast.ClassDef))
-    return definitions[0], next(classes, "")
+    definition = source.find_function(code)
+    return None if definition is None else (definition, source.find_class_name(definition))
 
 
 def _has_body(function: ast.Lambda, code: CodeType) -> bool:
-    """Return whether an instruction of the code stands for this whole body, as the one for its value does."""
-    body = function.body
-    return (body.lineno, body.end_lineno, body.col_offset, body.end_col_offset) in code.co_positions()
+    """Return whether this body encloses all instructions of the code. That of an outer lambda does too."""
+    body, whole = function.body, (function.lineno, function.col_offset)
+    # Instructions that the compiler adds have no position, the end column 0, or that of the whole lambda.
+    starts = {(line, column) for line, _, column, end in code.co_positions() if line and end} - {whole}
+    first, end = (body.lineno, body.col_offset), (body.end_lineno, body.end_col_offset)
+    return bool(starts) and all(first <= start < end for start in starts)
 
 
 def is_definition_of(code: CodeType, node: ast.AST) -> bool:
@@ -149,7 +192,12 @@ def is_definition_of(code: CodeType, node: ast.AST) -> bool:
 def _locate_function(node: Function) -> tuple[str, int]:
     if isinstance(node, ast.Lambda):
         return "<lambda>", node.lineno
-    return node.name, min(part.lineno for part in (node, *node.decorator_list))
+    return node.name, first_line(node)
+
+
+def first_line(node: ast.ClassDef | NamedFunction) -> int:
+    """Return the first line of a definition, including its decorators, as `co_firstlineno` does."""
+    return min(part.lineno for part in (node, *node.decorator_list))
 
 
 def find_running_syntax(frame: FrameType) -> list[ast.AST] | None:

@@ -16,7 +16,12 @@ ITERABLES = (
     "sorted({E, 2})",
     "self.count(E)",
 )
-PAIRS = ("enumerate(own)", "enumerate(self.items, 1)", "itertools.product((0, 1), (E,))")
+PAIRS = (
+    "enumerate(own)",
+    "enumerate(self.items, 1)",
+    "itertools.product((0, 1), (E,))",
+    "zip(own, self.count(E))",
+)
 
 MANAGERS = ("Scope(E) as N", "self.scope(E) as N", "suppress(ValueError), self.scope(E)")
 

@@ -77,6 +77,22 @@ def twice(value):
     yield
     return value + 1
 self.note((yield from twice(self.x)))""",
+    "a default is evaluated at once": """
+calls = []
+for i in range(2):
+    calls.append(lambda i=i: self.note(i))
+    yield
+calls[0]()""",
+    "zip sees a new item": """
+with suppress(ValueError):
+    for i, (a, b) in enumerate(zip(self.items, (3, 4), strict=True)):
+        self.note(i + a + b)
+        yield
+    self.note(5)""",
+    "a loop keeps the dict that a variable had": """
+for name in self.table:
+    self.table = {"b": self.note(ord(name)) % 2}
+    yield""",
     "locals() has all": "hidden = self.x\nyield\nself.note(locals()['hidden'])",
     "private names": "__kept = self.x\nyield\nself.note(__kept)",
 }

@@ -206,7 +206,7 @@ def test_a_trace_shows_the_line_and_the_changed_locals():
     line = Traced.run.__code__.co_firstlineno
     assert list_lines(result := search(Traced)) == [
         ("run(w1)", [f"at line {line + 4}; first = 0"]),
-        ("run(w1)", [f"at paused (line {line - 2} in pause); amount = 4"]),
+        ("run(w1)", [f"at paused (line {line - 2} in pause, called from line {line + 4}); amount = 4"]),
         ("run(w1)", [f"at line {line + 6}; second = 4"]),
         ("run(w1)", ["x: 0 => 4", "done"]),
     ]
@@ -444,8 +444,8 @@ class Mistakes(Base):
             yield
             w.result = 1
 
-    def zipped(self):
-        for _ in zip((1, 2), (3, 4), strict=True):
+    def mapped(self):
+        for _ in map(abs, (1, 2)):
             yield
 
     def stored_view(self):
@@ -511,7 +511,7 @@ class Mistakes(Base):
         ("number", 'yields 5; write `yield`, `yield "name"`'),
         ("result", "returned 5, which would be ignored"),
         ("lazy", "cannot keep a generator expression across a `yield`; write list"),
-        ("zipped", "cannot keep a zip object"),
+        ("mapped", "cannot keep a map object"),
         ("stored_view", "cannot keep a dict_items object"),
         ("named_done", 'yields "done", which means that it has returned'),
         ("without_from", "yields a call of pause; run a helper with `yield from`"),
@@ -629,6 +629,23 @@ def test_a_helper_without_yield_from_gets_a_warning():
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+def test_a_helper_that_never_runs_is_named_beside_the_exception_that_it_causes():
+    class Forgetful(Base):
+        async def save(self):
+            self.x = 1
+
+        @process
+        def run(self):
+            self.save()
+            self.x = pause() + 1
+
+    text = str(search(Forgetful))
+    assert "`self.save()` is a coroutine that never runs" in text
+    assert "`pause()` is a generator that never runs" in text
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options", [{}, {"direct": "on"}, pytest.param({"engine": "symbolic"}, marks=pytest.mark.slow)], ids=str
 )
@@ -650,7 +667,7 @@ def test_a_tested_position_that_is_never_reached_gets_a_warning(options):
         def has_started(self):
             return at("waiting", self.run, self.w) <= self.x
 
-    assert search(Blocked, **options).warnings == (
+    assert search(Blocked, **options).warnings[1:] == (  # the first is of the stuck processes
         "at('critical', ...) is false in every state: no instance of run gets there",
     )
 

@@ -6,7 +6,6 @@ import json
 import signal
 import time
 from pathlib import Path
-from types import SimpleNamespace
 from xml.etree import ElementTree
 
 import pytest
@@ -330,8 +329,7 @@ def test_the_searches_share_the_time_limit(monkeypatch):
         hours_left.append(round(exploration._seconds / 3600))
         return run(exploration, progress)
 
-    clock = SimpleNamespace(monotonic=lambda: time.monotonic() + sum(skipped), sleep=time.sleep)
-    monkeypatch.setattr(limits, "time", clock)
+    monkeypatch.setattr(limits, "monotonic", lambda: time.monotonic() + sum(skipped))
     monkeypatch.setattr(keep_going, "_leave_out_failed", take_six_hours)
     monkeypatch.setattr(Exploration, "run", note_limit)
     result = explore(Queue(), keep_going=True, time=10 * 3600)

@@ -12,7 +12,6 @@ import time
 from collections.abc import Callable
 from itertools import count
 from threading import Event
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -147,9 +146,8 @@ def slow_setup(monkeypatch):
         initialize(model, **params)
         models.append(model)
 
-    clock = SimpleNamespace(monotonic=lambda: time.monotonic() + HOUR * len(models), sleep=time.sleep)
     monkeypatch.setattr(Model, "__init__", initialize_slowly)
-    monkeypatch.setattr(limits, "time", clock)
+    monkeypatch.setattr(limits, "monotonic", lambda: time.monotonic() + HOUR * len(models))
 
 
 @pytest.mark.slow

@@ -213,3 +213,14 @@ def test_the_code_shows_where_each_process_is(tab, file):
         assert "requires self.total == seen\nself.total = 1\nseen = 0" in read(tab, "#steps")
         assert "it is done" in read(tab, "#steps")
         assert "Adders deadlocks after 3 steps" in read(tab, "#messages")
+
+
+@needs_browser
+def test_a_laptop_shows_all_steps_of_rafts_counterexample(tab, tmp_path):
+    saved = tmp_path / "found.json"
+    assert dscheck("explore", "raft", "--mutant", "ForgetsItsVote", "--json", str(saved)).exit_code == 1
+    with serve(saved) as client:
+        tab.open(client.url, size=(1366, 680))
+        tab.wait_until("document.querySelectorAll('#diagram .stripe').length === 9")
+        assert tab.evaluate("diagram.scrollHeight <= diagram.clientHeight")
+        assert tab.evaluate("diagram.getBoundingClientRect().bottom <= innerHeight")

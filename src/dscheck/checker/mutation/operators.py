@@ -20,6 +20,8 @@ from copy import copy
 from dataclasses import dataclass
 from typing import Final
 
+from dscheck.common.syntax import Function
+
 SWITCH: Final = "\0switch"
 """A constant that stands for the `Switch` in generated code, until the code is compiled."""
 
@@ -62,7 +64,7 @@ def call_switch(method: str, *arguments: ast.expr) -> ast.Call:
     return ast.Call(ast.Attribute(ast.Constant(SWITCH), method, ast.Load()), list(arguments), [])
 
 
-def list_edits(function: ast.FunctionDef | ast.Lambda) -> list[Edit]:
+def list_edits(function: Function) -> list[Edit]:
     if isinstance(function, ast.Lambda):
         edits = [*_drop_result(function.body), *_visit(function.body)]
     else:

@@ -16,7 +16,6 @@ import io
 import linecache
 import re
 import tokenize
-import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager
 from types import CodeType
@@ -26,12 +25,21 @@ from dscheck.checker.mutation.operators import SWITCH, Edit, call_switch
 from dscheck.checker.notation.bytecode import outline_code
 from dscheck.common.errors import DscheckError
 from dscheck.common.generated_code import insert_constants, map_children
-from dscheck.common.syntax import has_rewritten_assertions, is_definition_of, register_definition
+from dscheck.common.syntax import (
+    Function,
+    NamedFunction,
+    Source,
+    compile_module,
+    has_rewritten_assertions,
+    parse_for_editing,
+    read_text,
+    register_definition,
+)
 from dscheck.common.user_frames import nested_codes
 
 MARKER: Final = "# survives:"
 _ACCEPTANCE: Final = re.compile(r"# ?survives:(.*)")
-Function = ast.FunctionDef | ast.Lambda
+_MAY_PAUSE: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 
 
 class SourceFile:
@@ -41,17 +49,17 @@ class SourceFile:
         """Read the file `name`. `namespace` has its module's globals, whose loader may supply the text."""
         self.name = name
         linecache.checkcache(name)
-        self.text = "".join(linecache.getlines(name, namespace))
+        self.text = read_text(name, namespace)
         if not self.text:
             raise DscheckError(
                 f"cannot mutate code without source ({name}): define the model and its helpers in a .py file"
             )
         try:
-            self._tree = ast.parse(self.text)
-            self._codes = list(nested_codes(self._compile()))
+            self._source = Source(parse_for_editing(self.text))
+            self._codes = compile_module(self._source.tree, name)
         except SyntaxError:
             raise self._changed_error() from None
-        self._parents = {child: node for node in ast.walk(self._tree) for child in ast.iter_child_nodes(node)}
+        self._parents = self._source.parents  # before any edit
         self.reasons: dict[int, str] = {}
         """The text of each comment that accepts survivors, by its line."""
         self._comment_lines: set[int] = set()
@@ -66,12 +74,8 @@ class SourceFile:
     def _changed_error(self) -> DscheckError:
         return DscheckError(f"{self.name} has changed since it was imported: import it again")
 
-    def _compile(self) -> CodeType:
-        with warnings.catch_warnings(action="ignore"):
-            return compile(self._tree, self.name, "exec", dont_inherit=True)
-
     def find_function(self, code: CodeType) -> Function | None:
-        """Return the definition of a function; None if it is ambiguous, or a coroutine."""
+        """Return the definition of a function; None if it is ambiguous."""
         compiled = [other for other in self._codes if _is_same_function(code, other)]
         # `code` is what was imported, and `compiled` comes from the file as it is now. They must agree,
         # unless pytest has changed the code on import, so that no comparison is possible.
@@ -79,13 +83,7 @@ class SourceFile:
             outline_code(code) == outline_code(other) or has_rewritten_assertions(code) for other in compiled
         ):
             raise self._changed_error()
-        definitions = [
-            node
-            for node in self._parents
-            if isinstance(node, Function)
-            and getattr(node, "name", "<lambda>") == code.co_name
-            and _get_first_line(node) == code.co_firstlineno
-        ]
+        definitions = self._source.functions.get((code.co_name, code.co_firstlineno), [])
         return definitions[0] if len(definitions) == 1 else None
 
     def find_declaration(self, cls: type, name: str) -> ast.stmt | None:
@@ -96,19 +94,16 @@ class SourceFile:
                 return self._statement_of(node)
         return None
 
-    def _ancestors(self, node: ast.AST) -> Iterator[ast.AST]:
-        while node in self._parents:
-            yield node
-            node = self._parents[node]
-
     def _list_scopes(self, node: ast.AST) -> list[str]:
         scopes = [
-            outer.name for outer in self._ancestors(node) if isinstance(outer, ast.ClassDef | ast.FunctionDef)
+            outer.name
+            for outer in self._source.ancestors(node)
+            if isinstance(outer, ast.ClassDef | NamedFunction)
         ]
         return scopes[::-1]
 
     def _statement_of(self, node: ast.AST) -> ast.stmt:
-        return next(outer for outer in self._ancestors(node) if isinstance(outer, ast.stmt))
+        return next(outer for outer in (node, *self._source.ancestors(node)) if isinstance(outer, ast.stmt))
 
     def find_comment(self, node: ast.expr | ast.stmt) -> int | None:
         """Return the line of the accepting comment on the lines of a node, or above it or its statement."""
@@ -138,12 +133,14 @@ class SourceFile:
     def compile_function(self, code: CodeType, switch: object, edit: Edit | None) -> CodeType:
         with self._edited(edit):
             compiled = next(
-                other for other in nested_codes(self._compile()) if _is_same_function(code, other)
+                other
+                for other in compile_module(self._source.tree, self.name)
+                if _is_same_function(code, other)
             )
             # As a constant, the switch adds no name to the user's module.
             compiled = insert_constants(compiled, {SWITCH: switch})
             functions = (nested for nested in nested_codes(compiled) if nested.co_name != "<genexpr>")
-            if any(function.co_flags & inspect.CO_GENERATOR for function in functions):
+            if any(function.co_flags & _MAY_PAUSE for function in functions):
                 self._register(compiled, switch)
         return compiled
 
@@ -155,9 +152,8 @@ class SourceFile:
                 return ast.copy_location(ast.Constant(switch), node)
             return map_children(node, convert)
 
-        definition: Any = next(node for node in self._parents if is_definition_of(code, node))
-        classes = (node.name for node in self._ancestors(definition) if isinstance(node, ast.ClassDef))
-        register_definition(code, convert(definition), next(classes, ""), None)
+        definition: Any = self._source.find_function(code)
+        register_definition(code, convert(definition), self._source.find_class_name(definition), None)
 
     @contextmanager
     def _edited(self, edit: Edit | None) -> Iterator[None]:
@@ -176,12 +172,6 @@ class SourceFile:
             yield
         finally:
             _substitute(self._parents[node], choice, node)
-
-
-def _get_first_line(function: Function) -> int:
-    if isinstance(function, ast.FunctionDef) and function.decorator_list:
-        return function.decorator_list[0].lineno
-    return function.lineno
 
 
 def _may_be_endless(loop: ast.For | ast.comprehension) -> bool:

@@ -35,6 +35,7 @@ When a method runs:
     dicts.py, entries.py               the proxy of a dict, and its pending changes
     sequences.py, items.py, item_buffer.py
                                        the proxy of a list, its value, and its pending changes
+    printing.py                        captures what a method prints
     copies.py                          `copy` and `deepcopy` of nodes
     conditions.py                      rejects guards and results that are true by mistake
     formula_building.py, closures.py   call a @temporal method, and keep its lambdas
@@ -83,7 +84,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.operations import abandon, fail, invoke, respond
 from dscheck.checker.notation.parameters import budget, param
 from dscheck.checker.notation.pinned import Count
-from dscheck.checker.notation.processes.declaration import at, process
+from dscheck.checker.notation.processes.declaration import Steps, at, process
 from dscheck.checker.notation.properties import (
     always,
     always_eventually,
@@ -115,6 +116,7 @@ __all__ = [
     "Message",
     "Model",
     "Node",
+    "Steps",
     "abandon",
     "action",
     "all_of",

@@ -26,7 +26,7 @@ from types import FrameType
 from typing import Any, get_args
 
 from dscheck.checker.notation.closures import list_captured
-from dscheck.checker.notation.source import list_functions, read_source
+from dscheck.checker.notation.source import list_functions, read_model_file
 from dscheck.common.annotations import (
     UnknownType,
     evaluate,
@@ -135,7 +135,7 @@ def _find_later_definition(name: str, owner: type, model: type) -> Any:
 
 def _list_conditional_names(cls: type) -> set[str]:
     """Return the names that the file of a class binds under an `if`, such as `if TYPE_CHECKING`."""
-    source = read_source(find_namespace(cls).get("__file__") or "")
+    source = read_model_file(find_namespace(cls).get("__file__") or "")
     statements = source.tree.body if source else []
     names = set()
     for node in (node for block in statements if isinstance(block, ast.If) for node in ast.walk(block)):

@@ -91,8 +91,10 @@ class Behaviour:
             for arguments in process.instances:
                 check_awaited(process, process.find_node(arguments), process.initial.position, self)
         if not self.declared("ends"):
-            self._declared.append(end := steps.declare_end(self._layout.processes))
-            self._ranges.setdefault(end.name, [])
+            has_actions = any(method.kind == "action" and not method.is_process for method in methods)
+            for end in steps.declare_ends(self._layout.model, has_actions=has_actions):
+                self._declared.append(end)
+                self._ranges.setdefault(end.name, [])
         for name, count in Counter(declared.name for declared in self._declared).items():
             if count > 1:
                 raise ModelError(f"{self._model.__name__}.{name}: a process needs this name; choose another")

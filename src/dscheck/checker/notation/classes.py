@@ -20,7 +20,7 @@ from types import BuiltinFunctionType, FunctionType, SimpleNamespace
 from typing import Any, Final, NamedTuple
 
 from dscheck.checker.notation.adapters import Adapter, find_adapter, is_compared_by_identity
-from dscheck.checker.notation.introspection import HasIdentity, inspect_type, is_internal
+from dscheck.checker.notation.introspection import HasIdentity, inspect_type, is_internal, is_reserved
 from dscheck.checker.notation.singletons import WithIdentity, WithoutIdentity
 from dscheck.checker.notation.values import (
     NotAValue,
@@ -142,7 +142,7 @@ def _describe_record(kind: str, cls: Any, caches: frozenset[str]) -> Description
 def _describe_object(cls: Any) -> Description | None:
     """Return None if the instances are all immutable values, or all invalid."""
     info = inspect_type(cls)
-    if is_internal(cls) or (info.is_trusted and cls not in _FINDERS):
+    if is_reserved(cls) or (info.is_trusted and cls not in _FINDERS):
         return None
     if (adapter := find_adapter(cls)) is not None:
         description = Description(

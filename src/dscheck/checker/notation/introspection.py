@@ -61,6 +61,10 @@ class ComparedByIdentity(HasIdentity):
         return self
 
 
+class Storable:
+    """An object of dscheck's that a state holds as it does the user's objects. Traces show its `repr`."""
+
+
 class Ranked(ComparedByIdentity):
     """An object, such as a node, that is ordered by its number instead of its name."""
 
@@ -246,6 +250,11 @@ def is_internal(cls: type) -> bool:
     """Return whether a class is part of dscheck, or derived from such a class. The catalogue is no part."""
     modules = (str(base.__module__).split(".") for base in cls.__mro__)
     return any(module[0] == "dscheck" and module[1:2] != ["models"] for module in modules)
+
+
+def is_reserved(cls: type) -> bool:
+    """Return whether a class is internal, and the codec must not take its instances apart as objects."""
+    return is_internal(cls) and not issubclass(cls, Storable)
 
 
 def is_rebuilt(value: object) -> bool:

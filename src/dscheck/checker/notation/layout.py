@@ -35,6 +35,7 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.precision import NeedsPrecision, Precision, label_variable, requested
+from dscheck.checker.notation.processes.registry import Processes
 from dscheck.checker.notation.quantifiers import enumerate_range, suggest_finite_type, universe
 from dscheck.checker.notation.real_objects import load_links
 from dscheck.checker.notation.run import Collection, Place, Run, name_holder
@@ -54,7 +55,6 @@ from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
-    from dscheck.checker.notation.processes.instances import Process
 
 N = TypeVar("N", bound=Node)
 
@@ -121,9 +121,7 @@ class Layout:
         self._builtin_defaults: dict[Place, Any] = {}  # for the places that are not variables
         self._whole_places: dict[tuple[Any, str], Place] = {}  # of the tables, by owner and name
         self._sites: dict[Any, int] = {}
-        self.processes: list[Process] = []
-        self.process_places: dict[Place, Any] = {}
-        """The variable of each instance of a process, with its initial value."""
+        self.processes = Processes()
         self.places = tuple(self._build_places())
         """The places that exist from the start: budgets, the model's variables, then node by node."""
         self.collections = tuple(self._collections.values())
@@ -221,7 +219,7 @@ class Layout:
 
     def list_variables(self, owner: Any) -> dict[str, Variable]:
         """Return the declared variables of the model or a node, and those of its processes."""
-        names = (place.name for place in self.process_places if place.owner is owner)
+        names = (place.name for place in self.processes.places if place.owner is owner)
         return variables_of(type(owner)) | {name: getattr(type(owner), name) for name in names}
 
     def check_mutable_member(self, collection: Collection, element: Any) -> None:
@@ -313,8 +311,8 @@ class Layout:
         """Return the declared initial value, to which a crash resets a volatile place."""
         if place in self._builtin_defaults:
             return self._builtin_defaults[place]
-        if place in self.process_places:
-            return self.process_places[place]
+        if process := self.processes.find_owner(place):
+            return process.initial
         return self.variable(place.owner, place.name).initial_at(place)
 
     def is_durable(self, target: Place | Collection) -> bool:
@@ -343,13 +341,13 @@ class Layout:
             if declared.is_process:
                 from dscheck.checker.notation.processes.instances import Process
 
-                self.processes.append(process := Process(declared, self))
-                for place in process.list_places(self.model):
-                    self.process_places[self._add_place(place)] = process.initial
-                    if process.is_table:
-                        table = place.owner, place.name
-                        self._keys[table] = (*self._keys.get(table, ()), place.key)
-        return list(self.process_places)
+                process = Process(declared, self)
+                self.processes.add(process, process.list_places(self.model))
+        for place, process in self.processes.places.items():
+            if process.is_table:
+                table = place.owner, place.name
+                self._keys[table] = (*self._keys.get(table, ()), place.key)
+        return list(map(self._add_place, self.processes.places))
 
     def _add_budgets(self) -> list[Place]:
         for name, variable in variables_of(type(self.model)).items():

@@ -37,13 +37,13 @@ from dscheck.checker.notation.members import with_subclasses
 from dscheck.checker.notation.revisions import is_user_class
 from dscheck.checker.notation.source import (
     SourceFile,
-    first_line,
     format_line,
     list_files,
     list_functions,
-    read_source,
+    read_model_file,
 )
 from dscheck.common.annotations import read_annotations
+from dscheck.common.syntax import NamedFunction, first_line
 
 
 class LostMark(NamedTuple):
@@ -156,7 +156,7 @@ def _find_outside(classes: list[type], root: type) -> Iterator[LostMark]:
         )
         files |= {unwrap(function).__code__.co_filename: namespace for function in marked}
     for file, namespace in files.items():
-        if source := read_source(file):
+        if source := read_model_file(file):
             yield from _find_in_file(source, namespace, classes, root)
 
 
@@ -188,7 +188,7 @@ def _find_in_file(
         subject = f"{node.name} ({format_line(source.name, first_line(node))}) is marked @{kind}"
         has_one_decorator = len(node.decorator_list) == 1  # another decorator may register it
         previous = _find_previous_class(node, scope)
-        if isinstance(scope, ast.FunctionDef) and source.definitions[scope] in model_classes:
+        if isinstance(scope, NamedFunction) and source.definitions[scope] in model_classes:
             lost = LostMark(f"{subject} inside of the method {scope.name}; indent it less", has_one_decorator)
         elif previous in model_classes:
             is_certain = (
@@ -207,7 +207,7 @@ def _find_in_file(
             yield lost
 
 
-def _is_misindented(node: ast.FunctionDef, source: SourceFile, model: type) -> bool:
+def _is_misindented(node: NamedFunction, source: SourceFile, model: type) -> bool:
     """Return whether a function after a class was evidently meant as a method of that class.
 
     It must take `self`, and be in the file of the model that is checked. In the file of a base class, or in a
@@ -242,16 +242,16 @@ def _find_kind(decorator: ast.expr, namespace: dict[str, Any]) -> str:
     return value.__name__ if isfunction(value) and value.__module__.startswith(f"{__package__}.") else ""
 
 
-def _find_previous_class(node: ast.FunctionDef, scope: ast.Module | ast.FunctionDef) -> ast.ClassDef | None:
+def _find_previous_class(node: NamedFunction, scope: ast.Module | NamedFunction) -> ast.ClassDef | None:
     before = scope.body[: scope.body.index(node)] if node in scope.body else []
     previous = next(
-        (statement for statement in reversed(before) if not isinstance(statement, ast.FunctionDef)), None
+        (statement for statement in reversed(before) if not isinstance(statement, NamedFunction)), None
     )
     return previous if isinstance(previous, ast.ClassDef) else None
 
 
 def _is_stray_global(
-    node: ast.FunctionDef, previous: ast.ClassDef | None, namespace: dict[str, Any], root: type
+    node: NamedFunction, previous: ast.ClassDef | None, namespace: dict[str, Any], root: type
 ) -> bool:
     """Return whether a top-level function is still a marked global, and was not meant for another model.
 
@@ -263,7 +263,7 @@ def _is_stray_global(
     return mark_of(namespace.get(node.name)) is not None and not is_for_another
 
 
-def _is_in_a_model(source: SourceFile, node: ast.FunctionDef, root: type[object]) -> bool:
+def _is_in_a_model(source: SourceFile, node: NamedFunction, root: type[object]) -> bool:
     """Return whether any model has the function, as after `setattr` in another file."""
     classes = {base for model in with_subclasses([root]) for base in model.__mro__}
     codes = (function.__code__ for cls in classes for function in list_functions(cls))

@@ -142,9 +142,10 @@ def mark(function: F, kind: str, **options: Any) -> F:
             "and the condition in that method"
         )
     if decorator == "process":
-        if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
+        if inspect.isasyncgenfunction(function):
             raise ModelError(
-                f"{function.__qualname__}: write a process with `def` and `yield`, without `async`"
+                f"{function.__qualname__}: an `async def` process cannot have `yield`; pause with "
+                "`await asyncio.sleep(0)`, or await a plain helper that has the `yield`"
             )
     elif inspect.isgeneratorfunction(function) or inspect.iscoroutinefunction(function):
         raise ModelError(f"{function.__qualname__}: a method marked @{kind} {_ATOMICITY_ADVICE}")

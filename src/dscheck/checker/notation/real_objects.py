@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any
 from dscheck._engine import Packed, list_containers, list_repeated
 from dscheck.checker.notation.codec import HashOrderedSet, Proxy, SortedSet, pack_whole
 from dscheck.checker.notation.held_objects import CHANGED, Target, Write
+from dscheck.checker.notation.introspection import Storable
 from dscheck.checker.notation.object_graph import list_steps
 from dscheck.checker.notation.precision import label_variable
 from dscheck.checker.notation.run import Place, Run
@@ -49,9 +50,11 @@ class Links:
         names = [name if node is None else f"{node}.{name}" for node, name in self.variables]
         named = list(zip([*names, *self.globals], self.objects.thaw(), strict=False))
         for name, held in named:
-            _collect_paths(held, name, paths)
+            if not name.endswith(("()", "(...)")):  # those of processes have frames, which are internal
+                _collect_paths(held, name, paths)
         contents = [f"{name} = {format_value(held)}" for name, held in named[len(names) :]]
-        return ", ".join([*(" is ".join(same) for same in paths.values() if len(same) > 1), *contents])
+        shared = [" is ".join(same) for same in paths.values() if len(same) > 1]
+        return ", ".join([*shared, *contents]) or "None"
 
 
 def _collect_paths(value: Any, path: str, paths: dict[int, list[str]]) -> None:
@@ -62,7 +65,7 @@ def _collect_paths(value: Any, path: str, paths: dict[int, list[str]]) -> None:
         paths.setdefault(id(value), []).append(path)
         if len(paths[id(value)]) > 1:
             return
-    for step, child in list_steps(value):
+    for step, child in () if isinstance(value, Storable) else list_steps(value):
         _collect_paths(child, path + step, paths)
 
 

@@ -1,15 +1,10 @@
-"""The syntax trees of a model's classes and methods, for code that examines a model without running it.
-
-``read_source(code.co_filename)`` returns the parsed file, and its `find_function(code)` the definition of a
-function. Either may be None, because a model need not have a source file, and the file may have changed.
-"""
+"""The classes, scopes and names in a model's files, for code that examines a model without running it."""
 
 from __future__ import annotations
 
 import ast
 import linecache
 import sys
-import warnings
 from collections.abc import Iterator
 from functools import cached_property, lru_cache
 from inspect import isfunction, unwrap
@@ -17,27 +12,24 @@ from pathlib import Path
 from types import CodeType, FunctionType
 
 from dscheck.common.annotations import list_attributes
+from dscheck.common.syntax import NamedFunction, Source, read_source
 
-Scope = ast.Module | ast.ClassDef | ast.FunctionDef
+Scope = ast.Module | ast.ClassDef | NamedFunction
 
 
 class SourceFile:
     """A parsed file, or cell of a notebook."""
 
-    def __init__(self, name: str, tree: ast.Module) -> None:
-        self.name, self.tree = name, tree
-        self.definitions: dict[ast.ClassDef | ast.FunctionDef, Scope] = dict(_iter_definitions(tree, tree))
+    def __init__(self, name: str, source: Source) -> None:
+        self.name, self.tree, self._source = name, source.tree, source
+        self.definitions = dict(_iter_definitions(source.tree, source.tree))
         """Each class and function, with the scope that it is defined in."""
-        self._functions = {
-            (node.name, first_line(node)): node
-            for node in self.definitions
-            if isinstance(node, ast.FunctionDef)
-        }
         self._names: dict[Scope, frozenset[str]] = {}
 
-    def find_function(self, code: CodeType) -> ast.FunctionDef | None:
+    def find_function(self, code: CodeType) -> NamedFunction | None:
         """Return the definition of a function of this file; None for a lambda, or if it has moved."""
-        return self._functions.get((code.co_name, code.co_firstlineno))
+        function = self._source.find_function(code)
+        return None if isinstance(function, ast.Lambda) else function
 
     def find_class(self, cls: type) -> ast.ClassDef | None:
         """Return the definition of a class, by a method of its body or else by its qualified name.
@@ -55,7 +47,7 @@ class SourceFile:
         classes = (node for node in self.definitions if isinstance(node, ast.ClassDef))
         return next((node for node in classes if self._qualify(node) == cls.__qualname__), None)
 
-    def _qualify(self, node: ast.ClassDef | ast.FunctionDef) -> str:
+    def _qualify(self, node: ast.ClassDef | NamedFunction) -> str:
         scope = self.definitions[node]
         if isinstance(scope, ast.Module):
             return node.name
@@ -63,14 +55,12 @@ class SourceFile:
         return self._qualify(scope) + separator + node.name
 
     @cached_property
-    def decorated_functions(self) -> list[tuple[ast.FunctionDef, ast.Module | ast.FunctionDef]]:
+    def decorated_functions(self) -> list[tuple[NamedFunction, ast.Module | NamedFunction]]:
         """The functions that have a decorator and are no methods, each with its scope."""
         return [
             (node, scope)
             for node, scope in self.definitions.items()
-            if isinstance(node, ast.FunctionDef)
-            and node.decorator_list
-            and not isinstance(scope, ast.ClassDef)
+            if isinstance(node, NamedFunction) and node.decorator_list and not isinstance(scope, ast.ClassDef)
         ]
 
     def find_names_in(self, scope: Scope) -> frozenset[str]:
@@ -85,9 +75,9 @@ class SourceFile:
         return frozenset(iter_used_names(self.tree, attributes=True))
 
 
-def _iter_definitions(node: ast.AST, scope: Scope) -> Iterator[tuple[ast.ClassDef | ast.FunctionDef, Scope]]:
+def _iter_definitions(node: ast.AST, scope: Scope) -> Iterator[tuple[ast.ClassDef | NamedFunction, Scope]]:
     for child in ast.iter_child_nodes(node):
-        if isinstance(child, ast.ClassDef | ast.FunctionDef):
+        if isinstance(child, ast.ClassDef | NamedFunction):
             yield child, scope
             yield from _iter_definitions(child, child)
         elif not isinstance(child, ast.expr):
@@ -103,28 +93,18 @@ def iter_used_names(scope: ast.AST, *, attributes: bool) -> Iterator[str]:
                 yield name
 
 
-def first_line(node: ast.ClassDef | ast.FunctionDef) -> int:
-    """Return the first line of a definition, including its decorators, as `co_firstlineno` does."""
-    return node.decorator_list[0].lineno if node.decorator_list else node.lineno
-
-
 def format_line(file: str, line: int) -> str:
     return f"{Path(file).name}, line {line}"
 
 
-def read_source(name: str) -> SourceFile | None:
-    """Return a parsed file; None if its text is not available, as at a prompt."""
+_index_source = lru_cache(maxsize=32)(SourceFile)
+
+
+def read_model_file(name: str) -> SourceFile | None:
+    """Return None if its text is not available, as at a prompt."""
     linecache.checkcache(name)
-    return _parse(name, "".join(linecache.getlines(name)))
-
-
-@lru_cache(maxsize=32)
-def _parse(name: str, text: str) -> SourceFile | None:
-    try:
-        with warnings.catch_warnings(action="ignore"):  # they were shown when the model was loaded
-            return SourceFile(name, ast.parse(text)) if text else None
-    except (SyntaxError, ValueError, RecursionError):
-        return None
+    source = read_source(name)
+    return None if source is None else _index_source(name, source)
 
 
 def list_functions(cls: type) -> list[FunctionType]:

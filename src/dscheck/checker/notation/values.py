@@ -39,6 +39,7 @@ from dscheck.checker.notation.introspection import (
     inspect_attributes,
     inspect_type,
     is_internal,
+    is_reserved,
 )
 from dscheck.checker.notation.singletons import find_singleton
 from dscheck.common.errors import ControlFlow, ModelError
@@ -137,7 +138,7 @@ def _may_have_cycles(value: Any) -> bool:
 
 @cache
 def _is_identified_by_address(cls: Any) -> bool:
-    return cls.__eq__ is object.__eq__ and not (inspect_type(cls).is_trusted or is_internal(cls))
+    return cls.__eq__ is object.__eq__ and not (inspect_type(cls).is_trusted or is_reserved(cls))
 
 
 def order_graph(value: Any, numbers: dict[int, int] | None = None) -> tuple[Any, ...]:

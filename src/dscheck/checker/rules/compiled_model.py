@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, cast
 
 from dscheck._engine import Contradiction, Rules
 from dscheck.checker.notation.copies import check_live_copies
+from dscheck.checker.notation.printing import Printed, capturing_prints
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED
 from dscheck.checker.notation.run import Disabled, Place, Run, running
 from dscheck.checker.notation.stand_ins import confirm_error
@@ -343,7 +344,9 @@ class CompiledModel(ABC):
 
     def apply_step(self, tree: int, state: State, picks: Sequence[int]) -> tuple[list[int], Occurrence]:
         """Run a step, and return the successor state and the decoded result."""
-        footprint = self.run(tree, observe_state(state), picks)
+        printed: Printed = []
+        with capturing_prints(printed):
+            footprint = self.run(tree, observe_state(state), picks)
         run, after = footprint.run, list(state)
         # The effects of a mapping are writes to the abstract model's state, and not to this one.
         if self.instances[tree].kind != "refines":
@@ -361,6 +364,7 @@ class CompiledModel(ABC):
             writes=tuple((place, before.value(place), current.value(place)) for place in changed),
             result=footprint.result,
             exception=footprint.error,
+            printed=tuple("".join(text for source, text in printed if source is run).splitlines()),
         )
 
     def list_runs_along(self, path: Sequence[EngineStep]) -> list[tuple[int, State]]:

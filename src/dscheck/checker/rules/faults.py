@@ -70,8 +70,8 @@ def crash(run: Run, layout: Layout, node: Node) -> None:
     }
     for variable in assigned.values():
         variable.reset(node)
-    for process in layout.processes if layout.links else ():
-        process.restart(node)
+    if layout.links:
+        layout.processes.restart(node)
 
     def is_reset(target: Place | Collection) -> bool:
         return target.owner is node and not layout.is_durable(target) and target.name not in assigned
@@ -85,7 +85,7 @@ def crash(run: Run, layout: Layout, node: Node) -> None:
                 run.write(layout.member_place(collection, element), collection.absent)
     orders = run.key_orders if run.key_orders and run.key_orders.merges_resets else None
     for place in layout.places:
-        if is_reset(place) and not (layout.links and place in layout.process_places):
+        if is_reset(place) and not (layout.links and layout.processes.find_owner(place)):
             run.write(place, represent_stored(orders, place, layout.default(place)))
 
 

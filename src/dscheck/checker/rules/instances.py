@@ -133,6 +133,7 @@ class Occurrence(NamedTuple):
     """Variables whose value changed: place, before, after."""
     result: Any
     exception: BaseException | None
+    printed: tuple[str, ...] = ()
 
     @property
     def label(self) -> str:

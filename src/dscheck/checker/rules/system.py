@@ -271,7 +271,7 @@ def _create_abstract_model(declared: Declared, model: Model) -> Model:
     if abstract.layout.processes:
         raise ModelError(
             f"{declared}: a mapping cannot assign the position and the locals of the process "
-            f"{abstract.layout.processes[0].declared}; write the abstract model with actions"
+            f"{next(iter(abstract.layout.processes)).declared}; write the abstract model with actions"
         )
     return abstract
 

@@ -6,6 +6,7 @@ In the order of a call of `explore`:
     request.py            the options, and their validation
     keep_going.py         searches again after each violation, on request
     omissions.py          leaves out the properties that a user's subclass need not satisfy
+    long_calls.py         notices a method that does not return
     interrupts.py         raises Ctrl-C again, on request
     race.py               with engine="auto", runs both engines at once
     checkpoint.py         saves a search, and resumes it

@@ -68,6 +68,7 @@ _MANIFEST_SHAPE: Final = {
     "bytecode?": str,
     "compiles?": bool,
     "merges_resets?": bool,
+    "finds_stuck?": bool,
     "expected_levels?": [int],
     "corrections?": {"*": int},
     "failed_properties?": [str],
@@ -153,6 +154,7 @@ class Checkpoint:
             "bytecode": _name_bytecode(),
             "compiles": self._request.compile != "off",
             "merges_resets": True,
+            "finds_stuck": True,
             **fields,
         }
         if "expected_levels" in self._manifest and folder == self.folder:
@@ -337,6 +339,14 @@ class Checkpoint:
             # An earlier process repeated a part of the search, perhaps with an edit that has since been
             # undone. The former files have more progress, so they decide whether the model has changed.
             self._close_subfolder()
+            raise CheckpointReopened
+        if self.model.layout.processes and "finds_stuck" not in self._manifest:
+            # A loop now keeps the keys of its set or dict, so not even the sizes of the levels need agree.
+            self._open_subfolder()
+            _log_warning(
+                f"the search in {self.folder} starts again in {self._file.parent}, because an earlier "
+                "release saved it and treated these processes differently, or the model has changed"
+            )
             raise CheckpointReopened
         if (
             self._manifest.get("encoding", 1) < _ENCODING

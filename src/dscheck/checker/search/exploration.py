@@ -11,6 +11,7 @@ A limit or Ctrl-C may end any of the first four phases.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
@@ -18,6 +19,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.surroundings import Surroundings
@@ -25,6 +27,7 @@ from dscheck.checker.rules.system import System
 from dscheck.checker.search.auditing import Auditor
 from dscheck.checker.search.checkpoint import Checkpoint, storage_options
 from dscheck.checker.search.diagnostics.profile import Counters, format_slowest, is_mostly_python
+from dscheck.checker.search.long_calls import LongCalls
 from dscheck.checker.search.reduction.symmetry import SymmetryReduction
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result, build_empty_result
@@ -97,12 +100,16 @@ class Exploration:
     def set_order_dependences(self) -> list[Dependence]:
         return self._auditor.set_order_dependences
 
+    @capturing_prints()
     def run(self, progress: Progress | None) -> Result:
         on_progress = partial(self._report_progress, progress) if progress else None
         report, liveness, stop = None, None, ""
+        long_calls = LongCalls(sys._getframe())
         try:
             with enforce_limits(self._seconds, self._request.memory) as enforced:
                 self._budget.watchdog = enforced.watchdog
+                if enforced.watchdog is not None:
+                    enforced.watchdog.on_poll = long_calls.sample
                 self._compile_model()
                 # `report` stays None if the guess at the symmetry has changed. That is also so after an error
                 # in a reduced search, which `fall_back_on_error` catches to give up the reduction.
@@ -126,9 +133,12 @@ class Exploration:
         if report is None:
             cls, params, seconds = type(self._model), self._model.params, self._budget.elapsed()
             folder = "" if self._checkpoint is None else str(self._checkpoint.folder)
-            return build_empty_result(cls, params, self._request, stop, seconds, folder)
-        result = self._build_result(report, stop, liveness)
-        return add_verdict(self._system, result, self._view_doubt)
+            result = build_empty_result(cls, params, self._request, stop, seconds, folder)
+        else:
+            result = add_verdict(self._system, self._build_result(report, stop, liveness), self._view_doubt)
+        if long_calls.warning and stop in ("time", "memory", "interrupted"):
+            return replace(result, mistakes=(long_calls.warning, *result.mistakes))
+        return result
 
     def _report_progress(self, progress: Progress, counters: dict[str, int]) -> None:
         python = self._python_work

@@ -114,6 +114,7 @@ def explore(
     profile: bool = False,
     verbose: bool = False,
     all_steps: bool = False,
+    hide: Collection[str] = (),
     raise_on_interrupt: bool = False,
     progress: Progress | None = None,
     **params: Any,
@@ -166,6 +167,7 @@ def explore(
         profile: print the time of each method with the result, and include it in the JSON.
         verbose: also report the first and last state, every failing guard, and internal statistics.
         all_steps: print a long counterexample without folding its repeated rounds.
+        hide: the variables and processes whose changes the printed trace leaves out.
         raise_on_interrupt: on Ctrl-C, save the checkpoint and raise KeyboardInterrupt instead of returning.
             A reached limit still returns a result.
         progress: called periodically with the statistics so far.
@@ -190,6 +192,11 @@ def explore(
         models = [setup.copy(model), setup.copy(model)] if request.engine == "auto" else [model]
     except _SetupLimitError as stopped:
         return replace(stopped.result.with_warnings_accounted(strict=strict), shows_profile=profile)
+    if hide:  # a wrong name is refused before the search
+        from dscheck.checker.traces.trace import select_variables
+
+        places = (place for place in model.layout.places if place.within is None)
+        select_variables(hide, list(map(str, (*places, *model.layout.collections))))
     with connected(cluster) as machines, collect_garbage_rarely():
         pool = None
         if machines:
@@ -276,6 +283,8 @@ class _Search:
 
             invocation = build_invocation(models[0], result.request, result.engine)
             result = replace(result, invocation=invocation, folds_rounds=not options.all_steps)
+        if options.hide and result.trace is not None:
+            result = replace(result, trace=result.trace.hide(options.hide))
         result = result.with_warnings_accounted(strict=request.strict)
         return replace(result, shows_profile=options.profile, shows_states=options.verbose)
 

@@ -35,6 +35,7 @@ from dscheck.common.shared_options import (
     DEPTH,
     DISK,
     ENGINE,
+    HIDE,
     LAYERS,
     MEMORY,
     PROPERTIES,
@@ -221,6 +222,7 @@ class RunOptions:
     ] = False
     verbose: Annotated[bool, VERBOSE.adapt("They include whole states and every failing guard.")] = False
     all_steps: Annotated[bool, ALL_STEPS] = False
+    hide: Annotated[Collection[str], HIDE] = ()
 
 
 def checks_deadlock(model: type[Model]) -> bool:

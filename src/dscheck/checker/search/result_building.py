@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
 from dscheck._engine import Report, Search
@@ -28,7 +29,12 @@ from dscheck.checker.search.diagnostics.coverage import (
 from dscheck.checker.search.diagnostics.growth import find_growing
 from dscheck.checker.search.diagnostics.properties import find_vacuous, list_checked_properties
 from dscheck.checker.search.graph import StateGraph
-from dscheck.checker.search.lint.mistakes import find_mistakes, reject_reads_of_stored_copies
+from dscheck.checker.search.lint.mistakes import (
+    are_mistakes_skipped,
+    find_mistakes,
+    find_unstarted,
+    reject_reads_of_stored_copies,
+)
 from dscheck.checker.search.omissions import list_advisory
 from dscheck.checker.search.outcome import find_origin
 from dscheck.checker.search.reduction.symmetry import SymmetryReduction
@@ -36,16 +42,20 @@ from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result
 from dscheck.common.account import Doubt
 from dscheck.common.fallbacks import list_import_warnings
+from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.reduction.quotient import Quotient
+    from dscheck.checker.search.lint import stuck
     from dscheck.checker.search.symbolic.report import SymbolicReport
     from dscheck.checker.search.temporal.liveness import LivenessResult
     from dscheck.checker.search.worker_pool import WorkerPool
     from dscheck.checker.traces.finding import Finding
     from dscheck.checker.traces.trace import Trace
+else:
+    stuck = LazyModule("dscheck.checker.search.lint.stuck")
 
 
 class PythonWork(NamedTuple):
@@ -199,7 +209,7 @@ class FinishedSearch:
     def _list_warnings(self, report: Report | SymbolicReport, finding: Finding | None) -> tuple[str, ...]:
         always = (*list_import_warnings(self.system.model), *warn_of_order(self.system.set_order_dependences))
         if finding:
-            return always
+            return (*always, *find_unstarted(self.system.model))
         return (*always, *self.auditor.identity_warnings, *self._find_mistakes(report))
 
     def _find_mistakes(self, report: Report | SymbolicReport) -> tuple[str, ...]:
@@ -210,6 +220,10 @@ class FinishedSearch:
             self.request.properties,
             is_complete=report.stop == "exhausted" and not report.pruned,
         )
+        if self.system.model.layout.processes and not are_mistakes_skipped():
+            mistakes = chain(
+                stuck.find_stuck_processes(self.system, self._get_store(report), report), mistakes
+            )
         try:
             return tuple(dict.fromkeys(mistakes))
         except KeyboardInterrupt:  # the result of the search remains valid

@@ -222,6 +222,7 @@ class _GoalExploration(_ExplorationFrom):
         pause = _FIRST_GOAL_CHECK
         while True:
             report = self._search_breadth_first(progress, states=self._request.states, pause_states=pause)
-            if report.reached or not report.is_paused:
+            has_goal = any(self._system.instances[tree].kind == "sometimes" for tree, _ in report.reached)
+            if has_goal or not report.is_paused:
                 return report
             pause = 2 * sum(report.stored)

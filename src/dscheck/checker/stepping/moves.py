@@ -188,8 +188,10 @@ class Moves:
             return _lack_message(instance.label(), instance.name)
         with self._system.reading(self._position.state):
             processes = vars(instance.source).get("processes", ())
-            places = [str(process.read(self._system.model, instance.args)) for process in processes]
-        needed = f"a process that can go on here, but it is {places[0]}" if places else "an unknown guard"
+            paused = [process.read(self._system.model, instance.args) for process in processes]
+        needed = f"another position: it is {paused[0]}" if paused else "an unknown guard"
+        if paused and paused[0].frame is None:
+            needed = "nothing more: it is done"
         return DisabledStep(instance.label(), instance.name, (Reason(needed),))
 
     def _list_idle_handlers(self, actor: str) -> Iterator[str]:

@@ -24,6 +24,7 @@ from dscheck.checker.notation.precision import (
     raise_precision,
     with_precision,
 )
+from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.properties import LEMMAS, PROPERTIES
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.slot import state_at
@@ -399,6 +400,7 @@ class Stepper:
     def _enter(self, position: Position) -> None:
         self._current = Inspection(position, self._selected, deadlock=self._checks_deadlock)
 
+    @capturing_prints()
     def _inspect(self, function: Callable[[Inspection], T]) -> T:
         """Call a function on the current position, and again in a more precise system if it needs one."""
         while True:

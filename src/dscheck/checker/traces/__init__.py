@@ -25,6 +25,7 @@
     replay.py              takes its steps again, on the current model
     reproduce.py           checks whether the violation recurs
     regression.py          writes a test that does so
+    debugger.py            stops in pdb at one of its steps
 
 Terms:
 

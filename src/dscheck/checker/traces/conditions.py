@@ -8,11 +8,9 @@ from __future__ import annotations
 
 import ast
 import inspect
-import linecache
 import re
 from collections.abc import Callable, Iterable
 from contextlib import suppress
-from functools import lru_cache
 from typing import Any
 
 from dscheck.checker.notation.closures import list_captured
@@ -22,6 +20,7 @@ from dscheck.checker.traces.finding import Bindings, Reason
 from dscheck.checker.traces.operands import MAX_LISTED_VALUES, UNEXPLAINED
 from dscheck.checker.traces.scope import Scope
 from dscheck.common.annotations import read_signature
+from dscheck.common.syntax import read_source
 
 _VARIABLE_OR_STRING = re.compile(r"""(?<![\w.])\w+\b(?!=[^=])|"[^"]*"|'[^']*'""")
 """A name that is no attribute and no keyword argument. Strings match as a whole, so their words do not."""
@@ -70,27 +69,6 @@ def _find_lambda_body(function: Callable[[], Any]) -> str | None:
     """Return the body of a lambda on one line; None for other functions, or without source code."""
     if not inspect.isfunction(function) or function.__name__ != "<lambda>":
         return None
-    code = function.__code__
-    source = "".join(linecache.getlines(code.co_filename, function.__globals__))
-    # A line may have several lambdas. This one is the innermost that encloses all its instructions.
-    # Instructions that the compiler adds have no position, or the end column 0, and are skipped.
-    starts = [(line, column) for line, _, column, end in code.co_positions() if line and end]
-    enclosing = [
-        syntax
-        for syntax in _list_lambdas(source)
-        if syntax.lineno == code.co_firstlineno
-        and all(
-            (syntax.lineno, syntax.col_offset) <= at < (syntax.end_lineno, syntax.end_col_offset)
-            for at in starts
-        )
-    ]
-    return ast.unparse(enclosing[-1].body) if enclosing and starts else None
-
-
-@lru_cache(maxsize=1)
-def _list_lambdas(source: str) -> list[ast.Lambda]:
-    """Return the lambdas of a file, outer ones first."""
-    try:
-        return [syntax for syntax in ast.walk(ast.parse(source)) if isinstance(syntax, ast.Lambda)]
-    except SyntaxError:  # the file has changed
-        return []
+    source = read_source(function.__code__.co_filename, function.__globals__)
+    definition = source and source.find_function(function.__code__)
+    return ast.unparse(definition.body) if isinstance(definition, ast.Lambda) else None

@@ -47,7 +47,9 @@ def build_finding(system: System, path: Sequence[EngineStep], engine_finding: En
         if (raised := occurrence.exception) is None:
             return Finding(kind, instance.label(), raising_method=instance.name)
         finding = _explain_exception(instance, raised, explain_raising(system, tree, state, picks, raised))
-        step = Step(occurrence.label, chosen=tuple(map(format_value, occurrence.chosen)))
+        step = Step(
+            occurrence.label, chosen=tuple(map(format_value, occurrence.chosen)), printed=occurrence.printed
+        )
         return replace(finding, raising_step=step) if instance.kind in STEPS else finding
     return explain_state(system, instance, state)
 

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from dscheck.checker.notation.processes.registry import Turn
 from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.rules.instances import STEPS, STRONG, UNFAIR, WEAK, declared_fairness
 from dscheck.checker.rules.runs.footprint import DISABLED
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.notation.model import Model
     from dscheck.checker.rules.instances import Instance
+    from dscheck.checker.rules.runs.tracked_run import TrackedRun
     from dscheck.checker.rules.system import System
 
 _WORDS: Final = {WEAK: "weak", STRONG: "strong"}
@@ -55,7 +57,35 @@ def is_fair(system: System, cycle: Sequence[EngineStep], *, by_label: bool = Fal
             excluding = _find_excluding_fairness(system, tree, cycle, by_label)
             if UNFAIR < excluding <= declared:  # UNFAIR < WEAK < STRONG
                 return False
-    return True
+    return not find_starved_turn(system, cycle)
+
+
+def find_starved_turn(system: System, cycle: Sequence[EngineStep]) -> str:
+    """Describe a task or timeout of a fair process that could always go next in a cycle, but never does.
+
+    An event loop is fair to these, but to the engine they are options of `choose`, which is not.
+    """
+    for tree in dict.fromkeys(tree for tree, _, _ in cycle[1:]):
+        instance = system.instances[tree]
+        if (
+            instance.kind != "action"
+            or instance.fairness == UNFAIR
+            or not hasattr(instance.source, "processes")
+        ):
+            continue
+        passed_over = []
+        for (_, _, state), (step, picks, _) in pairwise(cycle):
+            if step == tree:
+                runs = [footprint.run for footprint in system.runs(tree, state) if footprint.leaf != DISABLED]
+                taken = [run for run in runs if list(run.picks) == list(picks)]
+                passed_over.append(_name_turns(runs) - _name_turns(taken))
+        if starved := set.intersection(*passed_over):
+            return f"{min(starved)} of {instance.label()}"
+    return ""
+
+
+def _name_turns(runs: Sequence[TrackedRun]) -> set[str]:
+    return {option.name for run in runs for option in run.chosen if isinstance(option, Turn)}
 
 
 def _find_excluding_fairness(system: System, tree: int, cycle: Sequence[EngineStep], by_label: bool) -> int:

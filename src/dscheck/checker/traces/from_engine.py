@@ -89,6 +89,7 @@ def build_step(
         removed=tuple((Counter(old) - Counter(new)).elements()),
         operations=tuple(map(describe_event, occurrence.recorded)),
         others=tuple(name for name in _list_nodes(instance) if name != find_actor(instance)),
+        printed=occurrence.printed,
         encoded=_encode_step(system, occurrence, after, {change.variable for change in changes}),
     )
 
@@ -182,7 +183,7 @@ def diff_variables(
         {str(variable): value for variable, value in read_variables(system, state).items()}
         for state in (before, after)
     )
-    processes: dict[str, Any] = {str(place): place for place in system.model.layout.process_places}
+    processes = {str(place): place for place in system.model.layout.processes.places}
     for name, text in new.items():
         if name in processes:
             if key(pack_whole(earlier[name])) != key(pack_whole(later[name])):

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.processes.registry import exclude_processes
 from dscheck.checker.notation.values import MAX_DEPTH, format_value, in_order
 from dscheck.common.annotations import read_signature
 from dscheck.common.new_builtins import DICT_TYPES
@@ -61,9 +62,7 @@ class EncodedValues:
 
 
 def encode_variables(variables: Iterable[tuple[Place | Collection, Any]]) -> dict[str, Entry]:
-    """Those of processes are left out, since an implementation has no counterpart to them."""
-    declared = ((cell, value) for cell, value in variables if cell not in cell.owner.layout.process_places)
-    return {str(cell): make_entry(cell, encode_value(value)) for cell, value in declared}
+    return {str(cell): make_entry(cell, encode_value(value)) for cell, value in exclude_processes(variables)}
 
 
 def make_entry(cell: Place | Collection, encoded: Any) -> Entry:

@@ -21,6 +21,7 @@ from dscheck.checker.rules.slot import State, is_same_state, state_at
 from dscheck.checker.traces.evidence import describe_violation, explain_state
 from dscheck.checker.traces.fairness import (
     find_neglected_steps,
+    find_starved_turn,
     group_by_strength,
     is_fair,
     iter_successors,
@@ -30,7 +31,7 @@ from dscheck.checker.traces.finding import Finding, Reason
 from dscheck.checker.traces.formulas import FormulaValues
 from dscheck.checker.traces.stopped_steps import list_disabled_steps
 from dscheck.checker.traces.view_replay import ViewReplay
-from dscheck.common.errors import DscheckError
+from dscheck.common.errors import DscheckError, ModelError
 from dscheck.common.formatting import join_first
 
 if TYPE_CHECKING:
@@ -50,6 +51,11 @@ def explain_liveness(
     """`uses_view` is False for a search that has ignored the model's @view."""
     cycle = path[len(path) - 1 if loop is None else loop :]
     instance = system.instances[tree]
+    if starved := find_starved_turn(system, cycle):
+        raise ModelError(
+            f"{instance.name} cannot be decided: it fails in a loop in which {starved} never gets its turn, "
+            "which asyncio would not allow; write each task as a @process, or bound the loop"
+        )
     if instance.kind == TEMPORAL:
         finding = describe_violation(instance, tuple(evaluate_formula(system, tree, path, loop).explain()))
         if loop is None:

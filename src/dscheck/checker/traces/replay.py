@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.precision import Precision, call_precisely, with_precision
+from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED, PROPERTIES, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision, find_needed_revision
 from dscheck.checker.notation.values import format_value, sort_entries
@@ -174,6 +175,7 @@ def retrace(
     return replace(outcome, differences=())  # labels carry no effects to compare with
 
 
+@capturing_prints()
 def replay_trace(
     model: Model, trace: Trace, finding: Finding | None, selected: Collection[str] | None = None
 ) -> Replay:
@@ -216,7 +218,7 @@ class Retraced:
         self.differences: list[str] = []
         self.obstacle: str | None = None
         """The reason why the next step could not be taken; None if all could."""
-        self._processes = set(map(str, system.model.layout.process_places))
+        self._processes = set(map(str, system.model.layout.processes.places))
         """Their variables are not compared, since any edit above them changes their line numbers."""
         current = format_variables(system, start)
         for name, value in trace.start.items():

@@ -19,6 +19,7 @@ _STEP_SHAPE: Final = {
     "chosen": [str],
     "beside": ([str], None),
     "others?": [str],
+    "printed?": [str],
 }
 _TRACE_SHAPE: Final = {
     **{name: [str] for name in ("free", "nodes", "budgets")},

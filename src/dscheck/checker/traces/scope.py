@@ -17,10 +17,10 @@ from types import CodeType, FrameType, ModuleType
 from typing import Any
 
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.source import first_line
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.audits.profile_hooks import can_observe_calls, observe_calls
 from dscheck.checker.traces.effects import has_effects, list_changing_helpers
+from dscheck.common.syntax import Function, parse_source, parse_text
 from dscheck.common.user_frames import is_user_code, nested_codes
 
 _FILE = "<explanation>"
@@ -53,10 +53,10 @@ class Scope:
 
     @property
     def tree(self) -> ast.AST:
-        return _parse(self.source) or ast.Module([], [])
+        return parse_text(self.source) or ast.Module([], [])
 
     @property
-    def function(self) -> ast.FunctionDef | ast.Lambda | None:
+    def function(self) -> Function | None:
         return self.code and _find_function(self.code, self.source)
 
     def with_names(self, names: Mapping[str, Any]) -> Scope:
@@ -183,7 +183,7 @@ def _read_source(code: CodeType) -> str:
     """Return the file of a function or, if that is not all Python, the function alone at its own lines."""
     lines = linecache.getlines(code.co_filename)
     source = "".join(lines)
-    if _parse(source) is not None:
+    if parse_text(source) is not None:
         return source
     block = "".join(inspect.getblock(lines[code.co_firstlineno - 1 :]))
     opening = "if True:" if block[:1].isspace() else ""
@@ -191,27 +191,10 @@ def _read_source(code: CodeType) -> str:
 
 
 @lru_cache(maxsize=32)
-def _parse(source: str) -> ast.Module | None:
-    try:
-        with warnings.catch_warnings(action="ignore"):  # they were shown when the model was loaded
-            return ast.parse(source)
-    except (SyntaxError, ValueError):
-        return None
-
-
-@lru_cache(maxsize=32)
 def _list_changing_helpers(source: str) -> frozenset[str]:
-    return list_changing_helpers(_parse(source) or ast.Pass())
+    return list_changing_helpers(parse_text(source) or ast.Pass())
 
 
-@lru_cache(maxsize=256)
-def _find_function(code: CodeType, source: str) -> ast.FunctionDef | ast.Lambda | None:
-    """Return None without source code, and for a lambda that shares its line with another."""
-    found = [
-        node
-        for node in ast.walk(_parse(source) or ast.Pass())
-        if isinstance(node, ast.FunctionDef | ast.Lambda)
-        and (code.co_name, code.co_firstlineno)
-        == ((node.name, first_line(node)) if isinstance(node, ast.FunctionDef) else ("<lambda>", node.lineno))
-    ]
-    return found[0] if len(found) == 1 else None
+def _find_function(code: CodeType, text: str) -> Function | None:
+    source = parse_source(text)
+    return None if source is None else source.find_function(code)

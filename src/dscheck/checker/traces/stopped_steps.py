@@ -13,6 +13,7 @@ from contextlib import suppress
 from types import FrameType, TracebackType
 from typing import TYPE_CHECKING, Final, TypeVar
 
+from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import running
 from dscheck.checker.notation.values import format_value
@@ -57,7 +58,17 @@ def list_disabled_steps(system: System, state: State) -> tuple[DisabledStep, ...
             if number < MAX_CHOICES and (step := explain_disabled(system, tree, state, footprint.run.picks)):
                 reads.setdefault(step.name, {})[step] = len(footprint.path)
     names = sorted(reads, key=lambda name: (name not in handlers, -max(reads[name].values())))
-    return tuple(step for name in names for step, _ in Counter(reads[name]).most_common())
+    steps = [step for name in names for step, _ in Counter(reads[name]).most_common()]
+    return (*steps, *_list_receivers(system, state))
+
+
+def _list_receivers(system: System, state: State) -> Iterator[DisabledStep]:
+    """Yield the processes that only ever wait for messages, and so have no action."""
+    actions = {method.name for method in system.model.declared("action")}
+    for place, process in system.model.layout.processes.places.items():
+        paused = unpack(system.view(state).value(place))
+        if process.name not in actions and paused.frame is not None:
+            yield DisabledStep(str(place), process.name, (Reason(f"a message, since it is {paused}"),))
 
 
 def explain_disabled(system: System, tree: int, state: State, picks: Sequence[int]) -> DisabledStep | None:
@@ -113,7 +124,8 @@ def _describe(instance: Instance, run: TrackedRun, raised: BaseException) -> Dis
     label = instance.label(run.delivered)
     if run.chosen and instance.kind == "action":
         label += f" with {', '.join(map(format_value, run.chosen))} chosen"
-    if not own:
+    has_no_turn = any(entry.tb_frame.f_code.co_qualname == "Tasks.choose_turn" for entry in _walk(raised))
+    if not own or has_no_turn:
         obstacle = _find_fault(instance, run) or _find_wait(instance, run)
         return DisabledStep(label, instance.name, (Reason(obstacle),)) if obstacle else None
     frame, line = own[-1].tb_frame, own[-1].tb_lineno
@@ -159,14 +171,14 @@ def _find_wait(instance: Instance, run: TrackedRun) -> str:
     if instance.kind == "receive":
         return f"a process of {instance.args[0]} that waits for it" if processes and run.delivered else ""
     paused = processes[0].read(run.model, instance.args) if processes else None
-    if (
-        paused is None
-        or paused.position.may_step
-        or paused.frame is None
-        or instance.name != processes[0].name
-    ):
+    if paused is None or paused.frame is None or instance.name != processes[0].name:
         return ""
-    return f"a message, since it is {paused}"
+    stacks = [stack for stack in paused.list_stacks() if not stack.running.awaits_tasks]
+    if any(not stack.running.position.may_step for stack in stacks):
+        return f"a message, since it is {paused}"
+    if any(stack.running.awaits_future for stack in stacks):
+        return f"a step of another process, since it is {'; '.join(map(paused.locate, stacks))}"
+    return ""
 
 
 def _walk(raised: BaseException) -> Iterator[TracebackType]:

@@ -86,7 +86,9 @@ def format_step(step: Step) -> Iterator[Line]:
         yield Line("note", f"       chose {', '.join(step.chosen)}")
     for event in step.operations:
         yield Line("note", f"       {event}")
-    for change in step.changes:
+    for text in step.printed:
+        yield Line("plain", f"       printed: {text}")
+    for change in step.shown_changes:
         yield Line(role(change.variable, "change"), f"       {change}")
     for message in step.removed:
         if message != step.message:

@@ -14,13 +14,16 @@ can be stored as JSON and read again. A change of a large value prints only the 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator, Mapping
-from dataclasses import astuple, dataclass, field
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import astuple, dataclass, field, replace
 from typing import Any
 
 from dscheck._compat import aliases
 from dscheck.checker.traces.changes import format_change
 from dscheck.checker.traces.itf_values import EncodedValues
+from dscheck.common.option_names import format_option
+from dscheck.common.options import OptionError
+from dscheck.common.spelling import suggest
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,6 +116,14 @@ class Step:
     """In a trace of `follow`: where the log, or the scenario written by hand, has this step."""
     encoded: EncodedValues = field(default=EncodedValues(), compare=False, repr=False)
     """The values of its arguments and effects, for the Informal Trace Format. JSON does not keep them."""
+    printed: tuple[str, ...] = ()
+    """The lines that it writes to standard output."""
+    hidden: frozenset[str] = field(default=frozenset(), compare=False, repr=False)
+    """The variables whose changes reports leave out. JSON has all changes."""
+
+    @property
+    def shown_changes(self) -> list[Change]:
+        return [change for change in self.changes if change.variable not in self.hidden]
 
     @property
     def is_needed(self) -> bool:
@@ -140,6 +151,7 @@ class Step:
             "operations": [list(astuple(event)) for event in self.operations],
             "beside": None if self.irrelevant is None else list(self.irrelevant),
             "others": list(self.others),
+            **({"printed": list(self.printed)} if self.printed else {}),
         }
 
     @classmethod
@@ -159,6 +171,7 @@ class Step:
             operations=tuple(OperationEvent(*event) for event in data["operations"]),
             irrelevant=None if data["beside"] is None else tuple(data["beside"]),
             others=tuple(data.get("others", ())),  # absent in older results
+            printed=tuple(data.get("printed", ())),
         )
 
 
@@ -184,6 +197,11 @@ class Trace:
     """
     encoded: EncodedValues = field(default=EncodedValues(), compare=False, repr=False)
     """The values of the initial state, for the Informal Trace Format. JSON does not keep them."""
+
+    def hide(self, names: Iterable[str]) -> Trace:
+        """Return the trace without the changes of some variables in its reports; see `select_variables`."""
+        hidden = select_variables(names, self.start)
+        return replace(self, steps=tuple(replace(step, hidden=hidden) for step in self.steps))
 
     def states(self) -> Iterator[Mapping[str, str]]:
         """Yield the values of all variables at the start and after each step."""
@@ -241,6 +259,23 @@ class Trace:
             in_flight=tuple(TraceMessage(*message) for message in data.get("in_flight", ())),
             loop=data.get("loop"),  # absent in older results
         )
+
+
+def select_variables(names: Iterable[str], variables: Collection[str]) -> frozenset[str]:
+    """`s1.next[s2]` is selected by that name, by `s1.next` and by `next`. Raises OptionError."""
+    by_name: dict[str, list[str]] = {}
+    for variable in variables:
+        whole = variable.partition("[")[0].partition("(")[0]
+        for name in (whole.rpartition(".")[2], whole, variable):
+            by_name.setdefault(name, []).append(variable)
+    selected = []
+    for name in [names] if isinstance(names, str) else names:
+        if name not in by_name:
+            raise OptionError(
+                f"{format_option('hide')}: there is no variable {name!r}. {suggest(name, by_name)}"
+            )
+        selected += by_name[name]
+    return frozenset(selected)
 
 
 def format_call(step: Step) -> str:

@@ -25,16 +25,17 @@ from dscheck.cli.output.files import STDOUT, write_text
 from dscheck.cli.output.formats import DIAGRAMS, Outputs
 from dscheck.common.errors import DscheckError
 from dscheck.common.lazy import LazyModule
+from dscheck.common.options import OptionError
 from dscheck.common.platforms import require_posix
-from dscheck.common.shared_options import ALL_STEPS, CONSISTENCY, INTO, VERBOSE, WORKLOAD
+from dscheck.common.shared_options import ALL_STEPS, CONSISTENCY, HIDE, INTO, VERBOSE, WORKLOAD
 from dscheck.common.stored import RECORDING_PLAN
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation import revisions
+    from dscheck.checker.notation import printing, revisions
     from dscheck.checker.notation.model import Model
-    from dscheck.checker.traces import regression, saved_results
+    from dscheck.checker.traces import debugger, regression, saved_results
     from dscheck.checker.traces import replay as replays
     from dscheck.cli import loading
     from dscheck.cli.options import completion
@@ -42,6 +43,8 @@ if TYPE_CHECKING:
     from dscheck.harness import plan, relocation
 else:  # a counterexample needs only the model checker, and a run only the harness
     revisions = LazyModule("dscheck.checker.notation.revisions")
+    printing = LazyModule("dscheck.checker.notation.printing")
+    debugger = LazyModule("dscheck.checker.traces.debugger")
     regression = LazyModule("dscheck.checker.traces.regression")
     replays = LazyModule("dscheck.checker.traces.replay")
     saved_results = LazyModule("dscheck.checker.traces.saved_results")
@@ -72,12 +75,20 @@ With `--step` or `--as-test`, and without `--html`, the trace is neither printed
 @violation_option("Replay")
 @option("Replay", "--step", is_flag=True, help="Step through the trace interactively.")
 @option("Replay", "--as-test", is_flag=True, help="Print a pytest regression test instead of the trace.")
+@option(
+    "Replay",
+    "--debug",
+    type=click.IntRange(min=1),
+    metavar="STEP",
+    help="Stop in pdb at the first line of this step.",
+)
 @derive_option("workload", WORKLOAD.adapt("It replaces the saved one.", section="Simulated runs"))
 @derive_option("into", INTO.adapt("It must be new.", section="Simulated runs"))
 @derive_option("consistency", CONSISTENCY.adapt("It is only for a run in real time.", section="Replay"))
 @_outputs
 @derive_option("verbose", VERBOSE.adapt(no_effect=_NO_REPORT), default=False)
 @derive_option("all_steps", ALL_STEPS.adapt(no_effect=_NO_REPORT), default=False)
+@derive_option("hide", HIDE)
 @click.pass_context
 def replay(
     ctx: click.Context, /, file: Path, model: str | None, step: bool, as_test: bool, **options: Any
@@ -99,26 +110,42 @@ def replay(
     simulation_options = {name: options.pop(name) for name in ("command", "workload", "into")}
     verbose, all_steps = options.pop("verbose"), options.pop("all_steps")
     levels, violation = options.pop("consistency"), options.pop("violation")
+    debug, hide = options.pop("debug"), options.pop("hide")
     if levels and not (file.is_dir() and _is_recorded(file)):
         raise click.UsageError("--consistency is only for the folder of a run in real time; leave it out")
     if file.is_dir() or any(simulation_options.values()):
         output_files = _outputs.pop_files(options, inputs=[file])
-        if model or violation or step or as_test or all_steps or output_files.keys() - {"html"}:
+        if (
+            model
+            or violation
+            or step
+            or as_test
+            or all_steps
+            or debug
+            or hide
+            or output_files.keys() - {"html"}
+        ):
             raise click.UsageError(
                 "a simulated run takes only --workload, --into, --html, --verbose and -- COMMAND"
             )
         ctx.exit(_replay_run(ctx, file, output_files, simulation_options, levels, verbose=verbose))
     if step and as_test:
         raise click.UsageError("--step and --as-test cannot be combined; choose one")
+    if debug and (step or as_test):
+        raise click.UsageError("--debug cannot be combined with --step or --as-test; choose one")
     saved = read_violation(file, violation)
     origin = saved["model"]
     model_class = _load_class(model, origin["name"]) if model else loading.load_saved_model(file, origin)
     output_files = _outputs.pop_files(options, inputs=[file])
-    with located_errors(model_class):
+    with located_errors(model_class), printing.capturing_prints():
         instance = model_class(**origin["params"])
         outcome = replace(
             replays.replay_saved(saved, instance, file), shows_states=verbose, folds_rounds=not all_steps
         )
+    try:
+        outcome = replace(outcome, trace=outcome.trace.hide(hide or ()))
+    except OptionError as error:
+        raise click.UsageError(str(error)) from None
     _outputs.write(outcome, output_files)
     # The test must name the revision of a catalogue model that has been corrected since.
     if as_test:
@@ -129,6 +156,9 @@ def replay(
         trace_pager.step_through(outcome)
     else:
         show(outcome.lines(), err=_outputs.uses_stdout(output_files))
+    if debug:
+        revised, trace, finding, _ = replays.prepare_replay(saved, instance, file)
+        debugger.debug_step(revised, trace, finding, debug)
     ctx.exit(outcome.verdict.exit_code)
 
 

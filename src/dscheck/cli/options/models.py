@@ -17,6 +17,7 @@ import click
 from dscheck._compat.reported_names import report_as_selected
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import Param
+from dscheck.checker.notation.printing import capturing_prints
 from dscheck.cli.loading import is_in_catalogue, is_reference, load, mutant_of
 from dscheck.cli.options.common import derive_option, integer_parser, request_options
 from dscheck.cli.options.completion import (
@@ -103,6 +104,10 @@ class ModelCommand(SectionedCommand):
         ctx.meta[REFERENCE] = reference
         ctx.meta[ARGUMENTS] = list(args)
         return super().parse_args(ctx, args)
+
+    def invoke(self, ctx: click.Context) -> Any:
+        with capturing_prints():
+            return super().invoke(ctx)
 
     def get_params(self, ctx: click.Context) -> list[click.Parameter]:
         command_params = super().get_params(ctx)

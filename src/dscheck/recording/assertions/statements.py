@@ -12,15 +12,12 @@ without source code stays as it is.
 """
 
 from __future__ import annotations
-import __future__
 
 import ast
 import inspect
-import linecache
 import re
 import reprlib
 import sys
-import warnings
 from collections.abc import Iterator, Set
 from contextlib import suppress
 from contextvars import ContextVar
@@ -32,8 +29,7 @@ from typing import Any, Final, NamedTuple, Protocol, TypeGuard, TypeVar
 from weakref import WeakKeyDictionary, WeakSet
 
 from dscheck.common.formatting import shorten
-from dscheck.common.syntax import list_syntax
-from dscheck.common.user_frames import nested_codes
+from dscheck.common.syntax import compile_module, get_future_flags, list_syntax, parse_for_editing, read_text
 
 _CLASS: Final = "@Evaluation"
 _VARIABLE: Final = "@evaluation"
@@ -158,8 +154,7 @@ def instrument(function: FunctionType) -> list[Statement]:
         code = function.__code__
         nodes = [node for node in list_syntax(code) or () if _is_instrumented(node)]
         if nodes:
-            text = "".join(linecache.getlines(code.co_filename))
-            codes = _compile(text, code.co_filename, code.co_flags & __future__.annotations.compiler_flag)
+            codes = _compile(read_text(code.co_filename), code.co_filename, get_future_flags(code))
             new = codes.get((code.co_qualname, code.co_firstlineno))
             if new and new.co_freevars == code.co_freevars:
                 function.__globals__[_CLASS], function.__code__ = Evaluation, new
@@ -194,10 +189,8 @@ def _describe(node: _Instrumented, file: str) -> Statement:
 
 @lru_cache(maxsize=8)
 def _compile(text: str, file: str, flags: int) -> dict[tuple[str, int], CodeType]:
-    with warnings.catch_warnings(action="ignore"):  # they were shown when the file was loaded
-        tree = ast.fix_missing_locations(_Assertions(file).visit(ast.parse(text)))
-        module = compile(tree, file, "exec", flags, dont_inherit=True)
-    return {(code.co_qualname, code.co_firstlineno): code for code in nested_codes(module)}
+    tree = ast.fix_missing_locations(_Assertions(file).visit(parse_for_editing(text)))
+    return {(code.co_qualname, code.co_firstlineno): code for code in compile_module(tree, file, flags)}
 
 
 def _call(method: str, *arguments: ast.expr) -> ast.Call:

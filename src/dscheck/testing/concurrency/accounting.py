@@ -71,7 +71,7 @@ class FinishedTest:
         require_nonvacuous(self.name, account)
         accepted = [("accepted", str(entry)) for entry in findings.accepted if entry in findings.matched]
         gaps = [("missed", text) for text in self.checker.lines.describe_gaps(type(self.instance))]
-        rows = [*accepted, *self._list_unmatched(), *account.rows(), *self._list_covered(), *gaps]
+        rows = [*accepted, *self._list_warnings(), *account.rows(), *self._list_covered(), *gaps]
         exception = f", other than {plural(len(accepted), 'accepted outcome')}" if accepted else ""
         headline = f"{self.name}: no violation found{exception}"
         return "\n".join([headline, *_format_rows([*rows, *account.doubt_rows()])])
@@ -86,6 +86,14 @@ class FinishedTest:
         findings = self.checker.findings
         unmatched = (entry for entry in findings.accepted if entry not in findings.matched)
         return [("unused", f"no run had this outcome of accept=: {entry}") for entry in unmatched]
+
+    def _list_warnings(self) -> list[tuple[str, str]]:
+        """Without a race, an assertion has failed in a sequential run too, and so counted as a result."""
+        failed = {} if self.checker.findings.has_races else self.checker.statistics.failed_assertions
+        texts = (
+            f"an assertion of {name} fails even without a race: {error!r}" for name, error in failed.items()
+        )
+        return [*self._list_unmatched(), *(("warning", text) for text in texts)]
 
     def _list_covered(self) -> list[tuple[str, str]]:
         covered, has_phases = [], len(self.phases_use_tasks) > 1
@@ -121,7 +129,7 @@ class FinishedTest:
             ),
             assumptions=tuple(self._list_assumptions()),
             untested=doubts,
-            warnings=tuple(text for _, text in self._list_unmatched()),
+            warnings=tuple(text for _, text in self._list_warnings()),
             allow_vacuous=self.options["allow_vacuous"],
             strict=self.options["strict"],
         )

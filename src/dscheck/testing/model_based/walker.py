@@ -20,6 +20,7 @@ from dscheck.checker.notation.codec import pack, unpack
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.processes.registry import exclude_processes
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.instances import STEPS, Instance
 from dscheck.checker.rules.runs.footprint import DISABLED
@@ -239,9 +240,7 @@ class ModelWalker:
     def _decode_variables(self, state: StateKey) -> dict[str, Any]:
         variables: dict[str, Any] = {}
         # A cell is a whole variable, or the entry `key` of a table, which is a dict with fixed keys.
-        for cell, value in read_variables(self.system, state).items():
-            if cell in self.system.model.layout.process_places:  # an implementation has no counterpart
-                continue
+        for cell, value in exclude_processes(read_variables(self.system, state).items()):
             name = f"{cell.owner}.{cell.name}" if isinstance(cell.owner, Node) else cell.name
             if cell.key is None:
                 variables[name] = value

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import chain
 from typing import Any
 
+from dscheck.checker.notation.processes.registry import exclude_processes
 from dscheck.checker.notation.run import Collection
 from dscheck.checker.notation.values import format_value, order
 from dscheck.checker.traces.itf_values import (
@@ -68,9 +69,7 @@ class Renderer:
         return format_value(decode(cell, value))
 
     def encode(self, variables: Iterable[tuple[Cell, Any]]) -> dict[str, Entry]:
-        declared = (
-            (cell, value) for cell, value in variables if cell not in cell.owner.layout.process_places
-        )
+        declared = exclude_processes(variables)
         return {str(cell): make_entry(cell, self._encode(cell, value)) for cell, value in declared}
 
     def _encode(self, cell: Cell, value: Any) -> Any:

@@ -7,7 +7,7 @@
 //! ```
 
 use super::Block;
-use crate::expand::Expander;
+use crate::expand::{Expander, TreeSet};
 use crate::search::task::Context;
 use crate::search::violations;
 
@@ -26,7 +26,7 @@ impl Block {
     /// Checks the current state, whose properties must be up to date.
     pub(super) fn check_state(&mut self, context: &Context, expander: &Expander, state: u32) {
         if !self.detect_violation(context, expander, state) {
-            self.record_goals(context, expander, state);
+            self.record_goals(context, &expander.goals, state);
             if self.is_initial {
                 self.finding = violations::check_initial_state(context, expander, state);
             }
@@ -44,12 +44,12 @@ impl Block {
     }
 
     /// Records the goals that hold in the current state, unless an earlier state has reached them.
-    fn record_goals(&mut self, context: &Context, expander: &Expander, state: u32) {
-        if expander.goals.is_empty() {
+    pub(super) fn record_goals(&mut self, context: &Context, goals: &TreeSet, state: u32) {
+        if goals.is_empty() {
             return;
         }
         let mut from = 0;
-        while let Some(tree) = expander.goals.first_from(from) {
+        while let Some(tree) = goals.first_from(from) {
             from = tree + 1;
             if !context.snapshot.reached_goals.contains(tree)
                 && self.goals.iter().all(|&(goal, _)| goal != tree)

@@ -33,6 +33,10 @@ impl Block {
         if expander.enabled.is_empty() {
             self.tally.terminal += context.snapshot.orbit_size(state);
             self.finding = violations::check_deadlock(context, expander, state);
+            if !context.check_deadlock {
+                // Like a goal, the first invalid terminal state is reported without ending the search.
+                self.record_goals(context, &expander.failed_terminals, state);
+            }
             return true;
         }
         self.mode == BlockMode::Inspect || self.take_steps(context, expander, batch, state)

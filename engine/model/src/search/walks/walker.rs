@@ -24,7 +24,7 @@ use super::scheduler::Scheduler;
 use super::simulation::RandomWalks;
 use super::subgraph::Subgraph;
 use super::summary::Summary;
-use crate::expand::{Expander, Snapshot, Target};
+use crate::expand::{Expander, Snapshot, Target, TreeSet};
 use crate::layout::Layout;
 use crate::rules::TreeDescriptions;
 use crate::search::report::Finding;
@@ -216,7 +216,7 @@ impl<'a> Walker<'a> {
 
     fn check_state(&mut self, context: &Context, expander: &mut Expander) -> Result<Stage, Blocked> {
         self.evaluate_state(context, expander)?;
-        self.record_satisfied(expander);
+        self.record_satisfied(&expander.goals);
         // The properties come before the bounds, so a violation counts even in a state beyond a bound.
         let mut finding = violations::check_properties(context, expander, NOT_STORED);
         if finding.is_none() && self.progress.path.steps.is_empty() {
@@ -228,6 +228,9 @@ impl<'a> Walker<'a> {
         if finding.is_none() && self.needs_steps() && expander.enabled.is_empty() {
             self.progress.is_terminal = true;
             finding = violations::check_deadlock(context, expander, NOT_STORED);
+            if !context.check_deadlock {
+                self.record_satisfied(&expander.failed_terminals);
+            }
         }
         if let Some(finding) = finding {
             self.record_state(context.snapshot);
@@ -246,8 +249,7 @@ impl<'a> Walker<'a> {
         Ok(self.choose_step(context.snapshot, expander))
     }
 
-    fn record_satisfied(&mut self, expander: &Expander) {
-        let trees = &expander.goals;
+    fn record_satisfied(&mut self, trees: &TreeSet) {
         for tree in std::iter::successors(trees.first_from(0), |tree| trees.first_from(tree + 1)) {
             if !self.satisfied.contains(&tree) {
                 self.satisfied.push(tree);

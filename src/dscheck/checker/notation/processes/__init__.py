@@ -11,7 +11,9 @@ that takes a frame, runs up to the next `yield`, and returns the next frame.
 
     declaration.py    `process` and `at`
     instances.py      a process in one model: its variable, and the functions that advance it
+    registry.py       all processes of a model, and their variables
     steps.py          the actions and handlers that call those
+    endings.py        decides whether one that waits forever is stuck, or only idle
     yields.py         finds the names and the messages that its `yield`s may have
     positions.py      the value of its variable, and how traces show it
     generators.py     what translated code calls: for helpers, loops and `with`
@@ -20,6 +22,7 @@ that takes a frame, runs up to the next `yield`, and returns the next frame.
     blocks.py         those blocks, and the splitting of expressions
     liveness.py       finds the locals that are live at each `yield`
     captures.py       rejects the inner functions that a frame cannot hold
+    coroutines/       the same for `async def`, with a model of asyncio
 
 Terms:
 

@@ -24,7 +24,8 @@ REGISTERS: Final = {
     name: HIDDEN + name.lower() for name in ("MODEL", "FRAME", "SENT", "THROWN", "BLOCK", "A", "B")
 }
 """Those of them that no frame has. `A` and `B` hold a value from one statement to the next."""
-_SCOPES: Final = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ClassDef)
+SCOPES: Final = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ClassDef)
+_PAUSES: Final = (ast.Yield, ast.YieldFrom, ast.Await, ast.AsyncFor, ast.AsyncWith)
 
 
 class Handler(NamedTuple):
@@ -65,14 +66,15 @@ def walk_scope(node: ast.AST) -> Iterator[ast.AST]:
     """Yield a node and those in it, without the bodies of functions and classes."""
     yield node
     for name, value in ast.iter_fields(node):
-        if name != "body" or not isinstance(node, _SCOPES):
+        if name != "body" or not isinstance(node, SCOPES):
             for child in value if isinstance(value, list) else [value]:
                 if isinstance(child, ast.AST):
                     yield from walk_scope(child)
 
 
 def has_yield(node: ast.AST) -> bool:
-    return any(isinstance(part, ast.Yield | ast.YieldFrom) for part in walk_scope(node))
+    """Return whether some code may pause, also as that of a coroutine does."""
+    return any(isinstance(part, _PAUSES) or getattr(part, "is_async", False) for part in walk_scope(node))
 
 
 class BlockWriter:
@@ -113,7 +115,7 @@ class BlockWriter:
     def _refuse_yield(self, *nodes: ast.AST | None) -> None:
         for part in (part for node in nodes if node for part in walk_scope(node)):
             if isinstance(part, ast.Yield | ast.YieldFrom):
-                self.refuse(part, "a process cannot pause here; write `result = yield ...` on a line before")
+                self.refuse(part, "a process cannot pause here; assign the result on a line before")
 
     # -- expressions
 

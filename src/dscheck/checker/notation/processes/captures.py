@@ -16,10 +16,11 @@ from collections import Counter
 from collections.abc import Collection, Iterator
 
 from dscheck.checker.notation.processes.blocks import has_yield, walk_scope
-from dscheck.checker.notation.processes.liveness import list_free_names
+from dscheck.checker.notation.processes.liveness import list_captured_names
 from dscheck.common.syntax import list_bound_names, list_parameters
 
 Inner = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda | ast.ClassDef
+_LOOPS = (ast.For, ast.AsyncFor, ast.While)
 
 
 def find_stale_captures(function: ast.FunctionDef, saved: Collection[str]) -> Iterator[tuple[Inner, str]]:
@@ -28,7 +29,7 @@ def find_stale_captures(function: ast.FunctionDef, saved: Collection[str]) -> It
     everywhere = list(ast.walk(function))
     assignments = Counter([*list_parameters(function), *list_bound_names(function.body)])
     changing = {name for name, count in assignments.items() if count > 1}
-    changing.update(list_bound_names(node for node in nodes if isinstance(node, ast.For | ast.While)))
+    changing.update(list_bound_names(node for node in nodes if isinstance(node, _LOOPS)))
     changing.update(name for node in everywhere if isinstance(node, ast.Nonlocal) for name in node.names)
     dropped = {part for node in nodes if isinstance(node, ast.Call) for part in _list_dropped(node)}
     named = {node.value: node.targets for node in nodes if isinstance(node, ast.Assign)}
@@ -38,11 +39,13 @@ def find_stale_captures(function: ast.FunctionDef, saved: Collection[str]) -> It
             name = getattr(named[inner][0], "id", None)
         uses = (one for one in everywhere if isinstance(one, ast.Name) and one.id == name)
         is_only_called = all(one in dropped or isinstance(one.ctx, ast.Store) for one in uses)
-        is_generator = isinstance(inner.body, list) and any(map(has_yield, inner.body))
+        is_generator = isinstance(inner, ast.AsyncFunctionDef) or (
+            isinstance(inner.body, list) and any(map(has_yield, inner.body))
+        )
         if inner in dropped or (name and name not in saved and is_only_called and not is_generator):
             continue
         later = [one for one in function.body if (one.end_lineno or 0) >= inner.lineno and one is not inner]
-        for variable in sorted(list_free_names(inner) & assignments.keys()):
+        for variable in sorted(list_captured_names(inner) & assignments.keys()):
             if variable in changing or variable in list_bound_names(later):
                 yield inner, variable
 

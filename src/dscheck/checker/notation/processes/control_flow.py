@@ -39,6 +39,21 @@ class _Context(NamedTuple):
     """The variable with the exception for a bare `raise`."""
 
 
+def _is_new(node: ast.expr) -> bool:
+    """Return whether no other code can have the value of an expression, and so change it."""
+    match node:
+        case ast.Call(ast.Name(name) | ast.Attribute(attr=name)):
+            return name in ("range", "sorted", "list", "tuple", "set", "dict", "copy", "union", "difference")
+    return isinstance(
+        node, ast.BinOp | ast.Tuple | ast.List | ast.Set | ast.Dict | ast.SetComp | ast.DictComp
+    )
+
+
+def _is_busy_wait(loop: ast.While) -> bool:
+    has_effect = any(isinstance(part, ast.Call | ast.NamedExpr) for part in ast.walk(loop.test))
+    return not has_effect and all(isinstance(one, ast.Pass | ast.Continue) for one in loop.body)
+
+
 class ControlFlowGraph(BlockWriter):
     def __init__(self, function: ast.FunctionDef, file: str, runtime: Mapping[str, object]) -> None:
         super().__init__(function, file, runtime)
@@ -80,7 +95,7 @@ class ControlFlowGraph(BlockWriter):
             case ast.With():
                 self._add_with(node, node.items)
             case _:
-                self.refuse(node, "a process cannot pause in this statement; move its `yield` out of it")
+                self.refuse(node, "a process cannot pause in this statement; move the pause out of it")
 
     def _needs_blocks(self, node: ast.stmt) -> bool:
         """A `Goto` cannot leave a loop that is not taken apart, as a `return` to a cleanup would have to."""
@@ -108,6 +123,9 @@ class ControlFlowGraph(BlockWriter):
                 return self._unwind(context.loop.cleanup, [Goto(target, node)])
             case ast.Raise(exc=None) if context.caught and not is_in_handler:
                 return self.fill("raise CAUGHT", node, CAUGHT=context.caught)
+            case ast.While() if _is_busy_wait(node):
+                node = copy(node)
+                node.body = self.fill("refuse_busy_wait()", node)
         new = copy(node)
         for name in ("body", "handlers", "orelse", "finalbody", "cases"):
             if parts := getattr(node, name, None):
@@ -177,8 +195,10 @@ class ControlFlowGraph(BlockWriter):
         leave = Goto(otherwise, node)
         if isinstance(node, ast.For):
             self._refuse_yield(node.target)
-            generator = self._begin_iteration(node.iter)
+            generator, keys = self._begin_iteration(node.iter)
             self._go_on_in(head, node)
+            if keys is not None:
+                self._write("if KEYS is not None: check_keys(KEYS, MODEL)", node, KEYS=keys)
             self._resume(generator, "None, None", node)
             self._write("if B is None: LEAVE\nTARGET = A", node, LEAVE=leave, TARGET=node.target)
         else:
@@ -192,22 +212,46 @@ class ControlFlowGraph(BlockWriter):
         self._context = outer
         self._add_branch(otherwise, node.orelse, after)
 
-    def _begin_iteration(self, iterable: ast.expr) -> str:
-        """Return a variable with a copyable generator of the items."""
-        write = partial(self._write, G=(generator := self._add_temporary(is_generator=True)))
+    def _begin_iteration(self, iterable: ast.expr) -> tuple[str, str | None]:
+        """Return a variable with a copyable generator of the items, and one for `check_keys` if needed."""
+        generator = self._add_temporary(is_generator=True)
+        keys = None if _is_new(iterable) else self._add_temporary()
+        write, origin = partial(self._write, G=generator, KEYS=keys), "None, '', ()"
         match iterable := self._split(iterable):
-            case ast.Call(ast.Attribute(mapping, "items" | "values" as name), [], []):
-                template = f"A = VALUE; A = iterate_{name}(A) if isinstance(A, dict) else A.{name}()"
-                write(template, iterable, VALUE=mapping)
-            case ast.Call(ast.Name() | ast.Attribute(ast.Name("itertools")) as function):
-                [found] = self.fill("find_iterator(FUNCTION)", iterable, FUNCTION=function)
-                vars(call := copy(iterable)).update(func=vars(found)["value"])
-                write("A = VALUE", iterable, VALUE=call)
+            case ast.Call(ast.Attribute(ast.Attribute(owner, name), "keys"), [], []) if name[:2] != "__":
+                write(f"B = OWNER; A = view_dict(B.{name}, 'keys')", iterable, OWNER=owner)
+                origin = f"B, {name!r}, ()"
+            case ast.Attribute(owner, name) if name[:2] != "__":
+                write(f"B = OWNER; A = B.{name}", iterable, OWNER=owner)
+                origin = f"B, {name!r}, ()"
+            case ast.Subscript(ast.Attribute(owner, name), ast.Name() | ast.Constant()) if name[:2] != "__":
+                write(f"B = OWNER, KEY; A = B[0].{name}[B[1]]", iterable, OWNER=owner, KEY=iterable.slice)
+                origin = f"B[0], {name!r}, B[1:]"
             case _:
-                write("A = VALUE", iterable, VALUE=iterable)
+                write("A = VALUE", iterable, VALUE=self._replace_iterators(iterable))
+        if keys is not None:
+            write(f"KEYS = watch_keys(A, MODEL, {origin}) if isinstance(A, RESIZABLE) else None", iterable)
         # A set is copied here, and not in `begin_loop`, so that the audit of its order names this line.
         write("if isinstance(A, UNORDERED): A = (*A,)\nG = begin_loop(A)", iterable)
-        return generator
+        return generator, keys
+
+    def _replace_iterators(self, node: ast.expr) -> ast.expr:
+        """Make a call such as `enumerate(zip(a, b.values()))` give a generator."""
+        match node:
+            case ast.Call(ast.Attribute(mapping, "keys" | "items" | "values" as name), [], []):
+                return self._fill_expression(f"view_dict(VALUE, {name!r})", mapping)
+            case ast.Call(ast.Name(name) | ast.Attribute(ast.Name("itertools"), name)):
+                call = copy(node)
+                call.func = self._fill_expression("find_iterator(VALUE)", node.func)
+                if name in ("zip", "enumerate"):
+                    call.args = list(map(self._replace_iterators, node.args))
+                return call
+        return node
+
+    def _fill_expression(self, template: str, value: ast.expr) -> ast.expr:
+        [statement] = self.fill(template, value, VALUE=value)
+        assert isinstance(statement, ast.Expr)
+        return statement.value
 
     @contextmanager
     def _catching(self, place: ast.stmt, cleanup: Callable[[], None] | None = None) -> Iterator[Handler]:

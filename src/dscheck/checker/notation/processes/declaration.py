@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Generator, Mapping
 from types import MethodType
-from typing import TYPE_CHECKING, Any, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar, cast, overload
 
 from dscheck.checker.notation.actions import Fair, check_fairness
 from dscheck.checker.notation.marks import mark
@@ -16,6 +16,10 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.processes.instances import Process
 
 Method = TypeVar("Method", bound=Callable[..., Any])
+Result = TypeVar("Result")
+
+Steps: TypeAlias = Generator[object, Any, Result]
+"""The return type of a process, `Steps[None]`, or of a helper with `yield`, such as `Steps[int]`."""
 
 
 @overload
@@ -23,7 +27,7 @@ def process(function: Method) -> Method: ...
 @overload
 def process(*, fair: Fair = ..., fair_at: Mapping[str, Fair] = ...) -> Callable[[Method], Method]: ...
 def process(function: Any = None, *, fair: Fair = True, fair_at: Mapping[str, Fair] | None = None) -> Any:
-    """Mark a generator method as a process: sequential code, with one instance for each of its arguments.
+    """Mark a generator or an `async def` as a process: sequential code, with an instance for each argument.
 
     The code between two `yield`s is one atomic step. `yield "name"` names a position, and `m = yield Vote`
     waits for a message. A crash of its first node argument restarts it.

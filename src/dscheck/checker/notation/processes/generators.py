@@ -12,21 +12,29 @@ import gc
 import inspect
 import itertools
 from collections import deque
-from collections.abc import Callable, ItemsView, Iterator, Mapping, Sequence, Set
+from collections.abc import Callable, Generator, ItemsView, Iterator, Mapping, Sequence, Set
 from contextlib import _GeneratorContextManager
 from dataclasses import dataclass
 from enum import EnumType
 from functools import lru_cache
-from types import CodeType, FunctionType, GeneratorType
-from typing import Any, Final, cast
+from types import CodeType, FrameType, FunctionType, GeneratorType
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, NoReturn, cast
 
 from dscheck.checker.notation.adapters import original_codes
+from dscheck.checker.notation.constants import VariableOwner
 from dscheck.checker.notation.introspection import is_internal
+from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.processes.translation import Translation, translate
 from dscheck.checker.notation.values import is_global_function
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import with_article
 from dscheck.common.generated_code import bind_code
+from dscheck.common.lazy import LazyModule
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.processes.coroutines import awaitables
+else:  # it imports asyncio, and its own helpers are translated here
+    awaitables = LazyModule("dscheck.checker.notation.processes.coroutines.awaitables")
 
 Reference = FunctionType | tuple[type, str]
 """A state would copy a method of a local class, so it has the class and the name instead."""
@@ -51,15 +59,38 @@ def find_function(reference: Reference) -> FunctionType:
     return cast(FunctionType, vars(reference[0])[reference[1]]) if isinstance(reference, tuple) else reference
 
 
-def find_translation(function: FunctionType, is_process: bool = False) -> Translation:
+def find_code(function: FunctionType) -> CodeType:
     """A mutant gives the function other code, which counts. That of an audit does not."""
     _, code = original_codes.get(id(function.__code__), (None, function.__code__))
+    return code
+
+
+def find_translation(function: FunctionType, is_process: bool = False) -> Translation:
+    code = find_code(function)
     return _translate(code, code.co_filename, is_process)
 
 
 @lru_cache(maxsize=1024)
 def _translate(code: CodeType, _file: str, is_process: bool) -> Translation:
-    return translate(code, _RUNTIME, is_process=is_process)
+    runtime = _RUNTIME if code.co_flags & inspect.CO_GENERATOR else _RUNTIME | awaitables.RUNTIME
+    return translate(code, runtime, is_process=is_process)
+
+
+def identify_site(reference: Reference, frame: Frame, is_process: bool) -> tuple[str, ...]:
+    """Return a key for the sites of a generator and of its running helpers, whatever their locals are."""
+    name, helper_index = describe_site(reference, frame[0], is_process)
+    if not helper_index:
+        return (name,)
+    helper, helper_frame = frame[helper_index]
+    return (name, *identify_site(helper, helper_frame, False))
+
+
+def describe_site(reference: Reference, number: int, is_process: bool) -> tuple[str, int]:
+    """Return a name for a site, and the index of the helper in its frames, or 0."""
+    function = find_function(reference)
+    site, code = find_translation(function, is_process).sites[number], function.__code__
+    helper_index = 1 + site.names.index(site.helper) if site.helper else 0
+    return f"{code.co_filename}:{code.co_firstlineno}:{number}", helper_index
 
 
 def find_resume(reference: Reference, is_process: bool = False) -> Resume:
@@ -79,6 +110,10 @@ def make_copyable(generator: Any) -> Copyable:
     if type(generator) is not GeneratorType:
         if isinstance(generator, tuple | list):  # as in `yield from ()`
             return begin_loop(generator)
+        if type(generator) is Unstarted:
+            return generator.make_copyable()
+        if inspect.isawaitable(generator) or type(generator).__name__ == "coroutine_wrapper":
+            return awaitables.start_awaitable(generator)
         raise ModelError(
             f"`yield from` got {with_article(type(generator).__name__)}, and no generator; call a helper "
             "that has no `yield` without `yield from`"
@@ -88,11 +123,27 @@ def make_copyable(generator: Any) -> Copyable:
         raise _describe_iterator(
             "a generator expression" if code.co_name == "<genexpr>" else "a used generator"
         )
-    function = next(one for one in gc.get_referents(generator) if getattr(one, "__code__", None) is code)
-    values, names = inspect.getgeneratorlocals(generator), inspect.getargs(code)
-    arguments = [values[name] for name in (*names.args, names.varargs, names.varkw) if name]
+    copyable = copy_start(generator, cast(FrameType, generator.gi_frame))
     generator.close()
+    return copyable
+
+
+def copy_start(unstarted: object, frame: FrameType) -> Copyable:
+    """Return the function and the arguments of a real generator or coroutine, which has this frame."""
+    code, values = frame.f_code, frame.f_locals
+    function = next(one for one in gc.get_referents(unstarted) if getattr(one, "__code__", None) is code)
+    names = inspect.getargs(code)
+    arguments = [values[name] for name in (*names.args, names.varargs, names.varkw) if name]
     return find_reference(function, type(arguments[0] if arguments else None)), (0, *arguments)
+
+
+_dscheck_model: Any = None
+
+
+def get_model() -> Generator[Any, Any, Any]:
+    """Return the model, for a helper that resumes others. In translated code, this name is a parameter."""
+    yield from ()
+    return _dscheck_model
 
 
 def _describe_iterator(kind: str) -> ModelError:
@@ -103,7 +154,7 @@ def _describe_iterator(kind: str) -> ModelError:
 
 @dataclass(frozen=True)
 class Unstarted:
-    """In compiled code, the result of calling a generator function. No state can hold it, nor a generator."""
+    """What `await` delegates to, and what a generator function gives in compiled code. No state holds it."""
 
     make_copyable: Callable[[], Copyable]
 
@@ -117,7 +168,9 @@ def open_unstarted(generator: Unstarted) -> Copyable:
 
 
 def begin_loop(items: Any) -> Copyable:
-    if isinstance(items, (list, deque)) or (isinstance(items, range) and len(items) > _MAX_COPIED):
+    if isinstance(items, deque):
+        return make_copyable(_iterate_deque(items))
+    if isinstance(items, list) or (isinstance(items, range) and len(items) > _MAX_COPIED):
         return make_copyable(_iterate_by_index(items))
     if isinstance(items, (tuple, range, str, bytes)):
         return make_copyable(_iterate_copy(tuple(items)))
@@ -149,10 +202,26 @@ def _iterate_by_index(items: Sequence[Any]) -> Iterator[Any]:
         yield items[index - 1]
 
 
+def _iterate_deque(items: deque[Any]) -> Iterator[Any]:
+    size = len(items)
+    for index in range(size):
+        yield items[index]
+        if len(items) != size:
+            raise RuntimeError("deque mutated during iteration")
+
+
 def _iterate_copy(remaining: tuple[Any, ...]) -> Iterator[Any]:
     while remaining:
         item, remaining = remaining[0], remaining[1:]
         yield item
+
+
+def _view_dict(mapping: Any, method: str) -> Any:
+    if not isinstance(mapping, dict):
+        return getattr(mapping, method)()
+    if method == "keys":
+        return mapping
+    return _iterate_items(mapping) if method == "items" else _iterate_values(mapping)
 
 
 def _iterate_items(mapping: dict[Any, Any]) -> Iterator[Any]:
@@ -169,6 +238,27 @@ def _enumerate(iterable: Any, start: int = 0) -> Iterator[Any]:
     for item in iterable:
         start += 1
         yield start - 1, item
+
+
+def _zip(*iterables: Any, strict: bool = False) -> Iterator[Any]:
+    sources = [make_copyable(_enumerate(iterable)) for iterable in iterables]
+    while sources:
+        model = yield from get_model()
+        row, advanced = [], []
+        for reference, frame in sources:
+            resume = find_resume(reference)
+            numbered, following = resume(None, model, frame, None, None)
+            if following is not None:
+                row.append(numbered[1])
+                advanced.append((reference, following))
+            elif not strict:
+                return
+        if not row:
+            return
+        if len(row) < len(sources):
+            raise ValueError("the arguments of zip() have different lengths")
+        sources = advanced
+        yield tuple(row)
 
 
 def _reverse(items: Any) -> Iterator[Any]:
@@ -188,8 +278,55 @@ def _count(start: int = 0, step: int = 1) -> Iterator[int]:
 
 def find_iterator(function: Any) -> Any:
     """Return a generator function that does what a built-in iterator does, or else the function itself."""
-    known = ((enumerate, _enumerate), (reversed, _reverse), (itertools.count, _count))
+    known = ((enumerate, _enumerate), (zip, _zip), (reversed, _reverse), (itertools.count, _count))
     return next((substitute for original, substitute in known if function is original), function)
+
+
+class Watch(NamedTuple):
+    """The keys with which a loop over a set or dict began, and where to find it again.
+
+    A frame that held a variable's container would make states record sharing, which is slow. So it has the
+    owner and the name instead, until a change shows that the identity matters.
+    """
+
+    keys: frozenset[Any]
+    holder: Any
+    """The container if there is no name; otherwise its node, or None for the model."""
+    name: str
+    subscripts: tuple[Any, ...]
+
+
+def _watch_keys(container: Any, model: Any, owner: object, name: str, subscripts: tuple[Any, ...]) -> Watch:
+    if isinstance(owner, VariableOwner) and model.layout.links is None:
+        return Watch(frozenset(container), None if owner is model else owner, name, subscripts)
+    return Watch(frozenset(container), container, "", ())
+
+
+def _check_keys(watch: Watch, model: object) -> None:
+    keys, container, name, subscripts = watch
+    if name:
+        container = getattr(model if container is None else container, name)
+        for key in subscripts:
+            is_present = key in (container if isinstance(container, dict) else range(len(container or ())))
+            container = container[key] if is_present else None
+    if isinstance(container, (set, dict)) and frozenset(container) == keys:
+        return
+    if name:
+        raise NeedsPrecision(f"{name} changes during a loop over it", Precision(keeps_sharing=True))
+    kind = "dictionary" if isinstance(container, dict) else "Set"
+    if len(container) != len(keys):
+        raise RuntimeError(f"{kind} changed size during iteration")
+    raise ModelError(
+        f"a key of this {kind.lower()} is replaced during the loop, and Python may then skip items or raise; "
+        "write list(...) around it"
+    )
+
+
+def _refuse_busy_wait() -> NoReturn:
+    raise ModelError(
+        "this loop never ends, since no other step runs until the process pauses; write require(...) to "
+        "wait, or pause inside the loop"
+    )
 
 
 # -- context managers
@@ -223,8 +360,11 @@ def exit_context(context: tuple[Any, Any], model: object, error: BaseException |
 
 _RUNTIME: Final[dict[str, object]] = {
     **{one.__name__: one for one in (make_copyable, find_resume, begin_loop, find_iterator)},
-    **{one.__name__: one for one in (enter_context, exit_context, isinstance, dict)},
-    "iterate_items": _iterate_items,
-    "iterate_values": _iterate_values,
+    **{one.__name__: one for one in (enter_context, exit_context, isinstance)},
+    "view_dict": _view_dict,
+    "watch_keys": _watch_keys,
+    "check_keys": _check_keys,
+    "refuse_busy_wait": _refuse_busy_wait,
+    "RESIZABLE": (set, dict),
     "UNORDERED": (set, frozenset, dict),
 }

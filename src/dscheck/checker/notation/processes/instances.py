@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
-from inspect import isgenerator, isgeneratorfunction
+from inspect import iscoroutine, iscoroutinefunction, isgenerator, isgeneratorfunction
 from itertools import product
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
@@ -27,7 +27,12 @@ from dscheck.checker.notation.constants import VariableOwner
 from dscheck.checker.notation.marks import Declared, check_returns_none
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.processes.generators import find_reference, find_resume, find_translation
+from dscheck.checker.notation.processes.generators import (
+    find_reference,
+    find_resume,
+    find_translation,
+    identify_site,
+)
 from dscheck.checker.notation.processes.positions import DONE, UNNAMED, Paused, Position, parse_position
 from dscheck.checker.notation.processes.yields import evaluate_position, find_yields
 from dscheck.checker.notation.ranges import Ranges, list_arguments
@@ -36,11 +41,16 @@ from dscheck.checker.notation.source import format_line
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import TableVariable, Variable
 from dscheck.common.errors import ModelError
+from dscheck.common.lazy import LazyModule
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.behaviour import Behaviour
     from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.notation.processes.coroutines import awaitables, event_loop
+else:
+    awaitables = LazyModule("dscheck.checker.notation.processes.coroutines.awaitables")
+    event_loop = LazyModule("dscheck.checker.notation.processes.coroutines.event_loop")
 
 Arguments = tuple[Any, ...]
 
@@ -80,8 +90,8 @@ class ProcessVariable(Variable):
 
 
 def _explain_local(run: Run, place: Place, paused: Paused) -> str:
-    file, line = paused.find_line() or ("", 0)
-    for name, value in paused.list_values():
+    file, line = next(iter(paused.list_lines()), ("", 0))
+    for name, value, *_ in (one for stack in paused.list_stacks() for one in stack.list_locals().values()):
         copies, problem = run.resolved_copies, ""
         try:
             pack(value, name)
@@ -113,6 +123,7 @@ class Process:
         self.is_table = len(self.ranges) > (self.node_index is not None)
         self.variable = _declare_variable(self.name, is_table=self.is_table)
         self.is_generator = isgeneratorfunction(function)
+        self.is_coroutine = iscoroutinefunction(function)
         if function.__code__.co_argcount != 1 + len(self.ranges):
             raise ModelError(f"{declared}: a decorator has wrapped this process; put it on a helper instead")
         self.reference = find_reference(function, model)
@@ -136,6 +147,8 @@ class Process:
 
     def find_body(self) -> Callable[..., Any]:
         """Return the function that its steps call."""
+        if self.is_coroutine:
+            return find_resume(cast(FunctionType, event_loop.run_tasks))
         return find_resume(self.reference, True) if self.is_generator else self.function
 
     def list_places(self, model: Model) -> Iterator[ProcessPlace]:
@@ -152,6 +165,10 @@ class Process:
         if self.is_generator:
             resume = find_resume(self.reference, True)
             value, frame = resume(model, *arguments, model, paused.frame, message, None)
+            assert paused.frame is not None
+            note_left(model, identify_site(self.reference, paused.frame, True))
+        elif self.is_coroutine:
+            value, frame = self._take_turn(model, arguments, paused.frame, message)
         else:
             value, frame = self.function(model, *arguments), None
         if frame is not None:
@@ -162,26 +179,40 @@ class Process:
                 check_returns_none(self.declared, value)
         self.write(model, arguments, Paused(position, self.reference, frame))
 
-    def restart(self, node: Node) -> None:
-        for arguments in self.instances:
-            if self.find_node(arguments) is node:
-                self.write(node.layout.model, arguments, self.initial)
+    def _take_turn(
+        self, model: Model, arguments: Arguments, frame: Any, message: Message | None
+    ) -> tuple[Any, Any]:
+        if len(frame) == 1:
+            frame = 1, awaitables.start_awaitable(self.function(model, *arguments), is_whole_process=True)
+        helper, before = frame[1]
+        value, after = find_resume(helper)(None, model, before, message, None)
+        return value, None if after is None else (1, (helper, after))
 
-    def is_at(self, model: Model, arguments: Arguments, names: frozenset[str]) -> bool:
-        """Observe only the answer, so that a footprint serves all other positions and locals."""
+    def observe(
+        self, model: Model, arguments: Arguments, name: str, function: Callable[[Paused], Any]
+    ) -> Any:
+        """Read only a function of an instance, so that a footprint serves all other positions and locals."""
         run, layout = current_run(), model.layout
         if run is None or run.layout is not layout or layout.links is not None:
-            return self.read_whether_at(model, arguments, names)
+            return function(self.read(model, arguments))
         owner, key = _locate(model, arguments, self.node_index)
         place = layout.place(owner, self.variable.name, key if self.is_table else None)
-        return bool(run.view(place, f"is at {sorted(names)}", partial(_has_name, names)))
+        return run.view(place, name, lambda stored: function(unpack(stored)))
+
+    def is_at(self, model: Model, arguments: Arguments, names: frozenset[str]) -> bool:
+        return bool(self.observe(model, arguments, f"is at {sorted(names)}", partial(_has_name, names)))
 
     def read_whether_at(self, model: Model, arguments: Arguments, names: frozenset[str]) -> bool:
         return self.read(model, arguments).position.name in names
 
 
-def _has_name(names: frozenset[str], stored: Any) -> bool:
-    return unpack(stored).position.name in names
+def _has_name(names: frozenset[str], paused: Paused) -> bool:
+    return paused.position.name in names
+
+
+def note_left(model: Model, site: tuple[str, ...]) -> None:
+    """Compiled code calls this in CPython, once for each site."""
+    model.layout.processes.left_sites.add(site)
 
 
 def _declare_variable(process: str, *, is_table: bool) -> Variable:
@@ -228,7 +259,8 @@ def _make_accessors(
 
 def find_position(process: Process, node: Node | None, yielded: Any) -> Position:
     """Return the position for the value of a `yield`. Raises ModelError."""
-    if isgenerator(yielded):
+    if isgenerator(yielded) or iscoroutine(yielded):
+        yielded.close()
         raise ModelError(
             f"{process.declared} yields a call of {yielded.__name__}; run a helper with `yield from`"
         )
@@ -311,13 +343,3 @@ def make_handler(processes: Sequence[Process]) -> Callable[..., None]:
         process.advance(model, arguments, process.read(model, arguments), message)
 
     return receive
-
-
-def make_end_test(processes: Sequence[Process]) -> Callable[[Model], bool]:
-    instances = tuple((process, arguments) for process in processes for arguments in process.instances)
-    done = frozenset(["done"])
-
-    def processes_are_done(model: Model) -> bool:
-        return all(process.is_at(model, arguments, done) for process, arguments in instances)
-
-    return processes_are_done

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Final, NamedTuple
 
 from dscheck.checker.notation.processes.blocks import Block, Goto, Handler, Suspend
-from dscheck.common.syntax import list_bound_names, list_parameters
+from dscheck.common.syntax import Function, list_bound_names, list_parameters
 
 Names = frozenset[str]
 
@@ -33,14 +33,21 @@ def list_free_names(node: ast.AST) -> Names:
     if isinstance(node, ast.Name):
         return frozenset([node.id])
     if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda):
-        body = node.body if isinstance(node.body, list) else [node.body]
-        shared = {name for part in ast.walk(node) if isinstance(part, ast.Nonlocal) for name in part.names}
-        own = {*list_parameters(node), *list_bound_names(body)} - shared
-        return _list_free([node.args, *getattr(node, "decorator_list", ())]) | (_list_free(body) - own)
+        return _list_free([node.args, *getattr(node, "decorator_list", ())]) | list_captured_names(node)
     if isinstance(node, _COMPREHENSIONS):
         own = {*list_bound_names(clause.target for clause in parts.generators)}
         return list_free_names(parts.generators[0].iter) | (_list_free(ast.iter_child_nodes(node)) - own)
     return _list_free(ast.iter_child_nodes(node))
+
+
+def list_captured_names(node: Function | ast.ClassDef) -> Names:
+    """Return those that a function uses when it is called. Its defaults are evaluated before."""
+    if isinstance(node, ast.ClassDef):
+        return list_free_names(node)
+    body = node.body if isinstance(node.body, list) else [node.body]
+    shared = {name for part in ast.walk(node) if isinstance(part, ast.Nonlocal) for name in part.names}
+    own = {*list_parameters(node), *list_bound_names(body)} - shared
+    return _list_free(body) - own
 
 
 def _list_free(nodes: Iterable[ast.AST]) -> Names:

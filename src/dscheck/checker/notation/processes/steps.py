@@ -12,19 +12,23 @@ Besides the action that resumes it, a process may have further steps:
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import update_wrapper
 from inspect import Parameter, Signature
 from itertools import chain, product
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.marks import Declared
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.processes.instances import Process, make_end_test, make_handler, make_step
+from dscheck.checker.notation.processes.endings import list_servers, make_end_test, some_process_is_done
+from dscheck.checker.notation.processes.instances import Process, make_handler, make_step
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import join_with_and
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
 
 Route = tuple[type[Message], type[Node]]
 
@@ -63,7 +67,7 @@ def check_names(process: Process, names: Any, context: str) -> None:
 
 
 def list_handlers(
-    processes: Sequence[Process], is_handled: Callable[[type[Message], type[Node]], object]
+    processes: Iterable[Process], is_handled: Callable[[type[Message], type[Node]], object]
 ) -> Iterator[tuple[Declared, list[Route]]]:
     """Yield a handler for each group of processes that wait for the same messages at the same nodes."""
     receivers = {
@@ -96,10 +100,14 @@ def list_handlers(
         yield handler, own
 
 
-def declare_end(processes: Sequence[Process]) -> Declared:
-    """Return the @ends of a model that has none: it is no deadlock if all its processes are done."""
-    test = make_end_test(processes)
-    return Declared("ends", test.__name__, test, {"is_implicit": True}, processes[0].declared.owner)
+def declare_ends(model: Model, *, has_actions: bool) -> Iterator[Declared]:
+    """Yield the @ends of a model that has none. Only the first is about stuck processes."""
+    servers = list_servers(model)
+    tests = [make_end_test(model, servers)]
+    if len(servers) == len(model.layout.processes) and not has_actions:
+        tests.append(some_process_is_done)
+    for test in tests:
+        yield Declared("ends", test.__name__, test, {"is_implicit": True}, type(model))
 
 
 def _declare(process: Process, function: Callable[..., None], **changes: Any) -> Declared:

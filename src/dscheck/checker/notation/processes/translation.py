@@ -20,7 +20,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from enum import Enum
 from types import CodeType
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck._engine import NeedsTracking
 from dscheck.checker.notation.processes.blocks import HIDDEN, REGISTERS, Block, Goto, Suspend, walk_scope
@@ -29,9 +29,15 @@ from dscheck.checker.notation.processes.control_flow import ControlFlowGraph
 from dscheck.checker.notation.processes.liveness import Liveness, list_free_names
 from dscheck.common.errors import ControlFlow, ModelError
 from dscheck.common.generated_code import compile_function, map_children, redefine
+from dscheck.common.lazy import LazyModule
 from dscheck.common.syntax import find_definition, list_bound_names, list_parameters, register_definition
 
-_UNCATCHABLE: Final = (ControlFlow, ModelError, NeedsTracking, KeyboardInterrupt, MemoryError)
+if TYPE_CHECKING:
+    from dscheck.checker.notation.processes.coroutines import syntax
+else:
+    syntax = LazyModule("dscheck.checker.notation.processes.coroutines.syntax")
+
+UNCATCHABLE: Final = (ControlFlow, ModelError, NeedsTracking, KeyboardInterrupt, MemoryError)
 """These end the run of a step. A handler of the user's that yields would postpone them."""
 _INTROSPECTION: Final = frozenset(("locals", "vars", "eval", "exec"))
 
@@ -43,6 +49,15 @@ class Saved(Enum):
     MODEL = "model"
 
 
+_CONSTANTS: Final = {
+    "UNBOUND": Saved.UNBOUND,
+    "THE_MODEL": Saved.MODEL,
+    "UNCATCHABLE": UNCATCHABLE,
+    "NameError": NameError,
+    "BaseException": BaseException,
+}
+
+
 class Site(NamedTuple):
     line: int
     """That of the next statement."""
@@ -50,6 +65,10 @@ class Site(NamedTuple):
     """The locals in its frames."""
     helper: str | None = None
     """Within `yield from`: the one of these that has the helper."""
+    pause_line: int = 0
+    """That of its `yield`; 0 at the start."""
+    has_handler: bool = False
+    """Whether an exception that is thrown in there reaches a `try` or `with`."""
 
 
 class Translation(NamedTuple):
@@ -64,12 +83,17 @@ class Translation(NamedTuple):
 def translate(code: CodeType, runtime: Mapping[str, object], *, is_process: bool) -> Translation:
     """`runtime` has the functions that the result calls. Raises ModelError."""
     function, class_name = find_definition(code) or (None, "")
+    graph_class = ControlFlowGraph
+    if isinstance(function, ast.AsyncFunctionDef):
+        function, graph_class = syntax.rewrite_as_generator(function, runtime), syntax.CoroutineGraph
     if not isinstance(function, ast.FunctionDef):
         raise ModelError(
             f"{code.co_qualname}: a process and its helpers are translated from their source, which is not "
             "available; define them with `def` in a file or notebook, and import it again after an edit"
         )
-    translator = _Translator(function, code.co_filename, runtime, is_process)
+    translator = _Translator(
+        function, graph_class(function, code.co_filename, {**runtime, **_CONSTANTS}), is_process
+    )
     definition = translator.define()
     translated = compile_function(definition, code, class_name)
     register_definition(translated, definition, class_name, code)
@@ -80,15 +104,8 @@ def translate(code: CodeType, runtime: Mapping[str, object], *, is_process: bool
 
 
 class _Translator:
-    def __init__(self, function: ast.FunctionDef, file: str, runtime: Mapping[str, object], is_process: bool):
-        self._function, self._is_process = function, is_process
-        constants: dict[str, object] = {
-            "UNBOUND": Saved.UNBOUND,
-            "THE_MODEL": Saved.MODEL,
-            "UNCATCHABLE": _UNCATCHABLE,
-        }
-        constants |= {"NameError": NameError, "BaseException": BaseException}
-        self.graph = graph = ControlFlowGraph(function, file, {**runtime, **constants})
+    def __init__(self, function: ast.FunctionDef, graph: ControlFlowGraph, is_process: bool) -> None:
+        self._function, self.graph, self._is_process = function, graph, is_process
         self._parameters = list_parameters(function)
         self._declarations = [
             node
@@ -139,9 +156,9 @@ class _Translator:
             handler = thrown_into and thrown_into.handler
             self._numbers[suspend] = known.setdefault((target, handler, names), number)
             if self._numbers[suspend] == number:
-                self._add_site(
-                    number, Site(target.statements[0].lineno, names, suspend.helper), target, thrown_into
-                )
+                line = target.statements[0].lineno
+                site = Site(line, names, suspend.helper, suspend.lineno, handler is not None)
+                self._add_site(number, site, target, thrown_into)
 
     def _add_site(self, number: int, site: Site, target: Block, thrown_into: Block | None) -> None:
         fill, place = self.graph.fill, target.statements[0]

@@ -71,6 +71,8 @@ _GENERATED = ("_abc_impl", "_fields", "_field_defaults", "_make", "_replace", "_
 """The attributes that `abc` and `namedtuple` add to a class."""
 _DATA_MODULES = ("collections", "queue")
 """The modules of the standard library whose objects are data, unlike loggers, files and threads."""
+_ASYNCIO_DATA = ("asyncio.locks", "asyncio.queues")
+"""A process changes their objects from step to step, wherever these are."""
 _COPYING_MODULES = ("copy", "pickle", "_pickle", "marshal", "shelve")
 """The standard modules whose results show which containers are one object."""
 _STATE_ACCESSORS = ("up", "in_flight", "getattr", "attrgetter", "choose", "send", "reply", "broadcast")
@@ -266,14 +268,15 @@ class Reachable:
             if cls.__module__ in ("builtins", "itertools") and cls.__name__ != "generator":
                 yield from ((name, part) for part in gc.get_referents(value))
             return
-        # Attributes are followed if the class is the user's, or is `SimpleNamespace`. For other classes of
+        # Attributes are followed if the class is the user's, or is always data. For other classes of
         # libraries, the object must be owned, and be from an installed package or one of `_DATA_MODULES`.
         package = str(cls.__module__).partition(".")[0]
+        is_always_data = cls is SimpleNamespace or cls.__module__ in _ASYNCIO_DATA
         is_foreign_data = is_owned and package not in sys.stdlib_module_names and package != "dscheck"
         if not self._is_library(cls.__module__):
             yield from self._visit_object(name, value, is_owned)
             self._shared.append((cls.__name__, cls))
-        elif cls is SimpleNamespace or is_foreign_data or (is_owned and package in _DATA_MODULES):
+        elif is_always_data or is_foreign_data or (is_owned and package in _DATA_MODULES):
             yield from self._visit_object(name, value, is_owned)
 
     def _visit_object(self, name: str, value: Any, is_owned: bool) -> Iterator[_Named]:

@@ -25,14 +25,13 @@ from dscheck.checker.notation.layout import Layout
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param
-from dscheck.checker.notation.source import read_source
 from dscheck.checker.notation.values import SCALARS
 from dscheck.checker.notation.variables import Variable
 from dscheck.checker.rules.audits.instrumenting import is_model_code, list_site_kinds
 from dscheck.checker.rules.audits.set_iteration import is_consumer
 from dscheck.checker.rules.instances import Instance
 from dscheck.common.annotations import list_attributes
-from dscheck.common.syntax import Function, find_definition
+from dscheck.common.syntax import Function, find_definition, read_source
 
 _MAX_OBJECTS: Final = 2_000
 """A longer walk would cost more than the runs that it can save."""

@@ -24,7 +24,7 @@ from dscheck.checker.notation.actions import choose, require
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.network import InFlight
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.processes import generators, instances
+from dscheck.checker.notation.processes import endings, generators, instances
 from dscheck.checker.notation.processes.declaration import find_test
 from dscheck.checker.notation.properties import before
 from dscheck.checker.rules.compiler.objects import NUMBERS_AND_TEXTS, is_plain_enum
@@ -92,7 +92,7 @@ def _find_test(
 
 TRANSLATED: Final = (Model.is_majority, Node.reply, Node.broadcast, is_at)
 """The functions of dscheck that are compiled like a model's, besides those of `TRANSLATED_MODULES`."""
-TRANSLATED_MODULES: Final = (generators.__name__, instances.__name__)
+TRANSLATED_MODULES: Final = (generators.__name__, instances.__name__, endings.__name__)
 
 
 SUBSTITUTES: Final[dict[Any, Any]] = {
@@ -195,7 +195,7 @@ KNOWN: Final[dict[str, Any]] = {
 _PURE_ON_ANY: Final = (
     *(Model.all, Model.pairs, Model.in_flight, vars(Node)["peers"].fget, _is_subclass, super),
     *(generators.find_reference, generators.find_resume, generators.find_iterator),
-    *(instances.find_position, _find_test),
+    *(generators.describe_site, instances.note_left, instances.find_position, _find_test),
 )
 _PURE_ON_DATA: Final = (
     *(_operate, _call_method, _iterate, _measure, _find_magnitude, format_field),

@@ -112,7 +112,7 @@ def _is_called_by_parent(source: Source, frame: FrameType, consumer: str) -> boo
         return False
     parent = frame.f_back.f_code
     return (
-        parent in source.codes
+        source.compiles_to(parent)
         and any(constant is frame.f_code for constant in parent.co_consts)
         and bool(parent.co_flags & CO_OPTIMIZED)
         and consumer not in list_local_names(parent)

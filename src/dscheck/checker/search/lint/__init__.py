@@ -3,6 +3,7 @@
     mistakes.py       runs all checks
     values.py         a variable had a value that its annotation excludes
     positions.py      at("critical", ...) for a position that no process reaches
+    stuck.py          a process that waits forever
     comparisons.py    role == "laeder"
     truth.py          require(self.is_ready), without the call
     unused.py         self.count + 1 as a statement; a method that lacks its @action

@@ -22,7 +22,7 @@ from types import NoneType
 from typing import TYPE_CHECKING, Any, Literal, get_args, get_origin
 
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.source import SourceFile, list_files, read_source
+from dscheck.checker.notation.source import SourceFile, list_files, read_model_file
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.rules.networks import Queue
@@ -142,7 +142,7 @@ class Comparisons:
         """The files that define the model's classes and their bases, apart from the notation's own."""
         bases = (base for cls in self._classes for base in cls.__mro__)
         own = (cls for cls in bases if not cls.__module__.startswith(("dscheck.checker.", "builtins")))
-        return list(filter(None, map(read_source, {file for cls in own for file in list_files(cls)})))
+        return list(filter(None, map(read_model_file, {file for cls in own for file in list_files(cls)})))
 
     @cached_property
     def _assigned(self) -> set[tuple[str, str]]:

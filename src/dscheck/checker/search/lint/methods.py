@@ -25,7 +25,7 @@ from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.revisions import is_user_class
-from dscheck.checker.notation.source import format_line, list_functions, read_source
+from dscheck.checker.notation.source import format_line, list_functions, read_model_file
 from dscheck.checker.search.lint.finite_types import (
     evaluate,
     find_annotation,
@@ -33,6 +33,7 @@ from dscheck.checker.search.lint.finite_types import (
     find_item_type,
 )
 from dscheck.common.annotations import list_alternatives, read_annotations
+from dscheck.common.syntax import NamedFunction
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -58,7 +59,7 @@ def list_methods(model: Model) -> list[Method]:
         for owner in filter(is_user_class, cls.__mro__):
             functions = [function for function in list_functions(owner) if not _is_replaced(cls, function)]
             for function in functions:  # the list grows by the helpers that are found
-                source = None if function in methods else read_source(function.__code__.co_filename)
+                source = None if function in methods else read_model_file(function.__code__.co_filename)
                 if source and (node := source.find_function(function.__code__)):
                     methods[function] = Method(model, cls, owner, function, node, kinds.get(function, ""))
                     functions += _list_helpers(methods[function])
@@ -90,7 +91,7 @@ class Method:
     """A method or helper. `cls` is the class of the model or a node, and `owner` the one that defines it."""
 
     def __init__(
-        self, model: Model, cls: type, owner: type, function: FunctionType, node: ast.FunctionDef, kind: str
+        self, model: Model, cls: type, owner: type, function: FunctionType, node: NamedFunction, kind: str
     ) -> None:
         self.model, self.cls, self.owner, self.function, self.node = model, cls, owner, function, node
         self.kind = kind

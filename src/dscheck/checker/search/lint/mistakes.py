@@ -21,7 +21,7 @@ from dscheck.checker.search.lint.comparisons import Comparisons
 from dscheck.checker.search.lint.methods import Method, list_classes, list_methods, quote
 from dscheck.checker.search.lint.positions import find_unreached_positions
 from dscheck.checker.search.lint.truth import check_conditions
-from dscheck.checker.search.lint.unused import check_statements, check_unused_methods
+from dscheck.checker.search.lint.unused import check_generators, check_statements, check_unused_methods
 from dscheck.checker.search.lint.values import find_excluded_values
 from dscheck.common.errors import ModelError
 
@@ -84,6 +84,17 @@ def find_mistakes_in_source(
             yield from check_conditions(method)
             yield from check_statements(method)
     yield from check_unused_methods(methods)
+    yield from find_unstarted(system.model, selected)
+
+
+def find_unstarted(model: Model, selected: Collection[str] | None = ()) -> Iterator[str]:
+    """Yield a warning for each generator or coroutine that never runs, which may also cause a violation."""
+    if not model.layout.processes or are_mistakes_skipped():
+        return
+    yield from sorted(model.layout.processes.dropped_calls)
+    for method in list_methods(model):
+        if selected is None or method.kind not in SELECTABLE or method.node.name in selected:
+            yield from check_generators(method)
 
 
 def reject_reads_of_stored_copies(model: Model, holders: Collection[str]) -> None:

@@ -2,23 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.codec import unpack
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.processes.instances import Process
+    from dscheck.checker.notation.processes.positions import Paused
     from dscheck.checker.rules.system import System
     from dscheck.checker.search.diagnostics.coverage import StateStore
 
 
 def find_unreached_positions(system: System, store: StateStore) -> Iterator[str]:
     """`store` must have all reachable states."""
-    layout, slots = system.model.layout, system.encoding.slots
-    processes = [process for process in layout.processes if process.tested_names]
-    codes = store.values() if processes else []
-    for process in processes:
-        own = (slots[place] for place in layout.process_places if place.name == process.variable.name)
-        values = (slot.values[code] for slot in own for code in codes[slot.number])
-        for name in sorted(process.tested_names - {unpack(value).position.name for value in values}):
+    unreached = {one: set(one.tested_names) for one in system.model.layout.processes if one.tested_names}
+    for process, paused in list_reached_values(system, store, unreached):
+        unreached[process].discard(paused.position.name or "")
+    for process, names in unreached.items():
+        for name in sorted(names):
             yield f"at({name!r}, ...) is false in every state: no instance of {process.name} gets there"
+
+
+def list_reached_values(
+    system: System, store: StateStore, processes: Collection[Process]
+) -> Iterator[tuple[Process, Paused]]:
+    codes = store.values() if processes else []
+    for place, process in system.model.layout.processes.places.items():
+        if process in processes:
+            slot = system.encoding.slots[place]
+            yield from ((process, unpack(slot.values[code])) for code in codes[slot.number])

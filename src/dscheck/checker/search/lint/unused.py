@@ -12,12 +12,12 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Collection, Iterator, Sequence
-from inspect import getattr_static, isfunction, isgeneratorfunction
+from inspect import getattr_static, iscoroutinefunction, isfunction, isgeneratorfunction
 from typing import Final
 
 from dscheck.checker.notation.formula_building import is_formula
 from dscheck.checker.notation.messages import Message
-from dscheck.checker.notation.source import read_source
+from dscheck.checker.notation.source import read_model_file
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.search.lint.methods import Method, list_classes, quote
 from dscheck.checker.search.lint.truth import is_boolean, is_method
@@ -53,7 +53,6 @@ def check_statements(method: Method) -> Iterator[str]:
         if isinstance(node, ast.Global | ast.Nonlocal)
         for name in node.names
     )
-    yield from _check_generators(method)
     for node in method.syntax_nodes:
         match node:
             case ast.Expr(value=value) if advice := _advise_on_dropped(method, value):
@@ -63,13 +62,13 @@ def check_statements(method: Method) -> Iterator[str]:
                 yield method.warn(node, f"`{name} = ...` sets a local name that is never read; {advice}")
 
 
-def _check_generators(method: Method) -> Iterator[str]:
+def check_generators(method: Method) -> Iterator[str]:
     """Yield a warning for each generator that never runs. As a condition, it is always true."""
-    if not method.model.layout.processes:
+    if isinstance(method.node, ast.AsyncFunctionDef):  # its calls are watched as it runs
         return
     parents = {child: node for node in method.syntax_nodes for child in ast.iter_child_nodes(node)}
 
-    def may_run(node: ast.AST, names: frozenset[str] = frozenset()) -> bool:
+    def may_run(node: ast.AST, names: frozenset[str] = frozenset(), is_listed: bool = False) -> bool:
         match parent := parents.get(node):
             case (
                 ast.Assign(targets=[ast.Name(id=name)])
@@ -81,10 +80,10 @@ def _check_generators(method: Method) -> Iterator[str]:
                     for one in parents
                     if isinstance(one, ast.Name) and one.id == name and isinstance(one.ctx, ast.Load)
                 )
-                is_used = name not in names and any(may_run(use, names | {name}) for use in uses)
-                return is_used or (isinstance(parent, ast.NamedExpr) and may_run(parent, names))
+                is_used = name not in names and any(may_run(use, names | {name}, is_listed) for use in uses)
+                return is_used or (isinstance(parent, ast.NamedExpr) and may_run(parent, names, is_listed))
             case ast.IfExp():
-                return node is not parent.test and may_run(parent, names)
+                return node is not parent.test and may_run(parent, names, is_listed)
             case ast.For() | ast.comprehension():
                 return node is parent.iter
             case ast.Call(func=ast.Name("all" | "any")):  # these test the items of a list of generators
@@ -92,22 +91,26 @@ def _check_generators(method: Method) -> Iterator[str]:
             case ast.Compare(ops=[ast.In() | ast.NotIn()]):
                 return node is not parent.left
             case _ if isinstance(parent, _COLLECTIONS):
-                return may_run(parent, names)
+                return may_run(parent, names, True)
+            case ast.BinOp() | ast.Subscript():  # only a list of generators supports these
+                return is_listed
         return not isinstance(parent, _NEVER_ITERATING)
 
     for node in method.syntax_nodes:
-        if isinstance(node, ast.Call) and _is_generator(method, node.func) and not may_run(node):
+        if isinstance(node, ast.Call) and (kind := _find_kind(method, node.func)) and not may_run(node):
             yield method.warn(
-                node, f"{quote(node)} is a generator that never runs; write `yield from` before it"
+                node, f"{quote(node)} is a {kind} that never runs; write `yield from` before it"
             )
 
 
-def _is_generator(method: Method, function: ast.expr) -> bool:
-    if not isinstance(function, ast.Attribute):
-        return isgeneratorfunction(method.find_global(function))
-    classes = method.list_owner_classes(function) or list_classes(method.model)
-    members = [getattr_static(cls, function.attr, None) for cls in classes]
-    return any(members) and all(map(isgeneratorfunction, filter(None, members)))
+def _find_kind(method: Method, function: ast.expr) -> str:
+    """Return "generator" or "coroutine" if a call certainly gives one; otherwise nothing."""
+    candidates = [method.find_global(function)]
+    if isinstance(function, ast.Attribute) and not isfunction(candidates[0]):
+        classes = method.list_owner_classes(function) or list_classes(method.model)
+        candidates = list(filter(None, (getattr_static(cls, function.attr, None) for cls in classes)))
+    tests = {"generator": isgeneratorfunction, "coroutine": iscoroutinefunction}
+    return next((kind for kind, test in tests.items() if candidates and all(map(test, candidates))), "")
 
 
 def _advise_on_dropped(method: Method, value: ast.expr) -> str:
@@ -132,8 +135,10 @@ def _advise_on_dropped(method: Method, value: ast.expr) -> str:
 def check_unused_methods(methods: Sequence[Method]) -> Iterator[str]:
     """Yield a warning for each unused method that looks like a step, a property or an override."""
     files = {method.function.__code__.co_filename for method in methods}
+    if methods:  # an application's coroutine may get the model, and call its methods
+        files.update(methods[0].model.layout.processes.list_files())
     # A method counts as used if its name is used anywhere in the model's files.
-    used = {name for source in filter(None, map(read_source, files)) for name in source.used_names}
+    used = {name for source in filter(None, map(read_model_file, files)) for name in source.used_names}
     nodes = (node for method in methods for node in method.syntax_nodes)
     if any(isinstance(node, ast.Name) and node.id in _REFLECTION for node in nodes):
         return
@@ -166,8 +171,8 @@ def _advise_on_unused(method: Method, inherited: Collection[str]) -> str:
     for node in method.syntax_nodes:
         match node:
             case ast.Call(func=ast.Name("require")) | ast.Attribute(ctx=ast.Store()):
-                is_generator = isgeneratorfunction(method.function)
-                return "is @process missing?" if is_generator else "is @action or @receive missing?"
+                may_pause = isgeneratorfunction(method.function) or iscoroutinefunction(method.function)
+                return "is @process missing?" if may_pause else "is @action or @receive missing?"
             case ast.Return(value=ast.expr() as value) if is_formula(value):
                 return "is @temporal missing?"
             case ast.Return(value=ast.expr() as value) if is_boolean(value):

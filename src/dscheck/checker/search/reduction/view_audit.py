@@ -156,7 +156,9 @@ class ViewAudit:
             if kind == "fault":
                 return f"an exception in {instances[tree].label()}"
             return "a deadlock" if kind == "deadlock" else "a violation"
-        goals = {instances[tree].name for tree, _ in unmerged_report.reached}
+        goals = {
+            instances[tree].name for tree, _ in unmerged_report.reached if instances[tree].kind != "ends"
+        }
         goals -= {instances[tree].name for tree, _ in report.reached}
         return f"a state that reaches the goal {min(goals)}" if goals else ""
 

@@ -146,10 +146,10 @@ class StateSpace:
             self.count(self.diagrams.select(states, group, 1 + index)) for index, group in enumerate(groups)
         ]
 
-    def select_deadlocks(self, states: StateSet) -> StateSet:
+    def select_deadlocks(self, states: StateSet, ends: list[int] | None = None) -> StateSet:
         """Return the terminal states in which an @ends method is false; all of them if there is none."""
         terminal = self.select_terminal(states)
-        ends = self.system.trees("ends")
+        ends = ends or self.system.trees("ends")
         return self.diagrams.select(terminal, ends, _FALSE) if ends else terminal
 
     def select_terminal(self, states: StateSet) -> StateSet:

@@ -16,9 +16,10 @@ from textwrap import dedent
 from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.codec import unpack
-from dscheck.checker.notation.source import first_line, read_source
+from dscheck.checker.notation.source import read_model_file
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.traces.finding import Location, locate
+from dscheck.common.syntax import first_line
 
 if TYPE_CHECKING:
     from dscheck.checker.stepping.positions import Position
@@ -30,9 +31,8 @@ def list_process_code(position: Position) -> list[dict[str, Any]]:
     marks: dict[Location, list[str]] = {}
     moved: set[Location] = set()
     changed = {change.variable for change in position.step.changes} if position.step else set()
-    places: Any = layout.process_places
-    for place in places:
-        if line := unpack(state.value(place)).find_line():
+    for place in layout.processes.places:
+        for line in unpack(state.value(place)).list_lines():
             name = ", ".join(map(format_value, place.arguments)) or str(place)
             marks.setdefault(Location(*line), []).append(name)
             if str(place) in changed:
@@ -56,8 +56,8 @@ def list_process_code(position: Position) -> list[dict[str, Any]]:
 
 def _find_function(location: Location) -> tuple[str, int, int] | None:
     """Return the file, the first and the last line of the innermost function around a line."""
-    source = read_source(location.file)
+    source = read_model_file(location.file)
     for node in reversed(source.definitions) if source else ():
-        if isinstance(node, ast.FunctionDef) and first_line(node) <= location.line <= (node.end_lineno or 0):
+        if not isinstance(node, ast.ClassDef) and first_line(node) <= location.line <= (node.end_lineno or 0):
             return location.file, first_line(node), node.end_lineno or 0
     return None

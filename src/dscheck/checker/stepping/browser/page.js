@@ -2,6 +2,8 @@
 // Every string of a view becomes a text node. Only the diagram is markup, in which the server has escaped all text.
 const token = new URLSearchParams(location.search).get('token');
 const POLL_MILLISECONDS = 500;
+const MIN_SCALE = 0.7;
+const DIAGRAM_PADDING = 8;  // pixels
 const byId = id => document.getElementById(id);
 
 let view = null;
@@ -271,6 +273,11 @@ function drawDiagram() {
   const findStripe = number => stripes.find(stripe => Number(stripe.dataset.step) === number);
   for (const stripe of stripes) stripe.addEventListener('click', () => goTo(() => Number(stripe.dataset.step)));
   findStripe(view.position)?.classList.add('now');
+
+  // A run is scaled down to fit the panel, as long as its text stays readable.
+  const fitting = (panel.clientHeight - DIAGRAM_PADDING) / height;
+  svg.style.minWidth = `${MIN_SCALE * width}px`;
+  if (fitting >= MIN_SCALE && fitting < 1) svg.style.width = `${fitting * width}px`;
 
   // The steps after the current one are pale.
   const next = findStripe(view.position + 1)?.querySelector('rect');

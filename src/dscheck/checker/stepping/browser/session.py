@@ -14,12 +14,14 @@ from threading import Event
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, SAFETY
+from dscheck.checker.notation.source import format_line
 from dscheck.checker.stepping.browser import view
 from dscheck.checker.traces.saved_results import parse_result
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration, plural
 from dscheck.common.limits import LimitReached, enforce_limits
 from dscheck.common.stored import Shape, find_mismatch
+from dscheck.common.user_frames import last_user_frame
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -118,9 +120,12 @@ class Session:
         try:
             with self._locate_errors(type(self._stepper.model)), enforce_limits(seconds):
                 yield
-        except LimitReached:
-            limit = format_duration(seconds)
-            raise DscheckError(f"stopped after {limit}: does a method of the model loop forever?") from None
+        except LimitReached as reached:
+            limit, frame = format_duration(seconds), last_user_frame(reached)
+            where = f", at {format_line(frame.filename, frame.lineno or 0)}" if frame else ""
+            raise DscheckError(
+                f"stopped after {limit}{where}: does a method of the model loop forever?"
+            ) from None
 
     @contextmanager
     def _reporting_errors(self, seconds: float = _MAX_SECONDS) -> Iterator[None]:

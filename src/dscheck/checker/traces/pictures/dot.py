@@ -55,7 +55,7 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
 
 def _format_attributes(number: int, step: Step) -> str:
     call = format_call(step)
-    label = "\n".join([f"{number}. {call}", *map(str, step.operations), *map(str, step.changes)])
+    label = "\n".join([f"{number}. {call}", *map(str, step.operations), *map(str, step.shown_changes)])
     colour = ', fillcolor="#fbe3e0"' if step.kind == "fault" else ""
     return f"label={quote(label)}{colour}{'' if step.is_needed else ', fontcolor=gray'}"
 

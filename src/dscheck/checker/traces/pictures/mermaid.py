@@ -61,7 +61,7 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
 
 def _format_step(step: Step) -> str:
     call = format_call(step)
-    return "<br/>".join(map(_escape, [call, *map(str, step.operations), *map(str, step.changes)]))
+    return "<br/>".join(map(_escape, [call, *map(str, step.operations), *map(str, step.shown_changes)]))
 
 
 def _format_arrow(arrow: Arrow, lanes: dict[str, str]) -> str:

@@ -67,6 +67,8 @@ class CallStatistics:
         self._got_none: Counter[str] = Counter()
         """By member, the calls whose argument `LAST` was None."""
         self._last_errors: dict[str, BaseException] = {}
+        self.failed_assertions: dict[str, AssertionError] = {}
+        """By member, the first."""
         self._first_results: dict[str, str] = {}
         """By the text of a call with its arguments, the first outcome that it had."""
         self._results_vary = False
@@ -96,6 +98,8 @@ class CallStatistics:
             if operation.error is not None:
                 self._raised[name] += 1
                 self._last_errors[name] = operation.error
+            if isinstance(operation.error, AssertionError):
+                self.failed_assertions.setdefault(name, operation.error)
             if not self._results_vary and not operation.was_cancelled:
                 first = self._first_results.setdefault(repr(operation.call), operation.outcome_text)
                 self._results_vary = first != operation.outcome_text

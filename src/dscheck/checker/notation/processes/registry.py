@@ -1,0 +1,64 @@
+"""The processes of one model, with their variables and what searches have seen of them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, TypeVar
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.nodes import Node
+    from dscheck.checker.notation.processes.instances import Process, ProcessPlace
+    from dscheck.checker.notation.run import Collection, Place
+
+Cell = TypeVar("Cell", bound="Place | Collection")
+T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class Turn:
+    """An option of `choose`: the task or the timeout of a process that goes next."""
+
+    name: str
+    index: int
+
+    def __repr__(self) -> str:
+        return self.name
+
+
+class Processes:
+    def __init__(self) -> None:
+        self._processes: list[Process] = []
+        self.places: dict[ProcessPlace, Process] = {}
+        """The variable of each instance."""
+        self.left_sites: set[tuple[str, ...]] = set()
+        """Those from which a step was taken; see `identify_site`."""
+        self.dropped_calls: set[str] = set()
+        """A warning for each call in a coroutine whose result was to be awaited, but was not."""
+
+    def __iter__(self) -> Iterator[Process]:
+        return iter(self._processes)
+
+    def __len__(self) -> int:
+        return len(self._processes)
+
+    def add(self, process: Process, places: Iterable[ProcessPlace]) -> None:
+        self._processes.append(process)
+        self.places.update(dict.fromkeys(places, process))
+
+    def find_owner(self, place: Any) -> Process | None:
+        return self.places.get(place)
+
+    def list_files(self) -> set[str]:
+        """Return those in which a process has paused."""
+        return {name.rsplit(":", 2)[0] for site in self.left_sites for name in site}
+
+    def restart(self, node: Node) -> None:
+        for place, process in self.places.items():
+            if place.owner is node:
+                process.write(node.layout.model, place.arguments, process.initial)
+
+
+def exclude_processes(variables: Iterable[tuple[Cell, T]]) -> Iterator[tuple[Cell, T]]:
+    """Leave out the variables of processes, to which an implementation or a log has no counterpart."""
+    return ((cell, value) for cell, value in variables if not cell.owner.layout.processes.find_owner(cell))

@@ -1,0 +1,123 @@
+"""Processes that wait forever. Every invariant may hold only because their remaining code never runs.
+
+A process is *stuck* in a terminal state unless it is done, down or idle (notation/processes/endings.py).
+Other steps may keep every state from being terminal, so a position that no step leaves is reported too.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from dscheck._engine import Report
+from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.processes.endings import is_down_or_idle, is_idle, list_servers
+from dscheck.checker.notation.processes.positions import Paused, Stack
+from dscheck.checker.rules.slot import state_at
+from dscheck.checker.search.lint.methods import quote
+from dscheck.checker.search.lint.positions import list_reached_values
+from dscheck.common.option_names import format_option
+from dscheck.common.syntax import list_syntax
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.processes.instances import Process, ProcessPlace
+    from dscheck.checker.rules.slot import State
+    from dscheck.checker.rules.system import System
+    from dscheck.checker.search.diagnostics.coverage import StateStore
+    from dscheck.checker.search.symbolic.report import SymbolicReport
+
+_MAX_NAMED: Final = 4
+
+
+def find_stuck_processes(system: System, store: StateStore, report: Report | SymbolicReport) -> Iterator[str]:
+    processes = system.model.layout.processes
+    has_own_ends = not system.model.declared("ends")[0].is_implicit
+    explained = set(processes.left_sites)
+    advice = (
+        f"{format_option('deadlock', 'True')} shows the trace; if that is intended, write an @ends method"
+    )
+    for state in () if has_own_ends else _list_stuck_states(system, store, report):
+        if state is None:
+            yield f"a walk ends while a process still waits. {advice}"
+            continue
+        stuck = _list_stuck(system, state)
+        explained.update(stack.identify() for paused in stuck.values() for stack in paused.list_stacks())
+        yield f"a run ends with a stuck process: {_describe_all(system, state, stuck)}. {advice}"
+    if report.stop == "exhausted" and not report.pruned and not (has_own_ends and report.ended != 0):
+        for process, paused in list_reached_values(system, store, list(processes)):
+            yield from _warn_of_position(process, paused, explained)
+
+
+def _list_stuck_states(
+    system: System, store: StateStore, report: Report | SymbolicReport
+) -> list[State | None]:
+    """Return one if there is any. Walks keep no states, and give None for it."""
+    tree = system.trees("ends")[0]
+    if isinstance(report, Report):
+        indexes = (index for reached, index in report.reached if reached == tree)
+        return [state_at(store.path(index), -1) if index >= 0 else None for index in indexes]
+    if not report.ended:
+        return []
+    space = report.sets.space
+    state = space.diagrams.pick(space.select_deadlocks(report.sets.expanded, [tree]))
+    return [] if state is None else [state]
+
+
+def _list_stuck(system: System, state: State) -> dict[ProcessPlace, Paused]:
+    model, servers, stuck = system.model, list_servers(system.model), {}
+    for place, process in model.layout.processes.places.items():
+        paused = unpack(system.view(state).value(place))
+        with system.reading(state):
+            if paused.frame and not is_down_or_idle(model, process, place.arguments, process in servers):
+                stuck[place] = paused
+    return stuck
+
+
+def _describe_all(system: System, state: State, stuck: dict[ProcessPlace, Paused]) -> str:
+    from dscheck.checker.traces.stopped_steps import list_disabled_steps  # slow to import
+
+    guarded, texts = [step for step in list_disabled_steps(system, state) if step.location], []
+    for place, paused in list(stuck.items())[:_MAX_NAMED]:
+        stacks = [stack for stack in paused.list_stacks() if not stack.running.awaits_tasks]
+        text = f"{place} stays {' and '.join(map(paused.locate, stacks))}"
+        if step := next((step for step in guarded if step.label.startswith(str(place))), None):
+            text += f", and requires `{step.reasons[0].condition}`"
+        elif len(stacks) == 1:
+            text += _describe_guard(stacks[0])
+        texts.append(text)
+    if len(stuck) > _MAX_NAMED:
+        texts.append(f"and {len(stuck) - _MAX_NAMED} more")
+    return "; ".join(texts)
+
+
+def _warn_of_position(process: Process, paused: Paused, explained: set[tuple[str, ...]]) -> Iterator[str]:
+    """A process that never leaves its start, or never gets a message, has a step that is "never enabled"."""
+    for stack in paused.list_stacks():
+        if (site := stack.identify()) in explained or stack.running.awaits_tasks:
+            continue
+        explained.add(site)
+        is_start = site == process.initial.list_stacks()[0].identify()
+        if not is_start and not (stack.running.position.awaited and is_idle(stack)):
+            yield (
+                f"{process.name} never goes on once it is {paused.locate(stack)}{_describe_guard(stack)}. "
+                "To see why, take its steps up to there with dscheck step"
+            )
+
+
+def _describe_guard(stack: Stack) -> str:
+    """Name the guard of its next step, if the source has only one up to the next pause."""
+    if stack.running.awaits_future or stack.running.position.awaited or not stack.shown_calls:
+        return ""
+    call = stack.shown_calls[-1]
+    expressions = (node for node in list_syntax(call.function.__code__) or () if isinstance(node, ast.expr))
+    guards = []
+    for node in sorted(
+        (one for one in expressions if one.lineno >= call.site.line), key=lambda one: one.lineno
+    ):
+        match node:
+            case ast.Yield() | ast.YieldFrom() | ast.Await() if node.lineno != call.site.pause_line:
+                break
+            case ast.Call(ast.Name("require"), [condition]):
+                guards.append(condition)
+    return f", and requires {quote(guards[0])}" if len(guards) == 1 else ""

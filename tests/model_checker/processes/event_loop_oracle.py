@@ -1,0 +1,188 @@
+"""Writes random coroutines, and runs them as processes and on asyncio's event loop.
+
+An outcome is what a program has logged once nothing can go on. The real loop gets random delays in virtual
+time, few enough that timers often expire together.
+"""
+
+import asyncio
+import re
+from ast import literal_eval
+from random import Random
+from selectors import SelectSelector
+from textwrap import dedent, indent
+
+from dscheck import explore
+from dscheck.checker.catalogue import load_class
+from dscheck.checker.traces.from_engine import format_variables
+
+TEMPLATE = """
+import asyncio
+import inspect
+from contextlib import AsyncExitStack, aclosing, asynccontextmanager, suppress
+
+from dscheck import Model, process, var
+
+
+def delay():
+    return 1
+
+
+class Code:
+    def note(self, text):
+        self.log += str(text)
+        return text
+
+    async def call(self, text):
+        await asyncio.sleep(delay())
+        return self.note(text)
+
+    async def fail(self):
+        await self.call("!")
+        raise KeyError
+
+    async def count(self):
+        try:
+            yield await self.call(1)
+            yield 2
+        finally:
+            self.note("$")
+
+    @asynccontextmanager
+    async def scope(self):
+        try:
+            yield self.note("(")
+        except KeyError:
+            self.note("k")
+        finally:
+            await self.call(")")
+
+    async def guard(self, coroutine):
+        try:
+            await coroutine
+        except Exception as error:
+            self.note(type(error).__name__[0])
+
+{methods}
+
+
+class Subject(Code, Model):
+    log: str = var("")
+{members}
+"""
+OBJECTS = {
+    "lock": "asyncio.Lock()",
+    "event": "asyncio.Event()",
+    "slots": "asyncio.Semaphore(1)",
+    "queue": "asyncio.Queue(1)",
+    "condition": "asyncio.Condition()",
+}
+
+
+class VirtualLoop(asyncio.SelectorEventLoop):
+    """It skips each wait, and stops if no timer is left."""
+
+    def __init__(self):
+        selector, self.now = SelectSelector(), 0
+        selector.select = self.skip
+        super().__init__(selector)
+
+    def time(self):
+        return self.now
+
+    def skip(self, timeout):
+        if timeout is None:
+            self.stop()
+        self.now += timeout or 0
+        return []
+
+
+def run_really(namespace, entries, random):
+    loop, code = VirtualLoop(), namespace["Code"]()
+    vars(code).update({name: eval(text) for name, text in OBJECTS.items()}, log="")
+    namespace["delay"] = lambda: random.choice((1, 1, 2, 3, 7))
+
+    async def start(name):
+        await asyncio.sleep(random.choice((0, 0, 1, 2, 9)))
+        await code.guard(getattr(code, name)())
+
+    loop.set_exception_handler(lambda *_: None)
+    tasks = [loop.create_task(start(name)) for name in entries]
+    loop.run_forever()
+    log = code.log
+    while tasks := asyncio.all_tasks(loop):
+        for task in tasks:
+            task.cancel()
+        loop.run_forever()
+    loop.close()
+    return log
+
+
+def list_outcomes(bodies, path, runs=60, **options):
+    """Return ours, or None after too many states, and asyncio's. `first` and `second` are processes."""
+    methods = "\n\n".join(
+        f"async def {name}(self):\n{indent(dedent(body), '    ')}" for name, body in bodies.items()
+    )
+    entries = [name for name in ("first", "second") if name in bodies]
+    members = [f"{name}: object = var({text})" for name, text in OBJECTS.items() if f".{name}" in methods]
+    members += [
+        f"@process\nasync def run_{name}(self):\n    await self.guard(self.{name}())" for name in entries
+    ]
+    text = TEMPLATE.format(methods=indent(methods, "    "), members=indent("\n".join(members), "    "))
+    path.write_text(text)
+    namespace, random = {"__name__": __name__}, Random(0)
+    exec(compile(text.partition("class Subject")[0], path, "exec"), namespace)
+    real = {run_really(namespace, entries, random) for _ in range(runs)}
+    result = explore(load_class(path, "Subject")(), states=1_500, **options)
+    assert result.finding is None, str(result)
+    if result.stop != "exhausted":
+        return None, real
+    system, search = result.graph.system, result.graph.search
+    terminal = (search.state(index) for index in range(result.states) if not search.successors(index))
+    return {literal_eval(format_variables(system, state)["log"]) for state in terminal}, real
+
+
+SIMPLE = (
+    *["await self.call(MARK)"] * 3,
+    "self.note(MARK)",
+    "await self.fail()",
+    "await asyncio.sleep(0)",
+    "self.event.set()",
+    "await self.event.wait()",
+    "await self.queue.put(MARK)",
+    "self.note(await self.queue.get())",
+    "if len(self.log) % 2: return",
+)
+COMPOUND = (
+    "async with self.lock:\nBLOCK",
+    "async with self.slots:\nBLOCK",
+    "async with self.scope():\nBLOCK",
+    "async with asyncio.timeout(delay()):\nBLOCK",
+    "async for item in self.count():\nBLOCK",
+    "try:\nBLOCK\nfinally:\nBLOCK",
+    "try:\nBLOCK\nexcept (KeyError, TimeoutError):\nBLOCK",
+    "try:\nBLOCK\nexcept asyncio.CancelledError:\nBLOCK",
+    "await asyncio.wait_for(HELPER, delay())",
+    "await asyncio.gather(HELPER, HELPER)",
+    "self.note((await asyncio.gather(HELPER, HELPER, return_exceptions=True)).count(None))",
+)
+
+
+def write_coroutines(seed):
+    random, bodies, marks = Random(seed), {}, iter("abcdefghijlmnopqrstuvwxyz" * 9)
+
+    def fill(word, depth):
+        if word == "MARK":
+            return repr(next(marks))
+        body = write(depth + 1)
+        if word == "BLOCK":
+            return indent(body, "    ")
+        bodies[name := f"helper{len(bodies)}"] = body
+        return f"self.{name}()"
+
+    def write(depth):
+        templates = [random.choice(COMPOUND if random.random() > 0.4 * depth else SIMPLE)]
+        templates += random.choices(SIMPLE, k=random.random() < 0.3)
+        return re.sub("MARK|BLOCK|HELPER", lambda match: fill(match[0], depth), "\n".join(templates))
+
+    entries = {"first": write(0), "second": write(2)}
+    return bodies | entries

@@ -1,0 +1,344 @@
+"""A process that waits forever is reported, and one that waits for its next request is not."""
+
+import asyncio
+import sys
+from collections import deque
+from typing import Literal
+
+import pytest
+
+from dscheck import (
+    Message,
+    Model,
+    ModelError,
+    Node,
+    Stepper,
+    Verdict,
+    action,
+    always,
+    bound,
+    budget,
+    ends,
+    explore,
+    param,
+    process,
+    require,
+    sometimes,
+    var,
+)
+from dscheck.checker.search.long_calls import LongCalls
+
+
+class Base(Model):
+    x: int = var(0)
+
+    @always
+    def is_small(self):
+        return self.x < 9
+
+
+class Transfers(Base):
+    held: set[str] = var(set())
+
+    @process
+    def transfer(self, order: Literal["ab", "ba"]):
+        for account in order:
+            require(account not in self.held)
+            self.held.add(account)
+            yield
+        self.held.clear()
+
+
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize("options", [{}, {"direct": "on"}, {"engine": "symbolic"}, {"depth": 3}], ids=str)
+def test_processes_that_wait_for_each_other_are_named(options):
+    result = explore(Transfers(), strict=True, **options)
+    [warning] = result.warnings
+    assert result.verdict is Verdict.UNDECIDED
+    assert "transfer('ab') stays at line" in warning
+    assert warning.count("requires `account not in self.held`") == 2
+    assert "deadlock=True shows the trace" in warning
+
+
+@pytest.mark.slow
+def test_walks_and_a_resumed_search_report_them_too(tmp_path):
+    assert "a walk ends while a process still waits" in str(explore(Transfers(), walks=20, workers=1))
+    first, resumed = (explore(Transfers(), checkpoint=tmp_path) for _ in range(2))
+    assert resumed.verdict is Verdict.HOLDS
+    assert resumed.warnings == first.warnings != ()
+
+
+@pytest.mark.slow
+def test_a_bound_or_an_ends_method_may_end_a_run():
+    class Bounded(Transfers):
+        @bound
+        def holds_one(self):
+            return len(self.held) < 2
+
+    class Ending(Transfers):
+        @ends
+        def holds_none_or_both(self):
+            return len(self.held) != 1
+
+    assert explore(Bounded()).warnings == explore(Ending()).warnings == ()
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("direct", ["off", "on"])
+def test_a_position_that_is_never_left_is_reported_although_others_go_on(direct):
+    class Ticking(Base):
+        @action
+        def tick(self):
+            self.x = 1 - self.x
+
+        def wait(self, value):
+            yield
+            require(self.x == value)
+
+        @process
+        def run(self):
+            yield from self.wait(1)
+            yield from self.wait(2)
+
+    line = Ticking.wait.__code__.co_firstlineno
+    [warning] = explore(Ticking(), direct=direct).warnings
+    assert f"line {line + 2} in wait, called from line {line + 7}, and requires `self.x == value`" in warning
+
+
+class Client(Node):
+    pass
+
+
+class Server(Node):
+    pass
+
+
+class Ping(Message):
+    pass
+
+
+class Echo(Base):
+    replies: bool = param(True)
+
+    def setup(self):
+        self.make(Client, 2, "c")
+        [self.server] = self.make(Server, 1, "s")
+
+    @process
+    def call(self, c: Client):
+        c.send(self.server, Ping())
+        yield Ping
+
+    @process
+    def serve(self, s: Server):
+        while True:
+            ping = yield Ping
+            if self.replies:
+                s.reply(ping, Ping())
+
+
+class Jobs(Base):
+    jobs: list = var([])
+
+    @process
+    def produce(self):
+        self.jobs += [1, 2]
+
+    @process
+    def work(self):
+        while True:
+            require(self.jobs)
+            self.x += self.jobs.pop()
+            yield
+
+
+class QueuedJobs(Base):
+    jobs: asyncio.Queue = var(asyncio.Queue())
+
+    @process
+    async def produce(self):
+        await self.jobs.put(1)
+
+    @process
+    async def work(self):
+        while True:
+            self.x = await self.jobs.get()
+
+
+class Crashes(Base):
+    crashes: int = budget("crash", 1)
+    restarts: int = budget("restart", 0)
+
+    def setup(self):
+        self.make(Client, 1, "c")
+
+    @process
+    def run(self, c: Client):
+        self.x = 1
+
+
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize("model", [Echo, Jobs, QueuedJobs, Crashes])
+def test_a_process_that_is_idle_or_down_is_not_stuck(model):
+    assert explore(model()).warnings == ()
+    assert explore(model(), deadlock=True).verdict is Verdict.HOLDS
+
+
+@pytest.mark.slow
+def test_the_clients_of_a_server_that_forgets_to_reply_are_stuck():
+    class Repeating(Echo):
+        def call(self, c):
+            while True:
+                yield from super().call(c)
+
+    for model in (Echo, Repeating):
+        warning = explore(model(replies=False), symmetry="on").warnings[-1]
+        assert "call(c1) stays waiting for Ping at line" in warning
+        assert "serve(s1)" not in warning
+
+
+@pytest.mark.slow
+def test_a_worker_with_a_job_that_it_cannot_take_is_stuck():
+    class Blocked(Jobs):
+        def work(self):
+            while True:
+                require(self.jobs and self.x == 0)
+                self.x += self.jobs.pop()
+                yield
+
+    assert "work() stays at line" in str(explore(Blocked()))
+
+
+@pytest.mark.slow
+def test_servers_that_only_wait_for_each_other_are_a_deadlock():
+    class Ring(Echo):
+        call = None
+
+    assert "serve(s1) requires a message, since it is waiting for Ping" in str(explore(Ring(), deadlock=True))
+
+
+@pytest.mark.slow
+def test_a_coroutine_that_waits_for_a_lock_is_stuck():
+    class Twice(Base):
+        lock: asyncio.Lock = var(asyncio.Lock())
+
+        @process
+        async def run(self):
+            async with self.lock, self.lock:
+                self.x = 9
+
+    assert "run() stays waiting in Lock.acquire at line" in str(explore(Twice()))
+    assert "since it is waiting in Lock.acquire" in str(explore(Twice(), deadlock=True))
+
+
+@pytest.mark.slow
+def test_a_stuck_state_does_not_end_the_search_for_a_goal(monkeypatch):
+    class Long(Transfers):
+        @action
+        def count(self):
+            require(not self.held and self.x < 8)
+            self.x += 1
+
+        @sometimes
+        def is_eight(self):
+            return self.x == 8
+
+    monkeypatch.setattr("dscheck.checker.stepping.lookahead._FIRST_GOAL_CHECK", 2)
+    assert Stepper(Long()).find_goal("is_eight")
+
+
+def test_a_busy_wait_is_refused():
+    class Spinning(Base):
+        @process
+        def run(self):
+            while self.x == 0:
+                pass
+            yield
+
+    with pytest.raises(ModelError, match="this loop never ends"):
+        explore(Spinning())
+
+
+def test_a_call_that_does_not_return_is_reported_with_its_line(caplog):
+    calls = LongCalls(sys._getframe())
+
+    def step(*moments):
+        for seconds in moments:
+            calls.sample(seconds)
+
+    step(1)
+    step(9)
+    assert calls.warning == caplog.text == ""
+    step(10, 16)
+    line = step.__code__.co_firstlineno + 2
+    assert f"a call of step has not returned, and is at test_stuck.py, line {line}" in caplog.text
+
+
+class Room(Base):
+    table: dict = var({"a": 0}, fixed_keys=False)
+    members: set = var({"a"})
+    queue: deque = var(deque("a"))
+    groups: dict = var({0: {"a"}}, fixed_keys=False)
+
+    @process
+    def join(self):
+        self.table["b"] = 0
+        self.members.add("b")
+        self.groups[0].add("b")
+        self.queue.append("b")
+
+    def over_dict(self):
+        for _ in self.table:
+            yield
+
+    def over_keys(self):
+        for _ in self.table.keys():  # noqa: SIM118
+            yield
+
+    def over_items(self):
+        for _ in self.table.items():
+            yield
+
+    def over_set(self):
+        for _ in enumerate(self.members):
+            yield
+
+    def over_entry(self):
+        for _ in self.groups[0]:
+            yield
+
+    def over_deque(self):
+        for _ in self.queue:
+            yield
+
+
+@pytest.mark.slow
+@pytest.mark.sampled(ci=5)
+@pytest.mark.parametrize("direct", ["off", "on"])
+@pytest.mark.parametrize("name", [name for name in vars(Room) if name.startswith("over_")])
+def test_a_container_that_is_resized_during_a_loop_raises(name, direct):
+    class Looping(Room):
+        @process
+        def run(self):
+            yield from getattr(self, name)()
+
+    error = explore(Looping(), direct=direct).finding.failure.error
+    assert error.startswith("RuntimeError")
+    assert error.endswith("during iteration")
+
+
+@pytest.mark.slow
+def test_a_loop_over_a_variable_keeps_its_symmetry():
+    class Greeting(Base):
+        visits: dict = var({"a": 0, "b": 0})
+
+        def setup(self):
+            self.make(Client, 2, "c")
+
+        @process
+        def run(self, c: Client):
+            for name in self.visits:
+                yield
+                self.visits[name] += 1
+
+    assert explore(Greeting(), symmetry="on").states == 16
