@@ -14,6 +14,7 @@ from support.source_tree import PACKAGE, format_location, list_files, list_nodes
 MICRO_OPERATIONS = {"r", "w", "read", "write", "append", "add", "inc", "delete"}
 OWN_NAMES = [set(cls.functions) for cls in SPECIFICATIONS.values()]
 EXEMPT = {
+    "checker/notation/processes/endings.py": 1,  # the methods of Python's containers
     "consistency/interpretation/python_containers.py": 1,  # the methods of Python's lists and deques
     "consistency/doubts/vacuity.py": 1,  # the functions of Jepsen's kafka workload that observe a log
     "common/lexicon/commands.py": 1,  # the spellings of a transaction's steps

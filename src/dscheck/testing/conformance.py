@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from hypothesis.errors import Flaky
 
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.precision import call_precisely
+from dscheck.checker.rules.audits.surroundings import run_precisely
 from dscheck.checker.search.invocation import quote_word
 from dscheck.common.account import Account, check_strictness
 from dscheck.common.errors import DscheckError
@@ -110,7 +110,7 @@ def conforms(
         return driver.name, check_conformance(driver.walker, driver, options, _search_mismatch, strictness)
 
     try:
-        name, result = call_precisely(check, model if isinstance(model, Model) else model())
+        name, result = run_precisely(check, model if isinstance(model, Model) else model())
     except SystemExit as raised:  # with status 0, it would end a script as if the test had passed
         raise DscheckError(f"the adapter raised {raised!r} outside a step, which ended the test") from raised
     if result.verdict is Verdict.VIOLATED:

@@ -10,7 +10,8 @@ from hypothesis import note
 from hypothesis import strategies as st
 
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.precision import Precision, call_precisely, with_precision
+from dscheck.checker.notation.precision import Precision, with_precision
+from dscheck.checker.rules.audits.surroundings import run_precisely
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.common.formatting import plural
 from dscheck.testing.model_based.walker import ModelWalker, Walk, to_plain
@@ -85,7 +86,7 @@ def _draw_run(draw: st.DrawFn, walkers: list[ModelWalker], max_steps: int) -> Ru
             walkers.append(ModelWalker(model, walker.faults))
         return walkers[-1].walk(start, numbers)
 
-    walk, walker = call_precisely(take_walk, walker.model), walkers[-1]
+    walk, walker = run_precisely(take_walk, walker.model), walkers[-1]
     first, *states = (to_plain(walker.decode_variables(state)) for state in walk.states)
     steps = (
         RunStep(call.name, call.plain_args, state) for call, state in zip(walk.calls, states, strict=True)

@@ -275,7 +275,9 @@ def _search(
     def search(precision: Precision) -> _SearchResult:
         with requesting(precision):
             system = _StorySystem(model, story)
-        return _search_system(system, depth, budget, progress)
+        assert system.surroundings is not None
+        with system.surroundings.undoing_on_restart():
+            return _search_system(system, depth, budget, progress)
 
     return repeat_precisely(search, Precision(keeps_all_orders=True))
 

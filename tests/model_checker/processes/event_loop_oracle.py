@@ -18,6 +18,7 @@ from dscheck.checker.traces.from_engine import format_variables
 TEMPLATE = """
 import asyncio
 import inspect
+import sys
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager, suppress
 
 from dscheck import Model, process, var

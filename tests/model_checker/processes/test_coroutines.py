@@ -3,8 +3,9 @@
 import asyncio
 import contextvars
 import re
-import sys
+from contextlib import suppress
 from typing import Literal
+from unittest.mock import MagicMock, patch
 
 import pytest
 
@@ -24,6 +25,7 @@ from dscheck import (
     mutate,
     param,
     process,
+    prove,
     replay,
     var,
     volatile,
@@ -75,6 +77,13 @@ CASES = {
     "async for": ["async for i in self.count():\n    await self.call(i)\nelse:\n    self.note('.')"],
     "an abandoned generator": ["async for i in self.count():\n    break\nself.note('.')"],
     "aclosing": ["async with aclosing(self.count()) as items:\n    await anext(items)\nself.note('.')"],
+    "asend and athrow": [
+        "items = self.count()\nself.note(await items.asend(None))\nawait items.athrow(KeyError())"
+    ],
+    "the active exception": [
+        "try:\n    await self.fail()\nexcept KeyError:\n    await self.call(repr(sys.exception()))\n"
+        "    self.note(repr(sys.exception()))\nself.note(sys.exception())"
+    ],
     "comprehensions": [
         "i = 7\nself.note({i: await self.call(i) async for i in self.count() if i > 1})\n"
         "self.note([await self.call(i + j) for i in range(i - 5) for j in {i}] + [i])"
@@ -92,7 +101,7 @@ CASES = {
 }
 
 
-@pytest.mark.sampled(22, ci=3)
+@pytest.mark.sampled(len(CASES), ci=3)
 @pytest.mark.parametrize("case", CASES)
 def test_a_construct_has_exactly_the_outcomes_of_asyncio(case, tmp_path):
     bodies = dict(zip(("first", "second"), CASES[case], strict=False))
@@ -147,6 +156,7 @@ def test_a_crash_restarts_a_coroutine_and_the_trace_has_its_callers(options):
     result = explore(Payment(), **options)
     assert [step.name for step in result.trace.steps] == ["serve", "serve", "crash", "serve", "serve"]
     assert re.search(r"at line \d+ in charge, called from line \d+ in pay, from line \d+", str(result))
+    assert not result.trace.steps[-1].is_irrelevant("gateway")
     assert not re.search("frame|sharing|Task", str(result))
     assert replay(result.to_json(), Payment()).verdict is Verdict.VIOLATED
 
@@ -252,12 +262,9 @@ class Refused:
     async def context(self):
         REQUEST.set(1)
 
-    async def exc_info(self):
-        try:
+    async def patched(self):
+        with patch("time.time"):
             await self.add()
-        except KeyError:
-            await self.add()
-            self.x = sys.exc_info()
 
     async def unclosed(self):
         async def produce():
@@ -268,11 +275,21 @@ class Refused:
 
         await anext(produce())
 
+    def leaves_tasks(self):
+        async def fail():
+            raise KeyError
+
+        async def run_both():
+            await asyncio.gather(fail(), self.add())
+
+        with suppress(KeyError):
+            yield from run_both()
+
     async def yields(self):
         yield
 
 
-@pytest.mark.sampled(9, ci=2)
+@pytest.mark.sampled(10, ci=2)
 @pytest.mark.parametrize(
     ("name", "message"),
     [
@@ -282,8 +299,9 @@ class Refused:
         ("clock", "loop.time is not modelled in a process; pass the code a clock"),
         ("plain_value", "cannot await an int"),
         ("context", "has set the context variable 'request'"),
-        ("exc_info", r"has no sys.exc_info\(\)"),
+        ("patched", "a patch cannot last across a pause"),
         ("unclosed", r"produce\(...\) is left unfinished"),
+        ("leaves_tasks", "while its other tasks go on"),
         ("yields", "cannot have `yield`"),
     ],
 )
@@ -316,6 +334,49 @@ def test_an_event_outside_the_state_is_hidden_state():
 
     with pytest.raises(HiddenState):
         search(run)
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("check", [explore, prove])
+def test_a_search_that_starts_again_forgets_what_its_first_step_did_to_a_global(check):
+    busy = set()
+
+    class Deduplicating(Base):
+        @process
+        async def run(self, i: Literal[1, 2]):
+            if not busy:
+                busy.add("key")
+                await self.add()
+                busy.clear()
+
+    with pytest.raises(HiddenState):
+        check(Deduplicating())
+
+
+@pytest.mark.slow
+def test_a_global_lock_that_a_coroutine_holds_joins_the_state():
+    lock = asyncio.Lock()
+
+    class Locking(Base):
+        @process
+        async def run(self, i: Literal[1, 2]):
+            async with lock:
+                await self.add()
+
+    result = explore(Locking())
+    assert (result.verdict, lock.locked()) == (Verdict.VIOLATED, False)
+    assert replay(result.to_json(), Locking()).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.slow
+def test_a_coroutine_may_call_a_mock():
+    fetch = MagicMock(return_value=2)
+
+    async def run(self):
+        await asyncio.sleep(0)
+        self.x = fetch()
+
+    assert search(run).verdict is Verdict.VIOLATED
 
 
 @pytest.mark.slow

@@ -5,6 +5,8 @@ from __future__ import annotations
 import functools
 import inspect
 import re
+import subprocess
+import sys
 from copy import deepcopy
 from typing import Literal
 
@@ -686,3 +688,26 @@ def test_a_process_adds_no_member_to_the_nodes_of_other_models():
 
     WithProcess()
     assert search(Inspects).finding is None
+
+
+TYPED = """
+from dscheck import Model, Steps, process
+
+class Typed(Model):
+    def load(self) -> Steps[int]:
+        yield "loading"
+        return 1
+
+    @process
+    def run(self) -> Steps[None]:
+        yield
+        wrong: str = yield from self.load()
+"""
+
+
+@pytest.mark.exhaustive
+def test_mypy_knows_the_result_of_a_helper(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    command = [sys.executable, "-m", pytest.importorskip("mypy").__name__, "--strict", "-c", TYPED]
+    output = subprocess.run(command, capture_output=True, text=True, check=False).stdout
+    assert re.findall(r"^<string>:(\d+): error: .*\[(\S+)\]$", output, re.MULTILINE) == [("12", "assignment")]

@@ -1,6 +1,7 @@
 """A process that waits forever is reported, and one that waits for its next request is not."""
 
 import asyncio
+import json
 import sys
 from collections import deque
 from typing import Literal
@@ -245,6 +246,24 @@ def test_a_stuck_state_does_not_end_the_search_for_a_goal(monkeypatch):
 
     monkeypatch.setattr("dscheck.checker.stepping.lookahead._FIRST_GOAL_CHECK", 2)
     assert Stepper(Long()).find_goal("is_eight")
+
+
+@pytest.mark.slow
+def test_a_checkpoint_from_before_idle_servers_starts_again(tmp_path, monkeypatch):
+    with monkeypatch.context() as former:
+        former.setattr("dscheck.checker.notation.processes.steps.list_servers", lambda _: [])
+        states = explore(Echo(), checkpoint=tmp_path).states
+    manifest = json.loads((tmp_path / "search.json").read_text())
+    del manifest["finds_stuck"]
+    (tmp_path / "search.json").write_text(json.dumps(manifest))
+    result = explore(Echo(), checkpoint=tmp_path)
+    assert (result.verdict, result.states, result.warnings) == (Verdict.HOLDS, states, ())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["bakery", "ricart_agrawala"])
+def test_the_catalogue_has_no_stuck_process(name):
+    assert explore(name, turns=1).warnings == ()
 
 
 def test_a_busy_wait_is_refused():

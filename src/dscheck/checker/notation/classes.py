@@ -89,6 +89,8 @@ def _describe(cls: Any) -> Description:
         return Description(
             kind, cls, builtin, has_dict=cls is SimpleNamespace, has_identity=cls is WithIdentity
         )
+    if any(base.__name__ == "MagicMixin" for base in cls.__mro__):  # examining a MagicMock creates more
+        return Description("leaf", cls, cls)
     kind = _find_kind(cls)
     if kind.endswith("record"):
         return _describe_record(kind, cls, inspect_type(cls).caches)

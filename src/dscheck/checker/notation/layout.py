@@ -35,7 +35,7 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.precision import NeedsPrecision, Precision, label_variable, requested
-from dscheck.checker.notation.processes.registry import Processes
+from dscheck.checker.notation.processes.registry import Processes, hide_frames
 from dscheck.checker.notation.quantifiers import enumerate_range, suggest_finite_type, universe
 from dscheck.checker.notation.real_objects import load_links
 from dscheck.checker.notation.run import Collection, Place, Run, name_holder
@@ -187,7 +187,8 @@ class Layout:
         """
         self.singletons.check()
         self.globals.check()
-        for reason, first, second, changed in self.sharing.conflicts:
+        for reason, *sites in self.sharing.conflicts:
+            first, second, changed = map(hide_frames, sites)
             if reason == "global":
                 self.globals.check(first, changed)
                 raise ModelError(

@@ -106,7 +106,10 @@ class Exploration:
         report, liveness, stop = None, None, ""
         long_calls = LongCalls(sys._getframe())
         try:
-            with enforce_limits(self._seconds, self._request.memory) as enforced:
+            with (
+                self._surroundings.undoing_on_restart(),
+                enforce_limits(self._seconds, self._request.memory) as enforced,
+            ):
                 self._budget.watchdog = enforced.watchdog
                 if enforced.watchdog is not None:
                     enforced.watchdog.on_poll = long_calls.sample

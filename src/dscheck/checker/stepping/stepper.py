@@ -26,7 +26,7 @@ from dscheck.checker.notation.precision import (
 )
 from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.properties import LEMMAS, PROPERTIES
-from dscheck.checker.rules.audits.surroundings import Surroundings
+from dscheck.checker.rules.audits.surroundings import Surroundings, run_precisely
 from dscheck.checker.rules.slot import state_at
 from dscheck.checker.rules.system import System, list_default_properties
 from dscheck.checker.search.request import checks_deadlock, resolve_model
@@ -405,7 +405,9 @@ class Stepper:
         """Call a function on the current position, and again in a more precise system if it needs one."""
         while True:
             try:
-                return function(self._current)
+                assert self._system.surroundings is not None
+                with self._system.surroundings.undoing_on_restart():
+                    return function(self._current)
             except NeedsPrecision as error:
                 precision = raise_precision(self._system.model.layout.precision, error)
                 position, unabridged = self.position, self._unabridged
@@ -444,7 +446,7 @@ class Stepper:
             system.audit_precision(retraced.path, len(retraced.path), Budget(Limits()))
             return system, retraced
 
-        system, retraced = call_precisely(
+        system, retraced = run_precisely(
             retrace, with_precision(self._system.model if is_same else model, precision)
         )
         replay = None

@@ -5,19 +5,20 @@ The run leaves no footprint, so reading or assigning a variable at the prompt do
 
 from __future__ import annotations
 
-import inspect
 import sys
 from bdb import BdbQuit
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from pdb import Pdb
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
+from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.precision import Precision, call_precisely, with_precision
+from dscheck.checker.notation.precision import Precision, with_precision
 from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.run import running
+from dscheck.checker.rules.audits.surroundings import run_precisely
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
 from dscheck.checker.rules.slot import state_at
@@ -25,7 +26,7 @@ from dscheck.checker.rules.system import System
 from dscheck.checker.traces.replay import Retraced
 from dscheck.common.errors import ControlFlow, DscheckError
 from dscheck.common.limits import Budget, Limits
-from dscheck.common.syntax import is_generated
+from dscheck.common.syntax import find_definition, is_generated
 from dscheck.common.user_frames import is_dscheck
 
 if TYPE_CHECKING:
@@ -35,6 +36,11 @@ if TYPE_CHECKING:
 
 
 class _Debugger(Pdb):
+    def __init__(self, callers: Collection[tuple[str, int]]) -> None:
+        """`callers` are the lines through which a process only passes to resume its innermost helper."""
+        super().__init__(nosigint=True)
+        self._callers = callers
+
     def stop_here(self, frame: FrameType) -> bool:
         """Skip dscheck and the standard library."""
         package, file = str(frame.f_globals.get("__name__")).partition(".")[0], frame.f_code.co_filename
@@ -44,10 +50,18 @@ class _Debugger(Pdb):
     def user_call(self, frame: FrameType, argument_list: Any) -> None:
         """Stop at the first line instead: a process has no locals yet."""
 
+    def user_return(self, frame: FrameType, return_value: Any) -> None:
+        """A process returns its frame, which is internal."""
+
+    def user_exception(self, frame: FrameType, exc_info: Any) -> None:
+        """Closing an unstarted helper raises one, too."""
+
     def user_line(self, frame: FrameType) -> None:
-        """Skip what the translation of a process has added, which has no columns."""
-        span = inspect.getframeinfo(frame, context=0).positions
-        if not (is_generated(frame.f_code) and span is not None and span.end_col_offset == 0):
+        """What the translation of a process has added has the line of its `def`."""
+        definition, _ = find_definition(frame.f_code) or (None, "")
+        is_added = is_generated(frame.f_code) and definition and frame.f_lineno == definition.lineno
+        if not is_added and (frame.f_code.co_filename, frame.f_lineno) not in self._callers:
+            self._callers = ()
             super().user_line(frame)
 
 
@@ -55,10 +69,15 @@ def debug_step(model: Model, trace: Trace, finding: Finding | None, number: int)
     """Stop at the first line of a step. Raises DscheckError if the trace has none with this number."""
     model = with_precision(model, Precision(keeps_all_orders=trace.loop is None))
     with capturing_prints():
-        system, state, tree, picks = call_precisely(
-            lambda one: _find_step(one, trace, finding, number), model
-        )
-    run, debugger = TrackedRun(system.encoding, observe_state(state), picks), _Debugger(nosigint=True)
+        system, state, tree, picks = run_precisely(lambda one: _find_step(one, trace, finding, number), model)
+    callers = {
+        (call.function.__code__.co_filename, call.site.line)
+        for place in system.model.layout.processes.places
+        if place.arguments == system.instances[tree].args[: len(place.arguments)]
+        for stack in unpack(system.view(state).value(place)).list_stacks()
+        for call in stack.shown_calls[:-1]
+    }
+    run, debugger = TrackedRun(system.encoding, observe_state(state), picks), _Debugger(callers)
     with suppress(BdbQuit, ControlFlow), running(run):
         try:
             debugger.runcall(system.instances[tree].perform, run)

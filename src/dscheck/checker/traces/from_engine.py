@@ -134,6 +134,8 @@ def mark_irrelevant(system: System, occurrence: Occurrence, step: Step, needed: 
         str(describe_message(message)) for message, place in moved if slots[place].number in needed
     }
     changed = [place for place, _, _ in occurrence.writes if slots[place].number in needed]
+    if system.model.layout.links in changed:  # later steps may read any variable from there
+        changed = [place for place, _, _ in occurrence.writes]
     needed_variables = {display_name(place) for place in changed}
     effects = [*(change.variable for change in step.changes), *map(str, step.sent), *map(str, step.removed)]
     if not (needed_variables or needed_messages):
@@ -191,7 +193,8 @@ def diff_variables(
                     earlier[name], [*map(format_value, processes[name].arguments)]
                 )
                 is_own = step is not None and _is_step_of(step, processes[name])
-                yield Change(name, old[name], text, summary if is_own else f"{name} is {summary}")
+                if is_own or old[name] != text:  # otherwise only an object that it shares has changed
+                    yield Change(name, old[name], text, summary if is_own else f"{name} is {summary}")
         elif hides_change(earlier[name], later[name]):
             yield Change(name, format_completely(earlier[name]), format_completely(later[name]))
         elif old[name] != text:

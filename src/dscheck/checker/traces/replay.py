@@ -14,11 +14,12 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.model import Model, with_revision
-from dscheck.checker.notation.precision import Precision, call_precisely, with_precision
+from dscheck.checker.notation.precision import Precision, with_precision
 from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED, PROPERTIES, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision, find_needed_revision
 from dscheck.checker.notation.values import format_value, sort_entries
+from dscheck.checker.rules.audits.surroundings import run_precisely
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.system import System
 from dscheck.checker.traces.finding import Finding
@@ -184,7 +185,7 @@ def replay_trace(
     def run(model: Model) -> Replay:
         return _replay_once(model, trace, finding, selected)
 
-    return call_precisely(run, with_precision(model, Precision(keeps_all_orders=trace.loop is None)))
+    return run_precisely(run, with_precision(model, Precision(keeps_all_orders=trace.loop is None)))
 
 
 def _replay_once(

@@ -151,7 +151,7 @@ class Step:
             "operations": [list(astuple(event)) for event in self.operations],
             "beside": None if self.irrelevant is None else list(self.irrelevant),
             "others": list(self.others),
-            **({"printed": list(self.printed)} if self.printed else {}),
+            "printed": list(self.printed),
         }
 
     @classmethod

@@ -18,7 +18,8 @@ from typing import Annotated, Any, Final
 import click
 
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.precision import Precision, call_precisely, with_precision
+from dscheck.checker.notation.precision import Precision, with_precision
+from dscheck.checker.rules.audits.surroundings import run_precisely
 from dscheck.checker.search.invocation import quote_word
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.common import request_options
@@ -176,7 +177,7 @@ def conform(ctx: click.Context, /, **options: Any) -> None:
             return check_conformance(walker, driver, cover, search, strictness)
 
     with located_errors(model):
-        result = call_precisely(check, model(**params))
+        result = run_precisely(check, model(**params))
     words = (quote_word(redact(word, [word])) for word in ctx.meta[_WORDS])
     result = replace(name_as_typed(ctx, result), repeat=f"dscheck conform {' '.join(words)}")
     show(result.lines(), err=_outputs.uses_stdout(output_files))

@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING, Any, Final
 from dscheck.checker.notation.model import with_revision
 from dscheck.checker.notation.precision import NeedsPrecision, Precision, raise_precision, with_precision
 from dscheck.checker.notation.revisions import list_missing_properties
+from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.search.omissions import may_fail
 from dscheck.common.account import Account, Doubt, Guess
 from dscheck.common.errors import DscheckError
@@ -70,7 +71,8 @@ def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
         try:
             if scans_first:
                 _scan(Attempt(model, request, budget))
-            result = _follow_without_failed_advisory(model, request, budget)
+            with Surroundings(model).undoing_on_restart():
+                result = _follow_without_failed_advisory(model, request, budget)
         except NeedsPrecision as error:
             model = with_precision(model, raise_precision(model.layout.precision, error))
             continue

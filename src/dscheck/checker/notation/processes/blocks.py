@@ -38,6 +38,8 @@ class Handler(NamedTuple):
 class Block:
     handler: Handler | None
     statements: list[ast.stmt] = field(default_factory=list)
+    active: str | None = None
+    """In a coroutine: the variable with the exception that it is handling, for `sys.exception`."""
 
     def skip_jumps(self) -> Block:
         """Return the first block from here on that does something."""

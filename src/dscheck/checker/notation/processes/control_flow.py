@@ -56,8 +56,8 @@ def _is_busy_wait(loop: ast.While) -> bool:
 
 class ControlFlowGraph(BlockWriter):
     def __init__(self, function: ast.FunctionDef, file: str, runtime: Mapping[str, object]) -> None:
-        super().__init__(function, file, runtime)
         self._context = _Context()
+        super().__init__(function, file, runtime)
         self._add_all(function.body)
         end = ast.Pass(lineno=function.end_lineno or function.lineno, col_offset=0)
         self._write("return None, None", end)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 Method = TypeVar("Method", bound=Callable[..., Any])
 Result = TypeVar("Result")
 
-Steps: TypeAlias = Generator[object, Any, Result]
+Steps: TypeAlias = Generator[Any, Any, Result]
 """The return type of a process, `Steps[None]`, or of a helper with `yield`, such as `Steps[int]`."""
 
 

@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from enum import EnumType
 from functools import lru_cache
 from types import CodeType, FrameType, FunctionType, GeneratorType
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, NoReturn, cast
+from typing import Any, Final, NamedTuple, NoReturn, Protocol, cast
 
 from dscheck.checker.notation.adapters import original_codes
 from dscheck.checker.notation.constants import VariableOwner
@@ -29,12 +29,6 @@ from dscheck.checker.notation.values import is_global_function
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import with_article
 from dscheck.common.generated_code import bind_code
-from dscheck.common.lazy import LazyModule
-
-if TYPE_CHECKING:
-    from dscheck.checker.notation.processes.coroutines import awaitables
-else:  # it imports asyncio, and its own helpers are translated here
-    awaitables = LazyModule("dscheck.checker.notation.processes.coroutines.awaitables")
 
 Reference = FunctionType | tuple[type, str]
 """A state would copy a method of a local class, so it has the class and the name instead."""
@@ -45,6 +39,23 @@ Resume = Callable[..., tuple[Any, Frame | None]]
 _EAGER: Final = (itertools.product, itertools.permutations, itertools.combinations)
 """Iterators that copy their arguments at once."""
 _MAX_COPIED: Final = 1_000
+
+
+class CoroutineSupport(Protocol):
+    """What coroutines/awaitables.py, which builds on this file, adds to it."""
+
+    @property
+    def RUNTIME(self) -> dict[str, object]: ...  # noqa: N802 - a constant of that module
+
+    def start_awaitable(self, value: Any) -> Copyable: ...
+
+
+_coroutines: CoroutineSupport
+
+
+def set_coroutine_support(support: CoroutineSupport) -> None:
+    global _coroutines
+    _coroutines = support
 
 
 def find_reference(function: FunctionType, cls: type) -> Reference:
@@ -72,7 +83,7 @@ def find_translation(function: FunctionType, is_process: bool = False) -> Transl
 
 @lru_cache(maxsize=1024)
 def _translate(code: CodeType, _file: str, is_process: bool) -> Translation:
-    runtime = _RUNTIME if code.co_flags & inspect.CO_GENERATOR else _RUNTIME | awaitables.RUNTIME
+    runtime = _RUNTIME if code.co_flags & inspect.CO_GENERATOR else _RUNTIME | _coroutines.RUNTIME
     return translate(code, runtime, is_process=is_process)
 
 
@@ -113,7 +124,7 @@ def make_copyable(generator: Any) -> Copyable:
         if type(generator) is Unstarted:
             return generator.make_copyable()
         if inspect.isawaitable(generator) or type(generator).__name__ == "coroutine_wrapper":
-            return awaitables.start_awaitable(generator)
+            return _coroutines.start_awaitable(generator)
         raise ModelError(
             f"`yield from` got {with_article(type(generator).__name__)}, and no generator; call a helper "
             "that has no `yield` without `yield from`"
@@ -336,6 +347,11 @@ def enter_context(manager: Any, model: object) -> tuple[Any, tuple[Any, Any]]:
     """Return the value for `as`, and for `exit_context` a copyable generator, or None and the manager."""
     cls = type(manager)
     if cls is not _GeneratorContextManager:
+        if cls.__name__ in ("_patch", "_patch_dict"):  # of unittest.mock
+            raise ModelError(
+                "a patch cannot last across a pause, since it would affect the runs of other states; assign "
+                "the replacement in setup"
+            )
         if not (hasattr(cls, "__enter__") and hasattr(cls, "__exit__")):
             raise TypeError(f"{cls.__name__!r} object does not support the context manager protocol")
         return cls.__enter__(manager), (None, manager)

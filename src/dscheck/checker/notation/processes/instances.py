@@ -32,6 +32,7 @@ from dscheck.checker.notation.processes.generators import (
     find_resume,
     find_translation,
     identify_site,
+    set_coroutine_support,
 )
 from dscheck.checker.notation.processes.positions import DONE, UNNAMED, Paused, Position, parse_position
 from dscheck.checker.notation.processes.yields import evaluate_position, find_yields
@@ -48,9 +49,11 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.processes.coroutines import awaitables, event_loop
-else:
+else:  # these import asyncio
     awaitables = LazyModule("dscheck.checker.notation.processes.coroutines.awaitables")
     event_loop = LazyModule("dscheck.checker.notation.processes.coroutines.event_loop")
+
+set_coroutine_support(awaitables)
 
 Arguments = tuple[Any, ...]
 

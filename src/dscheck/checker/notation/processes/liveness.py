@@ -62,7 +62,8 @@ class Liveness:
         while self._at != previous:
             previous = dict(self._at)
             for block in reversed(blocks):
-                self._at[block] = self._before_all(block.statements, _NONE, _Exits(self._of(block.handler)))
+                live = self._before_all(block.statements, _NONE, _Exits(self._of(block.handler)))
+                self._at[block] = live | {block.active} if block.active else live
 
     def _of(self, handler: Handler | None) -> Names:
         return _NONE if handler is None else self._at[handler.block] - {handler.variable}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -62,3 +63,12 @@ class Processes:
 def exclude_processes(variables: Iterable[tuple[Cell, T]]) -> Iterator[tuple[Cell, T]]:
     """Leave out the variables of processes, to which an implementation or a log has no counterpart."""
     return ((cell, value) for cell, value in variables if not cell.owner.layout.processes.find_owner(cell))
+
+
+def hide_frames(path: str) -> str:
+    """Shorten a path into the variable of a process, for a message.
+
+    >>> hide_frames("Shop.run(...)[*].frame[1][2]"), hide_frames("Shop.queue[*]")
+    ('a local of Shop.run', 'Shop.queue[*]')
+    """
+    return re.sub(r"^([\w.]+)\((\.\.\.)?\).*", r"a local of \1", path)

@@ -128,8 +128,8 @@ class _Translator:
         for inner, name in find_stale_captures(function, saved):
             graph.refuse(
                 inner,
-                f"this function uses `{name}`, which may be assigned after a `yield`, and would keep its old "
-                "value; pass it as an argument",
+                f"this function uses `{name}`, which may be assigned after a pause, and would keep its old "
+                "value; pass it as an argument, or keep it in an object",
             )
 
     def _list_saved(self, suspend: Suspend) -> tuple[str, ...]:
@@ -168,10 +168,10 @@ class _Translator:
                 template = f"NAME = FRAME[{index}]"
             else:
                 template = f"A = FRAME[{index}]\nif A is not UNBOUND: NAME = {self._restore(name)}"
-            entry.statements += fill(template, place, NAME=name)
+            entry.statements += fill(template, self._function, NAME=name)
         if thrown_into is not None:
             entry.statements += fill("if THROWN is not None: raise THROWN", place)
-        entry.statements.append(Goto(target, place))
+        entry.statements.append(Goto(target, self._function))
         self.sites[number], self._entries[number] = site, entry
 
     def _restore(self, name: str) -> str:
@@ -215,9 +215,12 @@ class _Translator:
 
     def _convert_block(self, block: Block) -> list[ast.stmt]:
         statements = self._convert_all(block.statements)
+        place = block.statements[0]
+        if block.active is not None:
+            template = "try: raise ACTIVE\nexcept BaseException: BODY"
+            statements = self.graph.fill(template, place, ACTIVE=block.active, BODY=statements)
         if block.handler is None:
             return statements
-        place = block.statements[0]
         return self.graph.fill(
             "try: BODY\nexcept UNCATCHABLE: raise\nexcept BaseException as A: CAUGHT = A; HANDLE",
             place,

@@ -30,6 +30,7 @@ from types import CodeType
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from dscheck.checker.notation.classes import describe_class
+from dscheck.checker.notation.precision import NeedsPrecision, call_precisely
 from dscheck.checker.rules.audits import randomness
 from dscheck.checker.rules.audits.reachable import Reachable
 from dscheck.checker.rules.audits.snapshots import Mutable, is_filled_in, is_same
@@ -267,6 +268,18 @@ class Surroundings:
                 write(self._last[index])
 
     @contextmanager
+    def undoing_on_restart(self) -> Iterator[None]:
+        """If the block needs more precision, undo all changes: the next attempt would not notice them."""
+        try:
+            yield
+        except NeedsPrecision:
+            with _gate.exclusive():
+                for mutable, first in zip(self._mutables, self._first, strict=True):
+                    if mutable.write is not None and not is_same(mutable.read(), first):
+                        mutable.write(first)
+            raise
+
+    @contextmanager
     def preserve(self) -> Iterator[None]:
         with _gate.exclusive():
             current = {index: self._mutables[index].read() for index in self._changed}
@@ -274,6 +287,16 @@ class Surroundings:
                 yield
             finally:
                 self.restore(current)
+
+
+def run_precisely(function: Callable[[Model], T], model: Model) -> T:
+    """As `call_precisely`, for a function that runs steps. All attempts start with the same globals."""
+
+    def attempt(precise: Model) -> T:
+        with Surroundings(precise).undoing_on_restart():
+            return function(precise)
+
+    return call_precisely(attempt, model)
 
 
 def _describe_instance(instance: Instance | None) -> str:

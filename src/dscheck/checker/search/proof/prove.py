@@ -15,12 +15,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat.translation import translate_names
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.precision import call_precisely
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.rules.audits.set_dependences import warn_of_order
 from dscheck.checker.rules.audits.set_order import audit_set_order
-from dscheck.checker.rules.audits.surroundings import Surroundings
+from dscheck.checker.rules.audits.surroundings import Surroundings, run_precisely
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.counterexample import build_counterexample
 from dscheck.checker.search.diagnostics.accounting import (
@@ -131,7 +130,7 @@ def prove(
     budget = Budget(Limits(seconds=request.time, memory=request.memory))
 
     def run() -> Proof:
-        return call_precisely(lambda model: _Prover(model, request, budget, progress).run(), resolved)
+        return run_precisely(lambda model: _Prover(model, request, budget, progress).run(), resolved)
 
     proof = raise_if_interrupted(run) if raise_on_interrupt else run()
     return proof.with_warnings_accounted(strict=strict)

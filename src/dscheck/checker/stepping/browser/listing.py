@@ -31,15 +31,17 @@ def list_process_code(position: Position) -> list[dict[str, Any]]:
     marks: dict[Location, list[str]] = {}
     moved: set[Location] = set()
     changed = {change.variable for change in position.step.changes} if position.step else set()
+    callers = [locate(process.function) for process in layout.processes]
     for place in layout.processes.places:
-        for line in unpack(state.value(place)).list_lines():
+        paused = unpack(state.value(place))
+        callers += [locate(call.function) for stack in paused.list_stacks() for call in stack.shown_calls]
+        for line in paused.list_lines():
             name = ", ".join(map(format_value, place.arguments)) or str(place)
             marks.setdefault(Location(*line), []).append(name)
             if str(place) in changed:
                 moved.add(Location(*line))
-    locations = (*(locate(process.function) for process in layout.processes), *marks)
     listings = []
-    for file, first, last in sorted(set(filter(None, map(_find_function, locations)))):
+    for file, first, last in sorted(set(filter(None, map(_find_function, (*callers, *marks))))):
         texts = dedent("".join(linecache.getlines(file)[first - 1 : last])).split("\n")
         lines = [
             {

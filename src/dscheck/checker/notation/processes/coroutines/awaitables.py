@@ -9,10 +9,13 @@ import sys
 import weakref
 from collections.abc import Generator, Iterator
 from contextlib import _AsyncGeneratorContextManager
+from functools import lru_cache
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Any, Final, NamedTuple, Self
 
+from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.introspection import Storable
+from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.processes.coroutines.event_loop import Tasks, current_turn, refuse, run_tasks
 from dscheck.checker.notation.processes.coroutines.substitutes import find_modelled, find_substitute
 from dscheck.checker.notation.processes.generators import (
@@ -27,6 +30,7 @@ from dscheck.checker.notation.processes.generators import (
     make_copyable,
 )
 from dscheck.checker.notation.processes.positions import Nested, Running
+from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.source import format_line
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import with_article
@@ -166,7 +170,20 @@ def _copy_coroutine(coroutine: Any) -> Copyable:
     reference, frame = copy_start(coroutine, coroutine.cr_frame)
     coroutine.close()
     frame = tuple(map(_make_storable, frame))
+    _require_watched(str(find_function(reference).__globals__.get("__name__")))
     return find_modelled(reference), frame
+
+
+def _require_watched(module: str) -> None:
+    """An installed package whose coroutines run counts as the model's code, so its globals are audited."""
+    layout = getattr(current_run(), "layout", None)
+    if layout and module not in layout.precision.modules and _is_installed(layout.model.__class__, module):
+        raise NeedsPrecision(f"a process runs {module}", Precision(modules=frozenset([module])))
+
+
+@lru_cache(maxsize=256)
+def _is_installed(model: Any, module: str) -> bool:
+    return find_named_objects(model).is_third_party(module)
 
 
 def _copy_awaitable(value: Any) -> Copyable:

@@ -123,6 +123,7 @@ class Tasks(Nested):
             raise
         except BaseException as error:
             if task is self.main:
+                self._check_main_may_end()
                 raise
             _fail(task, error)
         else:
@@ -138,15 +139,19 @@ class Tasks(Nested):
         self.tasks = tuple(task for task in self.tasks if not task.done())
         self.timers = tuple(timer for timer in self.timers if timer.callback is not None)
         self.generators = tuple(one for one in dict.fromkeys(self.generators) if one.needs_closing)
-        if self.main.done() and self.tasks and not self.is_whole_process:
-            raise ModelError(
-                "a coroutine has returned to `yield from` while its other tasks go on; write the process "
-                "with `async def` and `await`"
-            )
+        if self.main.done():
+            self._check_main_may_end()
         if self.generators and not self.tasks:
             raise ModelError(
                 f"{self.generators[0]} is left unfinished inside `try` or `with`, and asyncio would close it "
                 "at an unknown time; write `async with contextlib.aclosing(...)`"
+            )
+
+    def _check_main_may_end(self) -> None:
+        if not self.is_whole_process and any(task is not self.main for task in self.tasks):
+            raise ModelError(
+                "a coroutine has returned to `yield from` while its other tasks go on; write the process "
+                "with `async def` and `await`"
             )
 
     def find_position(self) -> object:
@@ -225,7 +230,7 @@ def _running(turn: CurrentTurn) -> Iterator[None]:
     """Show asyncio the modelled loop and task. The search itself may run in real ones, as in a notebook."""
     task: Any = turn.task
     outer_loop: Any = asyncio._get_running_loop()
-    outer_task = asyncio.current_task() if outer_loop else None
+    outer_task: Any = asyncio.current_task() if outer_loop else None
     if outer_task:
         asyncio._leave_task(outer_loop, outer_task)
     token = current_turn.set(turn)

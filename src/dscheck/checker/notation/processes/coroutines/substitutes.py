@@ -43,9 +43,14 @@ async def wait_for(awaitable: Any, timeout: float | None) -> Any:
     if timeout > 0 and sys.version_info >= (3, 12):
         async with asyncio.timeout(timeout):
             return await awaitable
+    else:
+        return await _wait_in_task(awaitable, timeout)
+
+
+async def _wait_in_task(awaitable: Any, timeout: float) -> Any:
     task = _ensure_future(awaitable)
     if timeout > 0:
-        await _wait_for_task(task)
+        await _watch_task(task)
     if task.cancel():
         await Watcher([task])
         if task.cancelled():
@@ -53,7 +58,7 @@ async def wait_for(awaitable: Any, timeout: float | None) -> Any:
     return task.result()
 
 
-async def _wait_for_task(task: Future) -> None:
+async def _watch_task(task: Future) -> None:
     """Wait until it is done or the time is up. As in Python 3.11, its result overrides a cancellation."""
     watcher = Watcher([task])
     timer = add_timer(partial(watcher.notice, task))

@@ -13,7 +13,7 @@ from copy import copy
 from functools import partial
 from typing import Any, Final
 
-from dscheck.checker.notation.processes.blocks import SCOPES, Goto, has_yield
+from dscheck.checker.notation.processes.blocks import SCOPES, Block, Goto, has_yield
 from dscheck.checker.notation.processes.control_flow import ControlFlowGraph
 from dscheck.common.generated_code import map_children
 from dscheck.common.syntax import list_bound_names
@@ -78,7 +78,13 @@ def rewrite_as_generator(function: ast.AsyncFunctionDef, runtime: Mapping[str, A
 
 
 class CoroutineGraph(ControlFlowGraph):
+    def _add_block(self) -> Block:
+        block = super()._add_block()
+        block.active = self._context.caught
+        return block
+
     def _add(self, node: ast.stmt) -> None:
+        self._block.active = self._context.caught  # the first block of a handler was added outside it
         if isinstance(node, ast.AsyncWith):
             self._add_async_with(node, node.items)
         elif isinstance(node, ast.AsyncFor):
@@ -90,15 +96,6 @@ class CoroutineGraph(ControlFlowGraph):
 
     def _add_template(self, template: str, place: ast.stmt | ast.expr, /, **parts: object) -> None:
         self._add_all(self.fill(template, place, **parts))
-
-    def _add_handlers(self, node: ast.Try) -> None:
-        for part in (part for clause in node.handlers if has_yield(clause) for part in ast.walk(clause)):
-            match part:
-                case ast.Attribute(ast.Name("sys"), "exc_info" | "exception" as name):
-                    self.refuse(
-                        part, f"an `except` with `await` has no sys.{name}(); write `except ... as e`"
-                    )
-        super()._add_handlers(node)
 
     def _add_async_with(self, node: ast.AsyncWith, items: Sequence[ast.withitem]) -> None:
         if not items:
@@ -114,7 +111,10 @@ class CoroutineGraph(ControlFlowGraph):
         add_exit()
         self._block.statements.append(Goto(after := self._add_block(), node))
         self._block = handler.block
-        add("if not (yield from exit_async(MANAGER, CAUGHT)): raise CAUGHT", node, CAUGHT=handler.variable)
+        with self._handling(handler):
+            add(
+                "if not (yield from exit_async(MANAGER, CAUGHT)): raise CAUGHT", node, CAUGHT=handler.variable
+            )
         self._go_on_in(after, node)
 
     def _split(self, node: Any, *, is_kept: bool = False) -> Any:
