@@ -230,7 +230,7 @@ def _running(turn: CurrentTurn) -> Iterator[None]:
     """Show asyncio the modelled loop and task. The search itself may run in real ones, as in a notebook."""
     task: Any = turn.task
     outer_loop: Any = asyncio._get_running_loop()
-    outer_task: Any = asyncio.current_task() if outer_loop else None
+    outer_task = asyncio.current_task() if outer_loop else None
     if outer_task:
         asyncio._leave_task(outer_loop, outer_task)
     token = current_turn.set(turn)
@@ -242,7 +242,7 @@ def _running(turn: CurrentTurn) -> Iterator[None]:
             yield
             _check_unchanged(context)
         finally:
-            if asyncio.current_task(_LOOP) is task:  # Ctrl-C may have come first
+            if asyncio.current_task(_LOOP) is not None:  # Ctrl-C may have come first
                 asyncio._leave_task(_LOOP, task)
             asyncio._set_running_loop(outer_loop)
             current_turn.reset(token)
