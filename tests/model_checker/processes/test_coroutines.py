@@ -368,6 +368,35 @@ def test_a_global_lock_that_a_coroutine_holds_joins_the_state():
     assert replay(result.to_json(), Locking()).verdict is Verdict.VIOLATED
 
 
+class Pool:
+    def __init__(self):
+        self.kind, self.used, self.condition = Gateway, set(), asyncio.Condition()
+
+    async def use(self):
+        assert asyncio.get_running_loop().is_running()
+        self.used.add(connection := (self.kind(), 0))
+        await asyncio.sleep(0)
+        self.used.remove(connection)
+
+
+@pytest.mark.slow
+def test_a_pool_of_equal_connections_has_no_further_states_and_a_short_trace():
+    class Pooling(Model):
+        pool: Pool = var(Pool())
+
+        @process
+        async def run(self, i: Literal[1, 2]):
+            await self.pool.use()
+
+    class Limited(Pooling):
+        @always
+        def is_unused(self):
+            return not self.pool.used
+
+    assert explore(Pooling(), audit="all").states == 3**2
+    assert "condition" not in "".join(map(str, explore(Limited()).trace.steps[0].changes))
+
+
 @pytest.mark.slow
 def test_a_coroutine_may_call_a_mock():
     fetch = MagicMock(return_value=2)

@@ -11,7 +11,7 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import suppress
 from io import IOBase
-from itertools import count, islice
+from itertools import chain, count, islice
 from random import Random
 from typing import Any, Final
 
@@ -100,7 +100,16 @@ def sort_objects(objects: Sequence[Any], root: object) -> list[int]:
         for path, holder in walk_state(root):
             for step, child in list_steps(holder):
                 paths[id(child)].append(path + step)
-    return sorted(range(len(keys)), key=lambda index: (keys[index], sorted(paths[id(objects[index])])))
+
+    def list_paths(member: Any, known: Iterable[str] = ()) -> list[str]:
+        """A state does not keep the identity of a tuple, but that of the objects in it."""
+        own = sorted([*paths[id(member)], *set(known).difference(paths[id(member)])])
+        if not isinstance(member, tuple):
+            return own
+        parts = (list_paths(part, [path + step for path in own]) for step, part in list_steps(member))
+        return list(chain.from_iterable(parts))
+
+    return sorted(range(len(keys)), key=lambda index: (keys[index], list_paths(objects[index])))
 
 
 def explain_invalid_attribute(value: object) -> str | None:

@@ -20,6 +20,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from dscheck._engine import Packed, list_containers, list_repeated
+from dscheck.checker.notation.classes import is_object
 from dscheck.checker.notation.codec import HashOrderedSet, Proxy, SortedSet, pack_whole
 from dscheck.checker.notation.held_objects import CHANGED, Target, Write
 from dscheck.checker.notation.introspection import Storable
@@ -53,7 +54,12 @@ class Links:
             if not name.endswith(("()", "(...)")):  # those of processes have frames, which are internal
                 _collect_paths(held, name, paths)
         contents = [f"{name} = {format_value(held)}" for name, held in named[len(names) :]]
-        shared = [" is ".join(same) for same in paths.values() if len(same) > 1]
+        objects = [f"{name}." for name, held in named if is_object(held)]  # these show their own sharing
+        shared = [
+            " is ".join(same)
+            for same in paths.values()
+            if len(same) > 1 and not any(all(path.startswith(one) for path in same) for one in objects)
+        ]
         return ", ".join([*shared, *contents]) or "None"
 
 

@@ -11,6 +11,7 @@ The values are Python source text, so that a stored trace needs no model. Other 
 from __future__ import annotations
 
 import ast
+import re
 from collections.abc import Iterable, Mapping
 
 
@@ -133,6 +134,8 @@ def _format_assignments(old: Mapping[str, str], new: Mapping[str, str]) -> str:
 
 
 def _parse(text: str) -> ast.expr | None:
+    # The text of a class is no expression. A name of the same length keeps the offsets.
+    text = re.sub(r"<class '[\w.]+'>", lambda match: "c" * len(match[0].encode()), text)
     try:
         return ast.parse(text, mode="eval").body
     except (SyntaxError, ValueError, RecursionError, MemoryError):

@@ -101,7 +101,9 @@ def _explain_local(run: Run, place: Place, paused: Paused) -> str:
         except ModelError as error:
             problem = str(error)
         if isgenerator(value):
-            problem = f"{name} is a generator; call it right after `yield from`"
+            problem = (
+                f"{name} is a generator; call a helper right after `yield from`, or keep a list of its items"
+            )
         elif run.resolved_copies > copies:
             problem = f"{name} has a copy of a node; keep the values of its variables instead"
         if problem:

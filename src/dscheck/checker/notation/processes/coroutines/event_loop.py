@@ -283,6 +283,9 @@ class _Loop(ComparedByIdentity):
     def create_future(self) -> Future:
         return Future()
 
+    def is_running(self) -> bool:
+        return True
+
     def is_closed(self) -> bool:
         return False
 
