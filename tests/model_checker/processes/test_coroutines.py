@@ -95,6 +95,9 @@ CASES = {
         "future = asyncio.Future()\nasync def finish(): future.set_result(await self.call(1))\n"
         "self.note(await asyncio.gather(future, finish()))"
     ],
+    "the class of a future": [
+        "future = asyncio.Future()\nself.note([isinstance(future, asyncio.Future), asyncio.isfuture(future)])"
+    ],
     "the current task": [
         "own = asyncio.current_task()\nawait self.call(1)\nself.note(own and own is asyncio.current_task())"
     ],
@@ -256,6 +259,10 @@ class Refused:
         except Exception:
             await self.add()
 
+    async def task_name(self):
+        with suppress(Exception):
+            asyncio.current_task().get_name()
+
     async def plain_value(self):
         await self.x
 
@@ -289,7 +296,7 @@ class Refused:
         yield
 
 
-@pytest.mark.sampled(10, ci=2)
+@pytest.mark.sampled(11, ci=2)
 @pytest.mark.parametrize(
     ("name", "message"),
     [
@@ -297,6 +304,7 @@ class Refused:
         ("shield", "asyncio.shield is not modelled"),
         ("task_group", "asyncio.TaskGroup is not modelled"),
         ("clock", "loop.time is not modelled in a process; pass the code a clock"),
+        ("task_name", "Task.get_name is not modelled"),
         ("plain_value", "cannot await an int"),
         ("context", "has set the context variable 'request'"),
         ("patched", "a patch cannot last across a pause"),

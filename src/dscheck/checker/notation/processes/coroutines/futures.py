@@ -5,6 +5,7 @@ They have no callbacks. A task is ready once the future that it awaits is done.
 
 from __future__ import annotations
 
+import asyncio
 import sys
 from asyncio import CancelledError, InvalidStateError
 from collections.abc import Callable, Generator, Sequence
@@ -18,6 +19,9 @@ from dscheck.common.errors import ModelError
 
 
 class Future(Storable):
+    _asyncio_future_blocking = False
+    """`asyncio.isfuture` looks for this."""
+
     def __init__(self, *, loop: object = None) -> None:
         self._status = "pending"
         self._value: Any = None
@@ -26,6 +30,18 @@ class Future(Storable):
 
     def __repr__(self) -> str:
         return f"{type(self).__name__}({self._status})"
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return asyncio.Task if type(self) is Task else asyncio.Future  # for `isinstance`
+
+    def __getattr__(self, name: str) -> NoReturn:
+        if name.startswith("_") or not hasattr(self.__class__, name):
+            raise AttributeError(name)
+        raise ModelError(
+            f"{self.__class__.__name__}.{name} is not modelled in a process; await the future directly, or "
+            "in another @process"
+        )
 
     def __await__(self) -> Generator[Any, None, Any]:
         if not self.done():
@@ -61,9 +77,6 @@ class Future(Storable):
             return False
         self.finish("cancelled", None)
         return True
-
-    def add_done_callback(self, *_: object, **__: object) -> NoReturn:
-        raise ModelError("Future.add_done_callback is not modelled; await the future in another @process")
 
     def finish(self, status: str, value: object) -> None:
         if self.done():
