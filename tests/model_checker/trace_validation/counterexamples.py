@@ -16,7 +16,7 @@ def find_first_impossible_step(model, trace):
     system = System(model, properties=())
     expected = list(zip(trace.states(), iter_in_flight(trace), strict=True))
 
-    ignored = {*trace.budgets, *map(str, model.layout.process_places)}
+    ignored = {*trace.budgets, *map(str, model.layout.processes.places)}
 
     def agrees(state, number):
         variables, messages = expected[number]

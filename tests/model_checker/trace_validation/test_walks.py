@@ -42,7 +42,7 @@ def describe(state):
     for place in (*layout.places, *state.changed):
         if place.within is not None:
             members.setdefault(place.within, {})[place] = state[place]
-        elif place not in layout.budgets.values() and place not in layout.process_places:
+        elif place not in layout.budgets.values() and place not in layout.processes.places:
             facts[str(place)] = format_value(state[place])
     for collection in layout.collections:
         present = {place.key: entry for place, entry in members.get(collection, {}).items() if entry}
