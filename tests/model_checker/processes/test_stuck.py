@@ -278,17 +278,19 @@ def test_a_busy_wait_is_refused():
         explore(Spinning())
 
 
-def test_a_call_that_does_not_return_is_reported_with_its_line(caplog):
+def test_a_call_that_does_not_return_is_reported_with_its_line(caplog, monkeypatch):
+    monkeypatch.delattr(sys, "_current_frames")  # the frames of a running thread are unsafe to walk
     calls = LongCalls(sys._getframe())
 
     def step(*moments):
         for seconds in moments:
-            calls.sample(seconds)
+            calls.request_sample(seconds)
 
-    step(1)
-    step(9)
-    assert calls.warning == caplog.text == ""
-    step(10, 16)
+    with calls:
+        step(1)
+        step(9)
+        assert calls.warning == caplog.text == ""
+        step(10, 16)
     line = step.__code__.co_firstlineno + 2
     assert f"a call of step has not returned, and is at test_stuck.py, line {line}" in caplog.text
 

@@ -108,11 +108,12 @@ class Exploration:
         try:
             with (
                 self._surroundings.undoing_on_restart(),
+                long_calls,
                 enforce_limits(self._seconds, self._request.memory) as enforced,
             ):
                 self._budget.watchdog = enforced.watchdog
                 if enforced.watchdog is not None:
-                    enforced.watchdog.on_poll = long_calls.sample
+                    enforced.watchdog.on_poll = long_calls.request_sample
                 self._compile_model()
                 # `report` stays None if the guess at the symmetry has changed. That is also so after an error
                 # in a reduced search, which `fall_back_on_error` catches to give up the reduction.

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-import sys
-from threading import get_ident
+import signal
+from _thread import interrupt_main
+from threading import current_thread, main_thread
 from traceback import walk_stack
 from types import FrameType
 from typing import Final
@@ -11,26 +12,46 @@ from typing import Final
 from dscheck.checker.notation.source import format_line
 from dscheck.common.user_frames import is_user_code
 
+_SIGNAL: Final[int] = getattr(signal, "SIGURG", 0)
+"""It is ignored by default. Windows lacks it, and takes no samples."""
 _SAMPLE_SECONDS: Final = 0.25
 _WARNING_SECONDS: Final = 5.0
 
 
 class LongCalls:
-    """Samples the stack of the thread that has created it, from another thread."""
+    """Samples the stack of the main thread, within a `with` block.
+
+    A signal handler does that, because walking the frames of another thread can crash CPython 3.11.
+    """
 
     def __init__(self, outermost: FrameType) -> None:
         """Only the user's code inside `outermost` counts."""
-        self._thread, self._outermost = get_ident(), id(outermost)
+        self._outermost = id(outermost)
+        self._has_handler = False
         self._call: FrameType | None = None
         self._began = self._sampled = 0.0
         self._has_warned = False
         self.warning = ""
         """Empty unless the last two samples were in one call."""
 
-    def sample(self, seconds: float) -> None:
-        if seconds < self._sampled + _SAMPLE_SECONDS:
-            return
-        self._sampled, frames = seconds, self._list_frames()
+    def __enter__(self) -> None:
+        if _SIGNAL and current_thread() is main_thread() and signal.getsignal(_SIGNAL) == signal.SIG_DFL:
+            signal.signal(_SIGNAL, self._sample)
+            self._has_handler = True
+
+    def __exit__(self, *_: object) -> None:
+        if self._has_handler:
+            self._has_handler = False
+            signal.signal(_SIGNAL, signal.SIG_DFL)
+
+    def request_sample(self, seconds: float) -> None:
+        """Any thread may call this, with the elapsed time."""
+        if self._has_handler and seconds >= self._sampled + _SAMPLE_SECONDS:
+            self._sampled = seconds
+            interrupt_main(signal.Signals(_SIGNAL))
+
+    def _sample(self, _: int, innermost: FrameType | None) -> None:
+        seconds, frames = self._sampled, self._list_frames(innermost)
         if not frames or frames[-1] is not self._call:
             self._call, self._began, self.warning = frames[-1] if frames else None, seconds, ""
             return
@@ -45,10 +66,10 @@ class LongCalls:
             self._has_warned = True
             logging.getLogger("dscheck").warning("warning: %s", self.warning)
 
-    def _list_frames(self) -> list[FrameType]:
+    def _list_frames(self, innermost: FrameType | None) -> list[FrameType]:
         """Return the user's frames, the innermost first."""
         frames: list[FrameType] = []
-        for frame, _ in walk_stack(sys._current_frames()[self._thread]):
+        for frame, _ in walk_stack(innermost):
             if id(frame) == self._outermost:
                 return frames
             if is_user_code(frame.f_code.co_filename):
