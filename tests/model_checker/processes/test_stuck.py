@@ -179,7 +179,7 @@ class Crashes(Base):
 
 
 @pytest.mark.sampled(4)
-@pytest.mark.parametrize("model", [Echo, Jobs, QueuedJobs, Crashes])
+@pytest.mark.parametrize("model", [Echo, QueuedJobs, Crashes])
 def test_a_process_that_is_idle_or_down_is_not_stuck(model):
     assert explore(model()).warnings == ()
     assert explore(model(), deadlock=True).verdict is Verdict.HOLDS
@@ -196,6 +196,23 @@ def test_the_clients_of_a_server_that_forgets_to_reply_are_stuck():
         warning = explore(model(replies=False), symmetry="on").warnings[-1]
         assert "call(c1) stays waiting for Ping at line" in warning
         assert "serve(s1)" not in warning
+
+
+class LateJobs(Jobs):
+    jobs: list | None = var(None)
+
+    produce = None
+
+    @process
+    def produce_later(self):
+        self.jobs = [1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", [Jobs, LateJobs])
+def test_a_guard_on_an_empty_queue_gets_no_warning_but_is_a_deadlock(model):
+    assert explore(model(), strict=True).verdict is Verdict.HOLDS
+    assert explore(model(), deadlock=True).verdict is Verdict.VIOLATED
 
 
 @pytest.mark.slow

@@ -55,7 +55,10 @@ def is_down_or_idle(model: Model, process: Process, arguments: Arguments, is_ser
         return True
     for line, get_queue in _list_queues(find_code(process.function)):
         if process.observe(model, arguments, "line", _find_own_line) == line:
-            return len(get_queue(model, *arguments)) == 0
+            try:
+                return not get_queue(model, *arguments)
+            except (AttributeError, LookupError, TypeError):  # the guard may test first whether it exists
+                return False
     return False
 
 
@@ -76,6 +79,20 @@ def some_process_is_done(model: Model) -> bool:
     """Servers without any client wait for each other, as in a ring that has lost its token."""
     places = model.layout.processes.places
     return any(process.is_at(model, place.arguments, _DONE) for place, process in places.items())
+
+
+def has_guarded_queue(process: Process) -> bool:
+    return bool(_list_queues(find_code(process.function)))
+
+
+def workers_are_done(model: Model) -> bool:
+    """A guard that seems to wait for a job may wait for a lost resource, so it stays a deadlock."""
+    return all(
+        process.is_at(model, place.arguments, _DONE)
+        or is_down_or_idle(model, process, place.arguments, is_server=False)
+        for place, process in model.layout.processes.places.items()
+        if has_guarded_queue(process)
+    )
 
 
 def _awaits_request(paused: Paused) -> bool:

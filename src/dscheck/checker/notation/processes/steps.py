@@ -22,7 +22,13 @@ from typing import TYPE_CHECKING, Any
 from dscheck.checker.notation.marks import Declared
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.processes.endings import list_servers, make_end_test, some_process_is_done
+from dscheck.checker.notation.processes.endings import (
+    has_guarded_queue,
+    list_servers,
+    make_end_test,
+    some_process_is_done,
+    workers_are_done,
+)
 from dscheck.checker.notation.processes.instances import Process, make_handler, make_step
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import join_with_and
@@ -106,6 +112,8 @@ def declare_ends(model: Model, *, has_actions: bool) -> Iterator[Declared]:
     tests = [make_end_test(model, servers)]
     if len(servers) == len(model.layout.processes) and not has_actions:
         tests.append(some_process_is_done)
+    if any(map(has_guarded_queue, servers)):
+        tests.append(workers_are_done)
     for test in tests:
         yield Declared("ends", test.__name__, test, {"is_implicit": True}, type(model))
 
