@@ -366,6 +366,49 @@ def test_a_container_that_is_resized_during_a_loop_raises(name, direct):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("change", "verdict"),
+    [
+        (lambda queue: queue.rotate(), Verdict.INVALID),
+        (lambda queue: queue.append(queue.pop()), Verdict.INVALID),
+        (lambda queue: queue.__setitem__(1, 0), Verdict.HOLDS),
+    ],
+)
+def test_a_loop_over_a_deque_notices_a_change_that_keeps_its_length(change, verdict):
+    class Looping(Base):
+        queue: deque = var(deque([1, 2]))
+
+        @process
+        def run(self):
+            for _ in self.queue:
+                yield
+
+        @process
+        def disturb(self):
+            change(self.queue)
+
+    assert explore(Looping()).verdict is verdict
+
+
+@pytest.mark.slow
+def test_a_loop_that_rules_out_symmetry_does_not_fail_the_search():
+    class Numbering(Base):
+        visits: dict = var({"a": 0, "b": 0}, fixed_keys=False)
+
+        def setup(self):
+            self.make(Client, 2, "c")
+
+        @process
+        def run(self, c: Client):
+            for index, name in enumerate(self.visits):
+                yield
+                self.visits[name] += index
+
+    result = explore(Numbering(), symmetry="on")
+    assert (result.verdict, result.states) == (Verdict.HOLDS, 16)
+
+
+@pytest.mark.slow
 def test_a_loop_over_a_variable_keeps_its_symmetry():
     class Greeting(Base):
         visits: dict = var({"a": 0, "b": 0})

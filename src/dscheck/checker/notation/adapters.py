@@ -38,7 +38,7 @@ from typing import Any, Final, NamedTuple
 from weakref import ref
 
 from dscheck._engine import InvalidValue
-from dscheck.checker.notation.introspection import ComparedByIdentity, inspect_attributes
+from dscheck.checker.notation.introspection import ComparedByIdentity, Storable, inspect_attributes
 from dscheck.checker.notation.values import NotAValue
 
 MISSING: Final = InvalidValue
@@ -379,6 +379,21 @@ class _Buffer(Adapter):
             value.__setstate__((data, position, None))
 
 
+class DequeWatch(Storable):
+    """Notices what makes a loop over a deque raise, which its items need not show."""
+
+    def __init__(self, items: deque[Any], is_mutated: bool = False) -> None:
+        self.items, self._is_mutated, self._iterator = items, is_mutated, iter(items)
+
+    @property
+    def is_mutated(self) -> bool:
+        try:
+            next(self._iterator, None)  # even an exhausted iterator tests for a change
+        except RuntimeError:
+            return True
+        return self._is_mutated
+
+
 _BUILTIN_METHOD: Final = _Reference(
     ("__objclass__", "__name__", "__self__"), _read_builtin_method, _bind_builtin_method
 )
@@ -394,6 +409,7 @@ _ADAPTERS: Final[dict[type, Adapter]] = {
     LockType: _Lock(allocate_lock, LockType.locked),
     RLock: _Lock(RLock, methodcaller("_is_owned")),
     BytesIO: _Buffer(),
+    DequeWatch: _Reference(("items", "is_mutated"), lambda one: [one.items, one.is_mutated], DequeWatch),
 }
 
 

@@ -20,7 +20,7 @@ from functools import lru_cache
 from types import CodeType, FrameType, FunctionType, GeneratorType
 from typing import Any, Final, NamedTuple, NoReturn, Protocol, cast
 
-from dscheck.checker.notation.adapters import original_codes
+from dscheck.checker.notation.adapters import DequeWatch, original_codes
 from dscheck.checker.notation.constants import VariableOwner
 from dscheck.checker.notation.introspection import is_internal
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
@@ -214,10 +214,13 @@ def _iterate_by_index(items: Sequence[Any]) -> Iterator[Any]:
 
 
 def _iterate_deque(items: deque[Any]) -> Iterator[Any]:
-    size = len(items)
-    for index in range(size):
+    model = yield from get_model()
+    if model.layout.links is None:
+        raise NeedsPrecision("a loop over a deque pauses", Precision(keeps_sharing=True))
+    watch = DequeWatch(items)
+    for index in range(len(items)):
         yield items[index]
-        if len(items) != size:
+        if watch.is_mutated:
             raise RuntimeError("deque mutated during iteration")
 
 

@@ -17,6 +17,7 @@ from pathlib import Path
 from types import FunctionType, NoneType
 from typing import Any, Final, NamedTuple
 
+from dscheck.checker.notation.adapters import DequeWatch
 from dscheck.checker.notation.classes import is_object
 from dscheck.checker.notation.introspection import Storable
 from dscheck.checker.notation.messages import Message
@@ -248,7 +249,7 @@ def _format_call(call: Call, process: FunctionType) -> str:
 
 def _list_values(call: Call) -> Iterator[tuple[str, Local]]:
     for name, value in zip(call.site.names, call.frame[1:], strict=False):
-        if name == call.site.helper or type(value) in (Saved, Watch):
+        if name == call.site.helper or type(value) in (Saved, Watch, DequeWatch):
             continue
         translation = find_translation(call.function, call.is_process)
         if not name.startswith(HIDDEN):

@@ -100,6 +100,9 @@ class SymmetryReduction:
         self._is_deferred = False
         """Whether the classes are guessed once the search exceeds `state_threshold`."""
         self._is_required = request.symmetry == "on"
+        layout = system.model.layout
+        self._may_give_up = bool(layout.processes) and layout.precision.keeps_all_orders
+        """Release 0.6.0 reduced some such models, whose loops now need a precision that rules it out."""
         self._refused: list[str] = []
         self.can_pause = can_pause
         """Whether the search pauses at `state_threshold`. With a checkpoint or a cluster, it ends there."""
@@ -134,7 +137,7 @@ class SymmetryReduction:
     def _refuse(self, reason: str) -> None:
         """Note why some atoms are not interchangeable. Raise if a reduction is required, and none is left."""
         self._refused.append(reason)
-        if self._is_required and not self.classes:
+        if self._is_required and not (self.classes or self._may_give_up):
             raise NotSymmetric(f"symmetry reduction is not possible: {'; '.join(self._refused)}")
 
     @contextmanager
