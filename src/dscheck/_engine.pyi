@@ -97,6 +97,8 @@ class Rules:
 
         A `boolean` slot never has more than two values, so no space is reserved for growth.
         """
+    def retire(self, tree: int) -> None:
+        """Make an invariant hold in every state, since other trees check it from now on."""
     def grow_slot(self, slot: int, size: int) -> None:
         """Extend the slot's domain to `range(size)`."""
     def describe_next_tree(
@@ -324,6 +326,8 @@ class DirectState:
         intern: Callable[[Any, tuple[Any, ...] | None], int],
         cell: int | None = None,
         member: tuple[Any, int] | None = None,
+        split: object = None,
+        is_part: bool = False,
         /,
     ) -> None:
         """Add the next slot. `member` is the element or key of a set or dict, and its position among them.

@@ -231,6 +231,13 @@ impl Rules {
         Ok(self.write_with_digest(("tree", kind)).forest.add_tree(kind))
     }
 
+    fn retire(&self, tree: u32) -> PyResult<()> {
+        let mut rules = self.write_with_digest(("retire", tree));
+        check_id("tree", tree, rules.forest.trees.len())?;
+        rules.forest.retire(tree);
+        Ok(())
+    }
+
     fn add_symmetry_tree(&self, about: u32) -> PyResult<u32> {
         let mut rules = self.write_with_digest(("likeness", about));
         check_id("tree", about, rules.forest.trees.len())?;

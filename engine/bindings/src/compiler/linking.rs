@@ -59,6 +59,7 @@ impl Link {
                 form: cell.form,
                 kind: kind.map_or(Ok(Kind::Scalar), |name| parse_kind(&name))?,
                 slot: cell.slots.first().copied().unwrap_or(0),
+                part_slots: cell.part_slots.clone(),
                 members: FastMap::default(),
                 entries,
                 variable: cell.table.unwrap_or(number as u32),
@@ -87,12 +88,23 @@ impl Link {
                 .linker
                 .call_method1(py, "is_of_network", (self.slots.len(),))?
                 .is_truthy(py)?;
+            let shape = slot.split.as_ref().map(|_| {
+                let shape = self.converter.linker.call_method1(py, "describe_shape", (self.slots.len(),))?;
+                self.converter.import(shape.bind(py))
+            });
+            let (shape, is_part) = (shape.transpose()?, slot.is_part);
             let program = &mut self.converter.program;
             let cell = slot.cell.or(is_network.then_some(program.cells.len() as u32 - 1));
             if let Some((cell, member)) = slot.cell.zip(member) {
                 program.cells[cell as usize].members.insert(member, self.slots.len() as u32);
             }
-            program.slots.push(Slot { cell, member: member.unwrap_or_default(), ..Slot::default() });
+            program.slots.push(Slot {
+                cell,
+                shape,
+                is_part,
+                member: member.unwrap_or_default(),
+                ..Slot::default()
+            });
             self.slots.push(PythonSlot { values: slot.values.clone_ref(py), is_shared: false });
         }
         self.converter

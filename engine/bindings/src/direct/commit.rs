@@ -202,8 +202,12 @@ impl<'py> Commit<'_, 'py> {
             }
         }
         present.sort_unstable();
-        let removed = before.filter(|slot| present.binary_search(slot).is_err());
-        self.writes.extend(removed.map(|slot| (slot, 0)));
+        for removed in before.filter(|slot| present.binary_search(slot).is_err()) {
+            if self.slots[removed as usize].split.is_some() {
+                return needs_tracking();
+            }
+            self.writes.push((removed, 0));
+        }
         Ok(())
     }
 
@@ -228,7 +232,10 @@ impl<'py> Commit<'_, 'py> {
 
     fn write(&mut self, slot: u32, written: Written<'_, 'py>) -> PyResult<()> {
         let number = self.slots[slot as usize].number(self.py, self.parts, written)?;
-        if number != self.numbers[slot as usize] {
+        if let Some(split) = &self.slots[slot as usize].split {
+            let writes = split.bind(self.py).call_method1(intern!(self.py, "list_writes"), (number,))?;
+            self.writes.extend(writes.extract::<Writes>()?);
+        } else if number != self.numbers[slot as usize] {
             self.writes.push((slot, number));
         }
         Ok(())

@@ -78,6 +78,9 @@ impl DirectState {
     }
 
     pub fn value<'py>(&self, py: Python<'py>, slot: u32) -> PyResult<Bound<'py, PyAny>> {
+        if let Some(split) = &self.slots[slot as usize].split {
+            return split.bind(py).call_method0(intern!(py, "join"));
+        }
         self.slots[slot as usize].values.bind(py).as_any().get_item(self.numbers[slot as usize])
     }
 

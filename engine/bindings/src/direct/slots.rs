@@ -185,6 +185,9 @@ pub struct Slot {
     /// For a member of a set or dict: the element or key, and its position in the canonical order.
     pub member: Option<Py<PyAny>>,
     pub rank: u32,
+    /// Python's `SplitSlot`, if other slots have the parts of its value.
+    pub split: Option<Py<PyAny>>,
+    pub is_part: bool,
     /// At index n, the number of the outcome "this slot := n" with no other effect, once that is known.
     pub outcomes: Vec<Option<u32>>,
 }
@@ -192,7 +195,18 @@ pub struct Slot {
 impl Slot {
     pub fn new(values: Py<PyList>, intern: Py<PyAny>) -> Slot {
         let (numbers, key, outcomes) = Default::default();
-        Slot { values, intern, numbers, key, cell: None, member: None, rank: 0, outcomes }
+        Slot {
+            values,
+            intern,
+            numbers,
+            key,
+            cell: None,
+            member: None,
+            rank: 0,
+            split: None,
+            is_part: false,
+            outcomes,
+        }
     }
 
     pub fn number<'py>(
@@ -233,6 +247,7 @@ impl Slot {
     pub fn traverse(&self, visit: &PyVisit) -> Result<(), PyTraverseError> {
         visit.call(&self.values)?;
         visit.call(&self.intern)?;
+        visit.call(&self.split)?;
         visit.call(&self.member)
     }
 }

@@ -34,6 +34,8 @@ pub struct Cell {
     pub has_positions: bool,
     /// Its only slot, or the slots of all members so far, in canonical order.
     pub slots: Vec<u32>,
+    /// The slots of the parts of its split values.
+    pub part_slots: Vec<u32>,
     /// The slots of the members in the current state, in ascending order.
     pub present: Vec<u32>,
     pub slot_of: FastMap<Part, u32>,
@@ -103,7 +105,9 @@ impl DirectState {
     pub fn version(&mut self, number: u32) -> u32 {
         let cell = &self.cells[number as usize];
         match (cell.form, cell.version) {
-            (Form::Value | Form::Sequence, _) => self.numbers[cell.slots[0] as usize],
+            (Form::Value | Form::Sequence, _) if cell.part_slots.is_empty() => {
+                self.numbers[cell.slots[0] as usize]
+            }
             (_, Some(version)) => version,
             _ => self.number_contents(number as usize),
         }
@@ -112,13 +116,14 @@ impl DirectState {
     /// Returns the version of a cell with several slots.
     fn number_contents(&mut self, number: usize) -> u32 {
         let cell = &self.cells[number];
-        let contents: SmallVec<[u32; 32]> = match cell.form {
+        let mut contents: SmallVec<[u32; 32]> = match cell.form {
             Form::Set => cell.present.as_slice().into(),
             Form::Dict => cell.present.iter().flat_map(|&slot| [slot, self.numbers[slot as usize]]).collect(),
             _ => (0..cell.entries.len())
                 .map(|position| self.version(self.cells[number].entries[position].1))
                 .collect(),
         };
+        contents.extend(self.cells[number].part_slots.iter().map(|&slot| self.numbers[slot as usize]));
         let version = self.versions.get(contents.as_slice()).copied().unwrap_or_else(|| {
             let next = self.versions.len() as u32;
             self.versions.insert(contents.as_slice().into(), next);
@@ -175,7 +180,7 @@ impl DirectState {
         let Some(cell) = self.slots[slot as usize].cell.map(|cell| &mut self.cells[cell as usize]) else {
             return;
         };
-        if matches!(cell.form, Form::Set | Form::Dict) && (before == 0) != (number == 0) {
+        if self.slots[slot as usize].member.is_some() && (before == 0) != (number == 0) {
             match cell.present.binary_search(&slot) {
                 Ok(position) => drop(cell.present.remove(position)),
                 Err(position) => cell.present.insert(position, slot),
@@ -254,6 +259,7 @@ impl DirectState {
             keeps_order: handle.getattr("keeps_order")?.extract()?,
             has_positions: handle.getattr("has_positions")?.extract()?,
             slots: Vec::new(),
+            part_slots: Vec::new(),
             present: Vec::new(),
             slot_of: FastMap::default(),
             entries,
@@ -273,23 +279,25 @@ impl DirectState {
         self.by_variable.insert((owner.as_ptr() as usize, variable.as_ptr() as usize), cell);
     }
 
-    #[pyo3(signature = (values, intern, cell = None, member = None, /))]
+    #[pyo3(signature = (values, intern, cell = None, member = None, split = None, is_part = false, /))]
     fn add_slot(
         &mut self,
-        py: Python<'_>,
-        values: Py<PyList>,
+        values: Bound<PyList>,
         intern: Py<PyAny>,
         cell: Option<u32>,
         member: Option<(Bound<PyAny>, usize)>,
+        split: Option<Py<PyAny>>,
+        is_part: bool,
     ) -> PyResult<()> {
-        let number = self.slots.len() as u32;
-        self.slots.push(Slot::new(values, intern));
+        let (py, number) = (values.py(), self.slots.len() as u32);
+        let mut slot = Slot::new(values.unbind(), intern);
+        (slot.cell, slot.split, slot.is_part) = (cell, split, is_part);
+        self.slots.push(slot);
         self.numbers.push(0);
         self.python_numbers.bind(py).append(0)?;
-        self.slots[number as usize].cell = cell;
         let Some(cell) = cell.map(|cell| &mut self.cells[cell as usize]) else { return Ok(()) };
         let Some((member, position)) = member else {
-            cell.slots.push(number);
+            if is_part { &mut cell.part_slots } else { &mut cell.slots }.push(number);
             return Ok(());
         };
         cell.slots.insert(position, number);

@@ -90,6 +90,9 @@ impl Machine<'_> {
         if count > stride * MAX_MEMBERS {
             return self.fall_back("a collection is very large");
         }
+        if let Value::Local(id) = wanted {
+            self.heap.objects[id as usize].hash = Some(hash);
+        }
         let mut position = 0;
         while let Some(&member) = self.items(holder).get(position) {
             let may_be_equal = match member {
@@ -98,6 +101,7 @@ impl Machine<'_> {
                     let summary = self.program.store.summary(id);
                     summary.hash == hash || !summary.has_hash
                 }
+                Value::Local(id) => self.heap.objects[id as usize].hash.is_none_or(|own| own == hash),
                 _ => true,
             };
             if may_be_equal && self.is_equal_at(member, wanted, depth)? {
@@ -284,6 +288,7 @@ impl Machine<'_> {
             return self.raise();
         }
         self.check_length(self.items(list).len() + items.len())?;
+        self.heap.created_items += items.len();
         self.change(list)?.items.splice(start as usize..start as usize + count, items.iter().copied());
         Ok(())
     }

@@ -8,6 +8,7 @@ use smallvec::SmallVec;
 
 use super::machine::{Machine, Step};
 use super::program::Form;
+use super::shapes::CHANGES_SHAPE;
 use super::state::{extend_path, root_path};
 use super::value::{Kind, MAX_DEPTH, Summary, Value, build_chain};
 
@@ -96,7 +97,7 @@ impl Machine<'_> {
 
     /// Skips a thawed object if that is possible, given that the next state has it at this path.
     #[inline]
-    fn try_skip(&mut self, id: u32, path: u64) -> bool {
+    pub fn try_skip(&mut self, id: u32, path: u64) -> bool {
         let (object, run) = (&mut self.heap.objects[id as usize], &mut *self.run);
         let is_unchanged = object.dirty_in != run.number && object.origin.is_some_and(|old| old.path == path);
         if !(run.skips_clean && is_unchanged && object.held.0 != run.number) {
@@ -128,6 +129,9 @@ impl Machine<'_> {
         let is_thawed = loaded.is_current && loaded.thawed == object;
         if is_thawed && if let Value::Local(id) = object { self.try_skip(id, path) } else { true } {
             return Ok(());
+        }
+        if let Some(shape) = self.find_shape(cell) {
+            return self.store_shape(shape, object, path, writes);
         }
         if cell.form == Form::Value {
             let value = self.freeze(object, Some(path), 0)?;
@@ -212,11 +216,18 @@ impl Machine<'_> {
     }
 
     fn store_entries(&mut self, id: u32, dict: Value, path: u64, writes: &mut Writes) -> Step<()> {
-        let (program, items) = (self.program, self.freeze_items(dict, Some(path), 1)?);
+        let (program, items) = (self.program, self.copy_items(dict));
         let mut present = SmallVec::<[u32; 16]>::new();
         for (position, pair) in items.chunks_exact(2).enumerate() {
-            let (slot, mut entry) = (self.find_slot(id, pair[0])?, [pair[1], Value::Int(position as i32)]);
+            let path = extend_path(path, Kind::Dict, pair, 0);
+            let key = self.freeze(pair[0], Some(path), 1)?;
+            let slot = self.find_slot(id, key)?;
             present.push(slot);
+            if let Some(shape) = program.slots[slot as usize].shape {
+                self.store_shape(shape, pair[1], path, writes)?;
+                continue;
+            }
+            let mut entry = [self.freeze(pair[1], Some(path), 1)?, Value::Int(position as i32)];
             let entry = &mut entry[..1 + usize::from(program.cells[id as usize].has_positions)];
             let before = self.states.current.numbers[slot as usize] as usize;
             if program.slots[slot as usize].values.get(before).is_none_or(|&old| self.items(old) != entry) {
@@ -226,10 +237,13 @@ impl Machine<'_> {
         }
         self.heap.recycle(items);
         self.remove_others(&self.states.current.cells[id as usize].present, &mut present, writes);
+        if writes.iter().any(|write| program.slots[write.slot as usize].shape.is_some()) {
+            return self.fall_back(CHANGES_SHAPE);
+        }
         Ok(())
     }
 
-    fn write(&self, slot: u32, value: Value, writes: &mut Writes) {
+    pub fn write(&self, slot: u32, value: Value, writes: &mut Writes) {
         let before = self.states.current.numbers[slot as usize];
         if self.program.slots[slot as usize].values.get(before as usize) != Some(&value) {
             writes.push(Write { slot, value, before });
@@ -237,7 +251,7 @@ impl Machine<'_> {
     }
 
     /// Notes that the next state has a container at this path.
-    fn hold(&mut self, container: Value, path: u64) {
+    pub fn hold(&mut self, container: Value, path: u64) {
         let Value::Local(id) = container else { return };
         let object = &mut self.heap.objects[id as usize];
         let ((run, first), origin) =

@@ -38,6 +38,10 @@ pub struct Object {
     pub origin: Option<Origin>,
     /// The value that it was thawed from, unless that has the form of a cell.
     pub stored: Value,
+    /// That of a tuple, frozenset or frozen record, once it has been looked up in a set or dict.
+    pub hash: Option<u32>,
+    /// Its shape, if it was thawed from the slots of its parts.
+    pub shape: Value,
     /// The last run that has changed it.
     pub changed_in: u32,
     /// The last run that has changed it or a part of it. In any other run, it is *clean*.
@@ -65,6 +69,8 @@ pub enum Watch {
 #[derive(Default)]
 pub struct Heap {
     pub objects: Vec<Object>,
+    /// The items that the current call has put into new objects, or added to others.
+    pub created_items: usize,
     /// Empty, but with allocated memory.
     spare: Vec<Vec<Value>>,
 }
@@ -90,6 +96,7 @@ impl Heap {
 
     #[inline]
     pub fn add_object(&mut self, object: Object) -> Value {
+        self.created_items += object.items.len();
         self.objects.push(object);
         Value::Local(self.objects.len() as u32 - 1)
     }

@@ -11,6 +11,8 @@ use super::value::{Kind, MAX_DEPTH, Store, Value};
 const MAX_STEPS: u32 = 2_000_000;
 /// So is one with more objects, which CPython would free.
 const MAX_OBJECTS: usize = 500_000;
+/// So is one that has created more items. They take 32 MB.
+const MAX_ITEMS: usize = 4_000_000;
 /// The most items of a sequence that one operation creates.
 pub const MAX_LENGTH: usize = 65_536;
 
@@ -153,7 +155,11 @@ impl<'a> Machine<'a> {
     #[inline]
     pub fn count_step(&mut self) -> Step<()> {
         self.run.steps += 1;
-        if self.run.steps % 256 == 0 { self.check_limits() } else { Ok(()) }
+        if self.run.steps % 256 == 0 || self.heap.created_items > MAX_ITEMS {
+            self.check_limits()
+        } else {
+            Ok(())
+        }
     }
 
     #[inline]
@@ -166,6 +172,7 @@ impl<'a> Machine<'a> {
     #[cold]
     fn check_limits(&mut self) -> Step<()> {
         if self.run.steps > MAX_STEPS
+            || self.heap.created_items > MAX_ITEMS
             || self.heap.objects.len() - self.states.thawed_count - self.run.first_object > MAX_OBJECTS
         {
             return self.fall_back("the run is very long");

@@ -111,6 +111,7 @@ impl Machine<'_> {
         self.check_independent(sequence, iterable)?;
         let items = self.list(iterable)?;
         self.check_length(self.items(sequence).len() + items.len())?;
+        self.heap.created_items += items.len();
         self.change(sequence)?.items.extend_from_slice(&items);
         self.heap.recycle(items);
         Ok(())

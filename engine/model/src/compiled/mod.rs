@@ -16,6 +16,7 @@
 //! * `value` and `code` are the data and the syntax; `program` has all that Python has supplied.
 //! * `worker` runs a tree for each combination of its choices, on a `machine`.
 //! * `state` thaws variables into objects on the `heap`, and `commit` freezes them into writes.
+//! * `shapes` does both for the values whose parts have slots of their own.
 //! * `cover` selects some values of a slot that stand for all in a check of their parts.
 //! * `evaluate`, `calls`, `loops` and `choices` interpret the syntax.
 //! * `compare`, `operators`, `collections`, `builtins`, `iterators`, `methods` and `network` are the
@@ -47,6 +48,7 @@ mod methods;
 mod network;
 mod operators;
 pub mod program;
+mod shapes;
 mod state;
 pub mod value;
 pub mod worker;

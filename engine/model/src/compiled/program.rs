@@ -144,6 +144,8 @@ pub struct Cell {
     pub kind: Kind,
     /// Its only slot, if it is a `Value` or a `Sequence`.
     pub slot: u32,
+    /// The slots of the parts of its split values.
+    pub part_slots: Vec<u32>,
     /// The slots of a set or dict, by member.
     pub members: FastMap<Value, u32>,
     /// The keys and cells of a table.
@@ -160,6 +162,9 @@ pub struct Cell {
 #[derive(Default)]
 pub struct Slot {
     pub cell: Option<u32>,
+    /// If its value is split; see `shapes`.
+    pub shape: Option<Value>,
+    pub is_part: bool,
     /// For a set or dict: the element or key, and its position in the order of iteration.
     pub member: Value,
     pub rank: u32,
@@ -306,7 +311,8 @@ impl Program {
     }
 
     pub fn form(&self, slot: u32) -> Option<Form> {
-        self.slots[slot as usize].cell.map(|cell| self.cells[cell as usize].form)
+        let slot = &self.slots[slot as usize];
+        slot.cell.map(|cell| if slot.is_part { Form::Value } else { self.cells[cell as usize].form })
     }
 
     /// Returns the value of a slot that has several parts: the items of a list, or those of a dict's entry.

@@ -16,6 +16,8 @@ use super::program::{Form, Program, Question};
 use super::value::{Kind, Value};
 use crate::rules::{Read, StateKey};
 
+pub const HOLDS_OBJECTS: &str = "it reads a variable that holds objects";
+
 #[derive(Clone, Default)]
 pub struct LoadedCell {
     /// The slots of the members of a set or dict.
@@ -59,7 +61,7 @@ impl Loaded {
             let before = std::mem::replace(&mut self.numbers[slot as usize], number);
             let Some(id) = program.slots[slot as usize].cell else { continue };
             let (cell, present) = (&program.cells[id as usize], &mut self.cells[id as usize].present);
-            if matches!(cell.form, Form::Set | Form::Dict) && (before == 0) != (number == 0) {
+            if matches!(program.form(slot), Some(Form::Set | Form::Dict)) && (before == 0) != (number == 0) {
                 match present.binary_search(&slot) {
                     Ok(position) => drop(present.remove(position)),
                     Err(position) => present.insert(position, slot),
@@ -76,8 +78,10 @@ impl Loaded {
 
     fn version(&mut self, program: &Program, id: u32, versions: &mut FastMap<Box<[u32]>, u32>) -> u32 {
         let (cell, loaded) = (&program.cells[id as usize], &self.cells[id as usize]);
-        let contents: SmallVec<[u32; 32]> = match (cell.form, loaded.version) {
-            (Form::Value | Form::Sequence, _) => return self.numbers[cell.slot as usize],
+        let mut contents: SmallVec<[u32; 32]> = match (cell.form, loaded.version) {
+            (Form::Value | Form::Sequence, _) if cell.part_slots.is_empty() => {
+                return self.numbers[cell.slot as usize];
+            }
             (_, Some(version)) => return version,
             (Form::Set, _) => loaded.present.as_slice().into(),
             (Form::Dict, _) => {
@@ -85,6 +89,7 @@ impl Loaded {
             }
             _ => cell.entries.iter().map(|&(_, entry)| self.version(program, entry, versions)).collect(),
         };
+        contents.extend(cell.part_slots.iter().map(|&slot| self.numbers[slot as usize]));
         let next = versions.len() as u32;
         let version = versions.get(contents.as_slice()).copied().unwrap_or_else(|| {
             versions.insert(contents.as_slice().into(), next);
@@ -234,10 +239,10 @@ impl Machine<'_> {
     }
 
     #[inline]
-    fn slot_value(&mut self, slot: u32) -> Step {
+    pub fn slot_value(&mut self, slot: u32) -> Step {
         let number = self.states.current.numbers[slot as usize];
         match self.program.slots[slot as usize].values.get(number as usize) {
-            Some(&Value::UNSET) => self.fall_back("it reads a variable that holds objects"),
+            Some(&Value::UNSET) => self.fall_back(HOLDS_OBJECTS),
             Some(&value) => Ok(value),
             None => self.ask(None, Question::SlotValues(slot)),
         }
@@ -279,13 +284,24 @@ impl Machine<'_> {
         if is_current {
             return Ok(old);
         }
-        let thawed = if cell.form == Form::Value {
+        let thawed = if let Some(shape) = self.find_shape(cell) {
+            self.states.current.cells[id as usize].thawed = Value::UNSET; // in case a question interrupts it
+            self.thaw_shape(shape, old, origin)?
+        } else if cell.form == Form::Value {
             let value = self.slot_value(cell.slot)?;
             self.thaw(value, old, origin)
         } else {
             let (container, former) = self.reuse(old, cell.kind, origin);
             self.states.current.cells[id as usize].thawed = Value::Local(container);
             let mut items = self.list_cell(id, Origin { parent: Some(container), ..origin })?;
+            if !cell.part_slots.is_empty() {
+                self.thaw_split_entries(
+                    id,
+                    &mut items,
+                    &former,
+                    Origin { parent: Some(container), ..origin },
+                )?;
+            }
             if matches!(cell.form, Form::Dict | Form::Sequence) {
                 self.thaw_items(cell.kind, &mut items, &former, Origin { parent: Some(container), ..origin });
             }
@@ -337,7 +353,7 @@ impl Machine<'_> {
     }
 
     /// Returns an empty object, which is `old` if that is on the heap, and its former items.
-    fn reuse(&mut self, old: Value, kind: Kind, origin: Origin) -> (u32, Vec<Value>) {
+    pub fn reuse(&mut self, old: Value, kind: Kind, origin: Origin) -> (u32, Vec<Value>) {
         let object = Object { kind, origin: Some(origin), ..Object::default() };
         if let Value::Local(id) = old {
             return (id, std::mem::replace(&mut self.heap.objects[id as usize], object).items);
@@ -349,7 +365,7 @@ impl Machine<'_> {
     }
 
     /// Returns the object for a stored value. `old` has been in the same place, and is updated.
-    fn thaw(&mut self, value: Value, old: Value, origin: Origin) -> Value {
+    pub fn thaw(&mut self, value: Value, old: Value, origin: Origin) -> Value {
         if self.is_own(value) {
             return value;
         }

@@ -117,7 +117,7 @@ impl Worker {
         let (mut machine, branches) = (Machine::new(program, &mut self.memory), &mut self.branches);
         branches.clear();
         machine.run.facts.clear();
-        (machine.run.steps, machine.run.repeats) = (0, 0);
+        (machine.run.steps, machine.run.repeats, machine.heap.created_items) = (0, 0, 0);
         if let Some(start) = start {
             if machine.run_branches(entry, start, branches).is_err() {
                 let reply = machine.explain();

@@ -178,6 +178,16 @@ impl Forest {
         self.trees.len() as u32 - 1
     }
 
+    /// Makes an invariant, and the check of its symmetry, hold in every state.
+    pub fn retire(&mut self, retired: u32) {
+        for (number, tree) in (0..).zip(&mut self.trees) {
+            if number == retired || tree.kind == TreeKind::PropertySymmetry(retired) {
+                self.nodes[tree.root as usize] = Node::Leaf(Leaf::Outcome(1));
+                tree.footprints = 1;
+            }
+        }
+    }
+
     #[inline]
     pub fn node(&self, id: NodeId) -> Node {
         self.nodes[id as usize]

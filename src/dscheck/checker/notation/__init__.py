@@ -35,6 +35,7 @@ When a method runs:
     dicts.py, entries.py               the proxy of a dict, and its pending changes
     sequences.py, items.py, item_buffer.py
                                        the proxy of a list, its value, and its pending changes
+    shapes.py, parts.py                split nested values into parts, and give a run proxies for them
     printing.py                        captures what a method prints
     copies.py                          `copy` and `deepcopy` of nodes
     conditions.py                      rejects guards and results that are true by mistake

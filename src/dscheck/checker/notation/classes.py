@@ -110,13 +110,11 @@ def _find_kind(cls: Any) -> str:
     if getattr(vars(cls).get("__dataclass_params__"), "frozen", False):
         return "frozen record" if is_valid_class(cls) else "leaf"
     is_mutable = cls.__hash__ is None or (not is_valid_class(cls) and is_dataclass(cls))
-    is_data = (
-        is_mutable and not _has_own_caches(info.caches) and (is_dataclass(cls) or not _is_installed(cls))
-    )
+    is_data = is_mutable and not _has_own_caches(info.caches) and (is_dataclass(cls) or not is_installed(cls))
     return "record" if is_data else "leaf"
 
 
-def _is_installed(cls: type) -> bool:
+def is_installed(cls: type) -> bool:
     file = getattr(sys.modules.get(cls.__module__), "__file__", None)
     return isinstance(file, str) and not is_user_code(file) and not is_internal(cls)
 

@@ -13,7 +13,7 @@ The engine does the work (engine/bindings/src/values/). This module supplies its
 from __future__ import annotations
 
 from collections import Counter, OrderedDict, defaultdict
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 from typing import Any, Final, NoReturn, Self
 
 from dscheck._engine import InvalidValue, Packed, SortedSetBase, configure_codec, freeze
@@ -70,6 +70,29 @@ class HashOrderedSet(SortedSet):
 SortedSet.__name__ = HashOrderedSet.__name__ = "set"  # for Python's own error messages
 
 
+def _report_listing(name: str) -> Any:
+    def method(self: WatchedDict, *arguments: Any) -> Any:
+        self._on_listing()
+        return getattr(dict, name)(self, *arguments)
+
+    return method
+
+
+class WatchedDict(dict[Any, Any]):
+    """A thawed dict that reports each use of its order. CPython's copies of it go through `keys`."""
+
+    __slots__ = ("_on_listing",)
+    __class__ = property(lambda _: dict)
+    __iter__, __reversed__, __repr__ = map(_report_listing, ("__iter__", "__reversed__", "__repr__"))
+    keys, values, items, popitem = map(_report_listing, ("keys", "values", "items", "popitem"))
+
+    def __init__(self, on_listing: Callable[[], object]) -> None:
+        self._on_listing = on_listing
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return dict, (), None, None, iter(self.items())
+
+
 class Proxy(NotAValue):
     """An object through which a tracked run accesses a container, such as a set variable."""
 
@@ -81,6 +104,9 @@ class Proxy(NotAValue):
     def to_builtin(self) -> Any:
         """Return a built-in container with the same children."""
         raise NotImplementedError
+
+    def require_real(self) -> None:
+        """Raise CannotSplit if it is the proxy of a split value, whose real container is needed."""
 
 
 def pack(value: Any, context: object, *, keeps_sharing: bool = False) -> Any:
@@ -124,6 +150,8 @@ def is_constant(value: object) -> bool:
 def _describe_class(cls: Any) -> Description:
     if issubclass(cls, Proxy | NodeCopy):
         return Description("proxy", cls, cls)
+    if cls is WatchedDict:
+        return describe_class(dict)
     description = describe_class(set if issubclass(cls, SortedSet) else cls)
     return description._replace(built=SortedSet) if description.built is set else description
 
@@ -159,3 +187,6 @@ configure_codec(
     sort_objects,
     [dict, list, SortedSet, tuple, set],
 )
+
+SPLIT: Final[Packed] = freeze([Proxy])
+"""What a place holds instead of a value whose parts have slots of their own; see shapes.py."""

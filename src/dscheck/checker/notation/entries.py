@@ -181,7 +181,7 @@ class EntryBuffer:
                     self.find_place(name)  # refuses a key that has replaced an equal one, as True may 1
                 continue
             place = self._check_key(name)
-            entry = (self._run.freeze(value, self._collection, name, place), *suffix)
+            entry = (self._run.freeze(value, self._collection, place.key, place), *suffix)
             if not stored or key(entry) != key(stored):
                 changes.append((place, entry))
         order = [restore_nodes(name) for name in whole or ()]

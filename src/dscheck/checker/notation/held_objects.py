@@ -136,6 +136,8 @@ class Bindings:
         """The built-in containers that variables hold instead of proxies; see real_objects.py."""
         self.buffers: dict[Any, Any] = {}
         """The pending changes of dict and list variables, which add these entries themselves."""
+        self.written_parts: dict[Place, Any] = {}
+        """The new values of the parts of split values. Until the run has ended, it reads the old ones."""
         self.commit_links: dict[Layout, Callable[[], Write]] = {}
         """For a model that keeps sharing, once it is loaded: the function that prepares its write."""
         self.changes: dict[Layout, int] = {}

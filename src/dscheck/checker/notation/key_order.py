@@ -15,26 +15,33 @@ That gives Python's result unless the method depends on the order. To find out, 
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+import sys
+from collections import Counter, OrderedDict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from functools import partial
-from itertools import chain
+from functools import lru_cache, partial
+from itertools import chain, combinations, islice, pairwise, product
 from math import factorial
+from random import Random
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
-from dscheck._engine import encode_key
+from dscheck._engine import encode_key, list_containers
+from dscheck.checker.notation.codec import WatchedDict, pack_whole
 from dscheck.checker.notation.precision import Precision
+from dscheck.checker.notation.values import SCALARS, is_value, key
 
 if TYPE_CHECKING:
     from dscheck._engine import Heap, Packed
     from dscheck.checker.notation.singleton_watch import Candidate
 
 T = TypeVar("T")
+Keys = tuple[Hashable, ...]
+"""The identities of a dict's keys, in order."""
 
-_MAX_VARIANTS: Final = 120
-"""The most orders that are kept for one value."""
+_MAX_ORDERS: Final = 5_040
+"""The most orders that are tried for a dict inside a value."""
 
 _MAX_PERMUTED: Final = 12
 """More keys have too many orders to count."""
@@ -43,44 +50,119 @@ IDENTITY: Final = "is"
 """The label of the decisions whether two equal containers are one object."""
 
 
+def _list_dicts(value: Any) -> dict[int, Any]:
+    """Return those whose order `==` ignores, by their positions among the containers of a thawed value."""
+    containers = {id(container): container for container in list_containers(value)}.values()
+    return {
+        position: container
+        for position, container in enumerate(containers)
+        if isinstance(container, dict | SimpleNamespace) and not isinstance(container, OrderedDict)
+    }
+
+
+def _get_entries(container: Any) -> dict[Any, Any]:
+    return container if isinstance(container, dict) else vars(container)
+
+
 class KeyOrders:
-    """The orders in which one search has met the dicts of each value."""
+    """The orders that one search has lost.
+
+    Two keys are an *unstable pair* if equal values have had them in both orders. Adding or removing a third
+    key does not swap them, so a stored dict differs from Python's only in the order of such pairs.
+    """
 
     def __init__(self, precision: Precision) -> None:
         self.precision = precision
         self._first: dict[bytes, Packed] = {}
-        self.variants: dict[Packed, list[Packed]] = {}
-        """For a value that stands for others: those others."""
+        self._keys: dict[Hashable, Any] = {None: None}
+        """By their identities. All mutable keys have the identity None."""
+        self._unstable: set[frozenset[Hashable]] = set()
+        self.describe = lru_cache(maxsize=4096)(self._describe_dicts)
+        self._orders: dict[tuple[Keys, int], list[tuple[int, ...]]] = {}
         self.reordered_tables: set[str] = set()
         """The tables that were assigned a dict with their keys in another order."""
-        self.count = 0
         self.is_complete = True
-        """Whether `variants` has all of them."""
+        """False once a dict has had too many orders to try."""
         self.merges_resets = True
         """Whether a value that a crash restores is represented too. Release 0.5.0 kept its declared order."""
+
+    @property
+    def count(self) -> int:
+        return len(self._unstable)
 
     def represent(self, packed: Packed) -> Packed:
         """Return the value that stands for all that differ from this one only in the order of keys."""
         if not packed.has_order:
             return packed
-        first = self._first.setdefault(packed.unordered_key(), packed)
-        if first != packed and packed not in (variants := self.variants.setdefault(first, [])):
-            if len(variants) < _MAX_VARIANTS:
-                variants.append(packed)
-                self.count += 1
-            else:
-                self.is_complete = False
+        if (first := self._first.setdefault(packed.unordered_key(), packed)) != packed:
+            orders = ({keys for _, keys, _ in self.describe(one)} for one in (first, packed))
+            for kept, lost in product(*orders):
+                if None in lost:
+                    self._unstable.update(frozenset((None, one)) for one in lost)
+                if kept != lost and {*kept} == {*lost}:
+                    self._unstable.update(map(frozenset, {*combinations(kept, 2)} - {*combinations(lost, 2)}))
         return first
+
+    def _describe_dicts(self, packed: Packed) -> list[tuple[int, Keys, bool]]:
+        """Return the position and the keys of each dict in a value, and whether it is a plain one."""
+        dicts = _list_dicts(packed.thaw()).items()
+        return [
+            (position, self._identify(dict.keys(_get_entries(one))), type(one) is dict)
+            for position, one in dicts
+        ]
+
+    def _identify(self, keys: Iterable[Any]) -> Keys:
+        named = [(key(one), one) if type(one) in SCALARS or is_value(one) else (None, None) for one in keys]
+        self._keys.update(named)
+        return tuple([identity for identity, _ in named])
+
+    def add_images(self, swaps: Sequence[Callable[[Any], Any]]) -> None:
+        """Add the unstable pairs of the states that symmetry reduction has left out."""
+        pending = list(self._unstable)
+        for pair in pending:  # it grows
+            for swap in swaps:
+                image = frozenset(one and self._identify([swap(self._keys[one])])[0] for one in pair)
+                if image not in self._unstable:
+                    self._unstable.add(image)
+                    pending.append(image)
+
+    def may_vary(self, keys: Iterable[Any]) -> bool:
+        return any(frozenset(pair) in self._unstable for pair in pairwise(self._identify(keys)))
+
+    def list_orders(self, keys: Keys) -> list[tuple[int, ...]]:
+        """Return the orders that Python may have, as indexes: the given one, and then the most different."""
+        if (keys, self.count) not in self._orders:
+            given = tuple(range(len(keys)))
+            others = [order for order in islice(self._permute(keys), _MAX_ORDERS + 1) if order != given]
+            self.is_complete &= len(others) <= _MAX_ORDERS
+            self._orders[keys, self.count] = [
+                given,
+                *others[:1],
+                *Random(0).sample(others[1:], len(others[1:])),
+            ]
+        return self._orders[keys, self.count]
+
+    def _permute(self, keys: Keys) -> Iterator[tuple[int, ...]]:
+        """Insert one key after the other, as far to the front as unstable pairs allow."""
+        pending: list[tuple[int, ...]] = [()]
+        while pending:
+            if (index := len(order := pending.pop())) == len(keys):
+                yield order
+                continue
+            for position in range(index, -1, -1):
+                pending.append((*order[:position], index, *order[position:]))
+                if position and frozenset((keys[index], keys[order[position - 1]])) not in self._unstable:
+                    break
 
     @contextmanager
     def tentatively(self) -> Iterator[None]:
         """Forget the orders that the block meets, since no run of the search has them."""
-        variants = {first: list(others) for first, others in self.variants.items()}
-        saved = variants, set(self.reordered_tables), self.count, self.is_complete
+        saved = set(self._unstable), set(self.reordered_tables), self.is_complete
         try:
             yield
         finally:
-            self.variants, self.reordered_tables, self.count, self.is_complete = saved
+            self._unstable, self.reordered_tables, self.is_complete = saved
+            self._orders.clear()
 
 
 class Decision(NamedTuple):
@@ -120,12 +202,48 @@ class Variation:
         """Whether a run has changed a constant that it got instead of a copy."""
         self.decisions: dict[Hashable, Decision] = {}
         """Those that the runs have met, in order, by where they are."""
+        self.watches_dicts = False
+        """Whether a dict inside a value is a decision only once it is listed (rules/audits/listings.py)."""
+        self.has_all_decisions = False
+        """Whether that has found them all."""
+        self.lines: set[tuple[str, int]] = set()
+        """The lines of the model that have listed them."""
 
     def pick(self, where: Hashable, label: str, count: int) -> int:
         if count < 2:
             return 0
-        self.decisions.setdefault(where, Decision(label, count))
+        if not self.has_all_decisions:
+            self.decisions.setdefault(where, Decision(label, count))
+        if self.watches_dicts:
+            frame = sys._getframe(1)
+            while frame.f_back and str(frame.f_globals.get("__name__")).startswith("dscheck.checker"):
+                frame = frame.f_back
+            self.lines.add((frame.f_code.co_filename, frame.f_lineno))
         return self._picks.get(where, 0) % count
+
+    def vary(
+        self, packed: Packed, orders: KeyOrders, where: Hashable, label: str, *, is_watched: bool
+    ) -> tuple[Packed, dict[int, Any]]:
+        """Return a value with its dicts in the selected orders, and the watched dicts for `Heap.thaw`."""
+        selected, watched = {}, {}
+        for position, keys, is_plain in orders.describe(packed):
+            if len(options := orders.list_orders(keys)) < 2:
+                continue
+            if is_watched and is_plain:
+                watched[position] = WatchedDict(partial(self.pick, (where, position), label, len(options)))
+            else:
+                self.pick((where, position), label, len(options))
+            if pick := self._picks.get((where, position), 0) % len(options):
+                selected[position] = options[pick]
+        if not selected:
+            return packed, watched
+        dicts = _list_dicts(value := packed.thaw())
+        for position, order in selected.items():
+            items = list(dict.items(entries := _get_entries(dicts[position])))
+            dict.clear(entries)
+            dict.update(entries, map(items.__getitem__, order))
+        moved = {id(one): position for position, one in _list_dicts(value).items()} if watched else {}
+        return pack_whole(value), {moved[id(dicts[position])]: one for position, one in watched.items()}
 
     def permute(self, keys: Sequence[T], where: Hashable, label: str) -> list[T]:
         """Return the keys in the selected order. The most telling ones come first: reversed, and rotated."""

@@ -17,7 +17,7 @@ The first run of `setup` uses a `DraftLayout`, since the real one can be built o
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Container, Hashable, Iterable, Sequence
 from dataclasses import replace
 from functools import cached_property
 from threading import RLock
@@ -125,6 +125,7 @@ class Layout:
         self.places = tuple(self._build_places())
         """The places that exist from the start: budgets, the model's variables, then node by node."""
         self.collections = tuple(self._collections.values())
+        self.referenced = self._list_referable(self.precision.referenced)
 
     def all(self, node_class: type[N]) -> list[N]:
         return [node for node in self.nodes if isinstance(node, node_class)]
@@ -206,8 +207,27 @@ class Layout:
                 raise NeedsPrecision(
                     f"{holders} refer to one object, and {changed} is changed in place, which would change "
                     "both; store a copy, such as deepcopy(...)",
-                    Precision(keeps_sharing=True),
+                    self._choose_sharing(sites[:2]),
                 )
+
+    def _choose_sharing(self, sites: Sequence[str]) -> Precision:
+        """Return the cheapest precision that may record that these two sites share a container."""
+        names = frozenset(map(name_holder, self._list_referable(sites))) - self.precision.referenced
+        if names and any(hide_frames(site) != site for site in sites):
+            return Precision(referenced=names, keeps_all_orders=True)  # the states are those of sharing
+        return Precision(keeps_sharing=True)
+
+    def _list_referable(self, names: Container[str]) -> list[Place]:
+        named = (
+            place
+            for place in self.places
+            if name_holder(place) in names and place not in self._builtin_defaults
+        )
+        return [
+            one
+            for one in named
+            if type(self.variable(one.owner, one.name)) is Variable and self.is_durable(one)
+        ]
 
     def variable(self, owner: Any, name: str) -> Variable:
         """Return the declared variable, or the one that replaces it if it is in `Precision.whole`."""

@@ -8,6 +8,7 @@ caller starts again with the same model at a higher precision:
     the search finds                                       the new precision has
     a method whose result changes with the order of keys   that variable in `ordered`      (key_order.py)
     a change to a container that may be shared             `keeps_sharing`                 (real_objects.py)
+    such a change, if a process shares a variable's object that variable in `referenced`   (references.py)
     such a change, if a global shares the container        that global in `globals`        (global_objects.py)
     a function such as `heapq.heappush` on a variable      that variable in `real`         (real_objects.py)
     one such as `marshal.dumps` on a set or a constant     its holder in `exact`           (stand_ins.py)
@@ -19,7 +20,7 @@ The precision only grows, so there are few such restarts.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from operator import or_
@@ -60,6 +61,8 @@ class Precision(NamedTuple):
     """The constants that are singletons although they are compared by content."""
     changed_singletons: frozenset[str] = frozenset()
     """The constants that are no singletons, since a step changes them."""
+    referenced: frozenset[str] = frozenset()
+    """The variables, as `Class.name`, to whose objects the frames of processes refer by name."""
 
     def keeps_order(self, label: str) -> bool:
         return self.keeps_all_orders or label in self.ordered
@@ -68,7 +71,7 @@ class Precision(NamedTuple):
         """Return the least precision that includes both. Sharing needs all else."""
         joined = Precision._make(map(or_, self, other))
         if joined.keeps_sharing:
-            return joined._replace(has_real_objects=True, keeps_all_orders=True)
+            return joined._replace(has_real_objects=True, keeps_all_orders=True, referenced=frozenset())
         return joined
 
     def has_same_states(self, other: Precision) -> bool:
@@ -102,6 +105,14 @@ class NeedsPrecision(ModelError):  # noqa: N818 - the model is not wrong
     def __init__(self, message: str, precision: Precision | None = None) -> None:
         super().__init__(message)
         self.precision = precision or Precision()
+
+
+class CannotSplit(NeedsPrecision):
+    """A search has split some values or invariants into parts, and must start again with these whole."""
+
+    def __init__(self, labels: Iterable[str]) -> None:
+        self.labels = frozenset(labels)
+        super().__init__(f"cannot split {', '.join(sorted(self.labels))}")
 
 
 requested: ContextVar[Precision] = ContextVar("the precision of new models", default=Precision())  # noqa: B039

@@ -19,12 +19,12 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass
-from types import FrameType
+from types import FrameType, MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from dscheck._engine import Heap, Packed, Sharing, take_encountered
 from dscheck.checker.notation.adapters import outer_exception
-from dscheck.checker.notation.codec import copy_value, pack
+from dscheck.checker.notation.codec import SPLIT, copy_value, pack
 from dscheck.checker.notation.held_objects import Bindings, Target
 from dscheck.checker.notation.introspection import Ranked
 from dscheck.checker.notation.items import Items
@@ -42,6 +42,8 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.network import MessageFilter
     from dscheck.checker.notation.nodes import Node
     from dscheck.checker.notation.operations import Event
+    from dscheck.checker.notation.parts import PartBuffer
+    from dscheck.checker.notation.shapes import Split
 
 
 ABSENT: Final = 0
@@ -117,6 +119,10 @@ def _format_name(target: Place | Collection, key: Hashable) -> str:
     return name if key is None else f"{name}[{format_value(key)}]"
 
 
+def _find_place(holder: Place | Collection, child: Hashable) -> Place:
+    return holder if isinstance(holder, Place) else holder.owner.layout.member_place(holder, child)
+
+
 def name_holder(holder: Place | Collection | Target | type) -> str:
     """Return the name of a message class, or that of a variable with its class: ``Server.log``."""
     return holder.__name__ if isinstance(holder, type) else f"{type(holder.owner).__name__}.{holder.name}"
@@ -162,6 +168,9 @@ class Run(ABC):
     is_setup = False
     """Whether it is a run of `setup`, in which decorators may still mark methods of the model."""
 
+    is_earlier = False
+    """Whether it reads the state before a step, for `before(...)`."""
+
     cached: Mapping[int, str] | None = None
     """Descriptions of the model's functions with `@cache` or the like, by the id of their code object.
 
@@ -187,6 +196,18 @@ class Run(ABC):
 
     shared_containers: frozenset[tuple[Node, str]] = frozenset()
     """The container variables that the method has read through a live copy, each as its node and name."""
+
+    splits: Mapping[Place, Split] = MappingProxyType({})
+    has_part_proxies = False
+    """Whether the method gets proxies for split values, instead of the joined ones."""
+
+    def open_parts(self, place: Place) -> PartBuffer:
+        """Return the buffer of a place in `splits`."""
+        raise NotImplementedError
+
+    def lend_table(self, target: Target) -> dict[Any, Any] | None:
+        """Return a built-in dict for a table of values, if the run needs no proxy to see what is used."""
+        return None
 
     def has_changed(self, owner: Node, name: str) -> bool:
         """Only a tracked run knows this."""
@@ -215,17 +236,22 @@ class Run(ABC):
         """Return the object for a value of the state."""
         if type(value) is not Packed:
             return value
+        if value == SPLIT:
+            return self.open_parts(_find_place(holder, child)).thaw()
+        return self.thaw_at(value, holder, (holder, child), holder.owner.layout.find_site(holder, child))
+
+    def thaw_at(self, packed: Packed, holder: Place | Collection, where: Hashable, site: int) -> Any:
+        """`where` distinguishes it from the other values that the run thaws."""
         layout = holder.owner.layout
-        value = self.vary(value, (holder, child), holder)
+        packed, targets = self.vary(packed, where, holder)
         self.codec_calls += 1
-        sets = None
         if may_replace_sets(layout):
-            sets = create_sets(value, layout, label_variable(holder.owner, holder.name))
-        return self.bindings.open_heap(layout).thaw(value, layout.find_site(holder, child), sets)
+            targets |= create_sets(packed, layout, label_variable(holder.owner, holder.name))
+        return self.bindings.open_heap(layout).thaw(packed, site, targets or None)
 
     def thaw_message(self, packed: Packed, message: Message) -> Any:
         """Return a copy of a sealed message, whose value is `packed`."""
-        packed = self.vary(packed, packed, type(message))
+        packed, _ = self.vary(packed, packed, type(message))
         merge = (
             self.bindings.merge if (variation := current_variation.get()) and variation.candidates else None
         )
@@ -240,7 +266,7 @@ class Run(ABC):
         if Packed not in map(type, entries.values()):
             return
         layout = holder.owner.layout
-        if self.find_key_orders(holder) is None and not may_replace_sets(layout):  # no value can vary
+        if self.find_key_orders(holder) is None and not (may_replace_sets(layout) or self.splits):
             heap, site = self.bindings.open_heap(layout), layout.find_site(holder)
             self.codec_calls += heap.thaw_entries(entries, site)
             return
@@ -264,6 +290,11 @@ class Run(ABC):
         """Return the value that the next state has for an object. An error names `context`, or the holder."""
         if type(held) in SCALARS:
             return held
+        if self.splits and (place := _find_place(holder, child)) in self.splits:
+            buffer = self.bindings.buffers.get(place)
+            if buffer is not None and buffer.object is held:
+                buffer.prepare_write()()
+                return SPLIT
         value = self.pack(held, holder, context)  # this reads the proxies in it, which the heap cannot do
         if type(value) is not Packed:
             return value
@@ -297,15 +328,19 @@ class Run(ABC):
         orders = self.find_key_orders(holder) if packed.has_order else None
         return packed if orders is None else orders.represent(packed)
 
-    def vary(self, packed: Packed, where: Hashable, holder: Place | Collection | type) -> Packed:
-        """Return a stored value, or in the audit of the order of keys one of those that it stands for."""
+    def vary(
+        self, packed: Packed, where: Hashable, holder: Place | Collection | type
+    ) -> tuple[Packed, dict[int, Any]]:
+        """Return a stored value, or in the audit of the order of keys the result of `Variation.vary`."""
         if not packed.has_order or (orders := self.find_key_orders(holder)) is None:
-            return packed
+            return packed, {}
         self.has_met_order = True
         if (variation := current_variation.get()) is None:
-            return packed
-        variants: list[Packed] = [packed, *orders.variants.get(packed, [])]
-        return variants[variation.pick((type(self), where), name_holder(holder), len(variants))]
+            return packed, {}
+        is_watched = variation.watches_dicts and not isinstance(holder, type)
+        return variation.vary(
+            packed, orders, (self.is_earlier, where), name_holder(holder), is_watched=is_watched
+        )
 
     def arrange(self, keys: list[Any], holder: Place | Collection) -> list[Any]:
         """Return the keys of a dict variable or table, or in the audit of their order a permutation."""
@@ -314,7 +349,9 @@ class Run(ABC):
         self.has_met_order = True
         variation = current_variation.get()
         return (
-            keys if variation is None else variation.permute(keys, (type(self), holder), name_holder(holder))
+            keys
+            if variation is None
+            else variation.permute(keys, (self.is_earlier, holder), name_holder(holder))
         )
 
     def list_keys(self, collection: Collection) -> list[Any]:

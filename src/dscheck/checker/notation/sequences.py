@@ -41,7 +41,7 @@ _STORING_METHODS = ("append", "appendleft", "insert", "__setitem__", "extend", "
 """Methods whose last argument is stored."""
 
 
-class _Contents(NamedTuple):
+class Contents(NamedTuple):
     """An argument of which a method uses only the items."""
 
     iterable: Iterable[Any]
@@ -66,7 +66,7 @@ def _mutating_method(name: str) -> Any:
 
 def _comparison_method(name: str) -> Any:
     return lambda self, other: (
-        self._observe(name, _Contents(other)) if self._is_same_class(other) else NotImplemented
+        self._observe(name, Contents(other)) if self._is_same_class(other) else NotImplemented
     )
 
 
@@ -87,6 +87,8 @@ class TrackedSequence(Proxy, MutableSequence[Any]):
 
     def open(self) -> ItemBuffer:
         run = require_run(self._place)
+        if self._place in run.splits:
+            return cast(ItemBuffer, run.open_parts(self._place))
         if (buffer := run.bindings.buffers.get(self._place)) is None:
             buffer = run.bindings.buffers[self._place] = ItemBuffer(run, self._place, self.builtin_class)
         return cast(ItemBuffer, buffer)
@@ -124,10 +126,10 @@ class TrackedSequence(Proxy, MutableSequence[Any]):
     __delitem__ = _mutating_method("__delitem__")
 
     def __setitem__(self, index: Any, value: Any) -> None:
-        self._mutate("__setitem__", index, _Contents(value) if isinstance(index, slice) else value)
+        self._mutate("__setitem__", index, Contents(value) if isinstance(index, slice) else value)
 
     def __bool__(self) -> bool:
-        return bool(self._observe("__ne__", _Contents(())))  # observes less than the length would
+        return bool(self._observe("__ne__", Contents(())))  # observes less than the length would
 
     def __iter__(self) -> Iterator[Any]:
         """Observe one item at a time, so that a loop that ends early does not depend on the rest."""
@@ -146,7 +148,7 @@ class TrackedSequence(Proxy, MutableSequence[Any]):
                 yield self[index]
 
     def extend(self, items: Iterable[Any]) -> None:
-        self._mutate("extend", _Contents(items))
+        self._mutate("extend", Contents(items))
 
     def copy(self) -> Any:
         return self.to_builtin()
@@ -206,7 +208,7 @@ class TrackedSequence(Proxy, MutableSequence[Any]):
             arguments = tuple(map(self._read_argument, arguments))
             call = self._make_call(name, arguments)
         result: Any
-        if call is None or place in run.bindings.buffers:
+        if call is None or place in run.bindings.buffers or place in run.splits:
             result = NEEDS_OBJECTS
         elif name in _BLIND_METHODS:  # any content gives the same result, or the same error for bad arguments
             result = call.evaluate(EMPTY)
@@ -223,8 +225,8 @@ class TrackedSequence(Proxy, MutableSequence[Any]):
         return to_argument(result, self.builtin_class)
 
     def _read_argument(self, argument: Any) -> Any:
-        """Return an argument, or for `_Contents` an `Items` with its objects, which need not be values."""
-        if type(argument) is not _Contents:
+        """Return an argument, or for `Contents` an `Items` with its objects, which need not be values."""
+        if type(argument) is not Contents:
             return copy_constant(_to_value(argument))
         if isinstance(iterable := argument.iterable, TrackedSequence):
             return Items(tuple(iterable.to_builtin()))
@@ -261,7 +263,7 @@ class TrackedDeque(TrackedSequence):
         self._change_count = 0
 
     def extendleft(self, items: Iterable[Any]) -> None:
-        self._mutate("extendleft", _Contents(items))
+        self._mutate("extendleft", Contents(items))
 
     def __iter__(self) -> Iterator[Any]:
         return self._guard_iteration(super().__iter__(), self._change_count)

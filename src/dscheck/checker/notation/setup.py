@@ -14,20 +14,21 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import partial
-from itertools import compress
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from itertools import chain, compress, repeat
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar, cast
 
+from dscheck._engine import Packed
 from dscheck.checker.notation import values
 from dscheck.checker.notation.constants import allow_none_if_annotated, freeze_attributes
-from dscheck.checker.notation.held_objects import CHANGED
+from dscheck.checker.notation.held_objects import CHANGED, Target
 from dscheck.checker.notation.layout import DraftLayout, InitialState, Layout
 from dscheck.checker.notation.marks import check_returns_none
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.precision import Precision, repeat_precisely, requested, requesting
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, name_holder, running
 from dscheck.checker.notation.stand_ins import confirm_error
-from dscheck.checker.notation.variables import update_declarations, variables_of
-from dscheck.common.errors import ModelError, user_code
+from dscheck.checker.notation.variables import Variable, update_declarations, variables_of
+from dscheck.common.errors import ControlFlow, ModelError, user_code
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
@@ -36,6 +37,13 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.operations import Event
 
 N = TypeVar("N", bound=Node)
+
+_RUNS_WITH_PROXIES: Final = 16
+"""Later runs get built-in dicts for tables of values, which is much faster."""
+
+
+class _NeedsProxies(ControlFlow):
+    """A run has done more with such a dict than to assign values to its keys."""
 
 
 def set_up(model: Model) -> None:
@@ -69,7 +77,7 @@ def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:
         previous_attributes = attributes
         changed, numbers = numbering.select_changes(run.written)
         start = InitialState(changed, tuple(run.sent), run.list_orders())
-        identity = (numbers, values.key(start.sent), frozenset(start.orders))
+        identity = (numbers, start.sent and values.key(start.sent), start.orders and frozenset(start.orders))
         if identity in starts:
             layout.repeated_starts.append(start)
         else:
@@ -146,25 +154,51 @@ def _enumerate_runs(
                 _prepare_class(type(model), model)
             for owner, variable in shared:
                 variable.reset(owner)
-            check_returns_none(name, cast(object, model.setup()))
+            try:
+                check_returns_none(name, cast(object, model.setup()))
+            finally:
+                run.take_back_tables()
             run.list_globals()
         run.layout.globals.check()  # the run has restored an attribute that it changed through a variable
 
-    def repeat(script: list[int]) -> None:
+    def perform_again(script: list[int]) -> None:
         perform(SetupRun(model, created, layout, script))
 
+    tables: dict[Target, _Table | None] | None = None
+    count = 0
     while script is not None:
-        run = SetupRun(model, created, layout, script)
+        if (count := count + 1) == _RUNS_WITH_PROXIES and layout is not None:
+            tables = {}
+        run = SetupRun(model, created, layout, script, tables)
         try:
             perform(run)
         except Disabled:
             pass
-        except Exception as error:
-            confirm_error(error, partial(repeat, script))
+        except (Exception, _NeedsProxies) as error:
+            if tables is not None:
+                tables = None
+                continue
+            confirm_error(error, partial(perform_again, script))
             raise
         else:
             yield run
         script = run.next_script()
+
+
+class _Table(NamedTuple):
+    declared: dict[Any, Any]
+    places: list[Place]
+
+
+def _describe_table(target: Target) -> _Table | None:
+    """Return None unless a dict can stand for the table, and its entries are immutable."""
+    owner, name, layout = target.owner, target.name, target.owner.layout
+    if type(layout.variable(owner, name).entries) is not Variable or layout.has_real_object(owner, name):
+        return None
+    places = [layout.place(owner, name, key) for key in layout.keys(owner, name)]
+    declared = {place.key: layout.default(place) for place in places}
+    is_plain = len(declared) == len(places) and Packed not in map(type, declared.values())
+    return _Table(declared, places) if is_plain else None
 
 
 class SetupRun(Run):
@@ -177,21 +211,52 @@ class SetupRun(Run):
     layout: Layout
 
     def __init__(
-        self, model: Model, created: list[Node], layout: Layout | None, script: Sequence[int]
+        self,
+        model: Model,
+        created: list[Node],
+        layout: Layout | None,
+        script: Sequence[int],
+        tables: dict[Target, _Table | None] | None = None,
     ) -> None:
+        """`tables` caches `_describe_table`. Without it, the run gets proxies for all tables."""
+        self._tables = tables
+        self._lent: list[tuple[Target, _Table, dict[Any, Any]]] = []
         self.nodes: list[Node] = []
         self.domains: dict[Any, tuple[Any, ...]] = {}
         self.layout = layout or DraftLayout(model, self.nodes, self.domains)
         self._model = model
         self._created = created  # shared by all runs, so that they reuse the same node objects
         self._position = 0  # of the next node in `_created`
-        self._script = iter(script)
-        self._picks: list[int] = []  # the index of the option taken at each choice so far
+        self._script, self._picks = script, chain(script, repeat(0))
         self._option_counts: list[int] = []
         self.written: dict[Place, Any] = {}
         self.sent: list[Message] = []
         self._keys: dict[Collection, dict[Any, None]] = {}
         """The keys of each dict variable that it has written, in their order."""
+
+    def lend_table(self, target: Target) -> dict[Any, Any] | None:
+        if self._tables is None or self.bindings.find(target) is not None:
+            return None
+        if target not in self._tables:
+            self._tables[target] = _describe_table(target)
+        if (table := self._tables[target]) is None:
+            return None
+        entries = vars(target.owner)[target.name] = table.declared.copy()  # it hides the descriptor
+        self._lent.append((target, table, entries))
+        return entries
+
+    def take_back_tables(self) -> None:
+        for target, table, entries in self._lent:
+            del vars(target.owner)[target.name]
+            are_values = values.SCALARS.issuperset(map(type, entries.values())) or values.is_value(
+                (*entries.values(),)
+            )
+            is_assigned = self.bindings.find(target) is not None
+            if is_assigned or self.has_copies or not are_values or [*entries] != [*table.declared]:
+                raise _NeedsProxies
+            if self.bindings.changes:  # another variable may hold it too
+                self.hold(entries, target)
+            self.written.update(zip(table.places, entries.values(), strict=True))
 
     def list_globals(self) -> None:
         """Before the commit: list the attributes that `setup` has created, if a variable may share one."""
@@ -203,6 +268,8 @@ class SetupRun(Run):
 
     def list_orders(self) -> tuple[tuple[Collection, tuple[Any, ...]], ...]:
         """Return the keys of the dict variables whose order is not the one that stands for all."""
+        if not self._keys:
+            return ()
         orders = ((collection, tuple(keys)) for collection, keys in self._keys.items())
         return tuple((collection, keys) for collection, keys in orders if list(keys) != collection.sort(keys))
 
@@ -211,10 +278,10 @@ class SetupRun(Run):
 
         For two choices of two options each, the scripts are [], [0, 1], [1] and [1, 1].
         """
-        for position in reversed(range(len(self._picks))):
-            next_option = self._picks[position] + 1
-            if next_option < self._option_counts[position]:
-                return [*self._picks[:position], next_option]
+        picks = [*self._script, *[0] * len(self._option_counts)]
+        for position in reversed(range(len(self._option_counts))):
+            if picks[position] + 1 < self._option_counts[position]:
+                return [*picks[:position], picks[position] + 1]
         return None
 
     def attributes(self, original_attributes: dict[str, Any]) -> dict[str, Any]:
@@ -323,9 +390,8 @@ class SetupRun(Run):
     def choose(self, options: Sequence[Any]) -> Any:
         if not options:
             raise Disabled
-        self._picks.append(picked := next(self._script, 0))
         self._option_counts.append(len(options))
-        return options[picked]
+        return options[next(self._picks)]
 
     def send(self, message: Message) -> None:
         self.sent.append(message)

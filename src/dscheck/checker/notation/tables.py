@@ -119,7 +119,7 @@ class _Values(ValuesView[Any]):
     __class__ = property(lambda _: type({}.values()))
 
     def __iter__(self) -> Iterator[Any]:
-        if type(self._mapping) is not TrackedTable:  # a deep copy of this view has a plain dict
+        if type(self._mapping) is not TrackedTable:  # as in a deep copy of this view
             return super().__iter__()
         return self._mapping._iterate(has_key=False, is_loop=is_starting_loop(sys._getframe(1)))
 
@@ -132,7 +132,7 @@ class _Items(ItemsView[Any, Any]):
     __class__ = property(lambda _: type({}.items()))
 
     def __iter__(self) -> Iterator[Any]:
-        if type(self._mapping) is not TrackedTable:  # a deep copy of this view has a plain dict
+        if type(self._mapping) is not TrackedTable:  # as in a deep copy of this view
             return super().__iter__()
         return self._mapping._iterate(has_key=True, is_loop=is_starting_loop(sys._getframe(1)))
 
@@ -140,7 +140,20 @@ class _Items(ItemsView[Any, Any]):
         return ((key, self._mapping[key]) for key in reversed(self._mapping))
 
 
-class TrackedTable(Proxy, MutableMapping[Any, Any]):
+class LazyViews:
+    """Gives the proxy of a dict with fixed keys views that read one entry at a time."""
+
+    def keys(self: Any) -> KeysView[Any]:
+        return _Keys(self)
+
+    def values(self: Any) -> ValuesView[Any]:
+        return _Values(self)
+
+    def items(self: Any) -> ItemsView[Any, Any]:
+        return _Items(self)
+
+
+class TrackedTable(LazyViews, Proxy, MutableMapping[Any, Any]):
     _invalid_reason = (
         "a table, whose entries differ from state to state; write tuple(table.items()), or read one entry"
     )
@@ -235,6 +248,8 @@ class TrackedTable(Proxy, MutableMapping[Any, Any]):
                 f"{self._name}: {value!r} is not a table; write each(...) or {{key: value, ...}}"
             )
         self._check_complete(value)
+        if isinstance(value, Proxy):
+            value.require_real()
         value = copy_constant(value)
         return value if type(value) is dict else dict(value)
 
@@ -262,20 +277,11 @@ class TrackedTable(Proxy, MutableMapping[Any, Any]):
         keys: list[Hashable] = list(self)
         return reversed(keys)
 
-    def keys(self) -> KeysView[Any]:
-        return _Keys(self)
-
-    def values(self) -> ValuesView[Any]:
-        return _Values(self)
-
-    def items(self) -> ItemsView[Any, Any]:
-        return _Items(self)
-
     def __len__(self) -> int:
         return len(self._declared_keys)
 
     def __contains__(self, key: Any) -> bool:
-        return any(key == own_key for own_key in self._declared_keys)
+        return key in self._declared_keys
 
     def get(self, key: Any, default: Any = None) -> Any:
         if key not in self:

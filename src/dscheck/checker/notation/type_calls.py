@@ -25,7 +25,7 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.checker.notation.bytecode import may_call_type
 from dscheck.checker.notation.code_names import used_names
-from dscheck.checker.notation.codec import SortedSet, is_constant
+from dscheck.checker.notation.codec import SortedSet, WatchedDict, is_constant
 from dscheck.checker.notation.values import NotAValue
 
 
@@ -37,7 +37,9 @@ class _LikeType(type):
             return super().__call__(value, *rest, **options)
         if rest or options:
             return type(value, *rest, **options)
-        if issubclass(found := type(value), NotAValue | SortedSet | MappingView) or is_constant(value):
+        if issubclass(found := type(value), NotAValue | SortedSet | WatchedDict | MappingView) or is_constant(
+            value
+        ):
             return value.__class__
         return cls if found is type else found
 

@@ -233,6 +233,10 @@ class Variable(VariableBase):
         run = require_run(place)
         if layout.links is not None:
             real_objects.load_links(run, layout)
+        if layout.referenced and place in layout.referenced and not run.is_setup:
+            raise NeedsPrecision(
+                f"a process may hold the former object of {place}", Precision(keeps_sharing=True)
+            )
         stored = value
         if type(value) not in (bool, int, str) and (run.has_copies or not run.is_value(place, value)):
             stored = run.pack(value := copy_constant(value), place)
@@ -444,6 +448,11 @@ class TableVariable(ObjectVariable):
     def __set_name__(self, owner: type, name: str) -> None:
         super().__set_name__(owner, name)
         self.entries.name = name
+
+    def get(self, owner: Any, key: Hashable = None) -> Any:
+        if (run := current_run()) and run.is_setup and (table := run.lend_table(Target(owner, self))):
+            return table
+        return super().get(owner, key)
 
     def initial_at(self, place: Place) -> Any:
         table_key = (place.within or place).key  # the key of a place within a set is the member

@@ -33,6 +33,7 @@ The attribute `number` of a slot, view, group or observation is its id there, an
     networks.py         stores the messages in flight
     monitors/           @linearizable and @sequentially_consistent
     filters/            keeps the elements that a loop ignores out of the footprint
+    conjunctions/       checks a costly invariant part by part
     direct/             direct runs, for methods whose footprints are rarely reused
     compiler/           translates those methods, so that the engine can run them
     reduction/          merges states by symmetry or by a @view

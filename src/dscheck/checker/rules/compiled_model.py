@@ -7,7 +7,7 @@ instance's decision tree. The subclass `System` decides which instances exist.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Collection, Container, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
@@ -28,6 +28,7 @@ from dscheck.checker.rules.divergence import describe_divergence, hidden_state_e
 from dscheck.checker.rules.encoding import Encoding, StateView
 from dscheck.checker.rules.instances import (
     CONDITION,
+    CONJUNCT,
     CONTINUATION,
     PREDICATES,
     STEPS,
@@ -66,7 +67,7 @@ if TYPE_CHECKING:
 
 _TREE_KINDS = {
     **dict.fromkeys(STEPS, "step"),
-    **dict.fromkeys((*LEMMAS, *MONITORED), "always"),
+    **dict.fromkeys((*LEMMAS, *MONITORED, CONJUNCT), "always"),
     **dict.fromkeys((*LIVENESS, CONDITION), "live"),
     "every_step": "across",
     CONTINUATION: "onward",
@@ -79,7 +80,13 @@ class CompiledModel(ABC):
     """All numbering depends only on the order of the engine's queries, which is the same in every process."""
 
     def __init__(
-        self, model: Model, selected: Collection[str], surroundings: Surroundings | None, *, legacy: bool
+        self,
+        model: Model,
+        selected: Collection[str],
+        surroundings: Surroundings | None,
+        *,
+        legacy: bool,
+        unsplit: Container[str] | None,
     ) -> None:
         """`selected` are the names of the predicates to compile.
 
@@ -93,9 +100,11 @@ class CompiledModel(ABC):
             from dscheck.checker.rules.monitors.properties import monitored_properties
 
             monitored = monitored_properties(model, selected)
-        self.encoding = Encoding(model, self.rules, monitored, legacy=legacy)
+        self.encoding = Encoding(model, self.rules, monitored, legacy=legacy, unsplit=unsplit)
         self.initial = encode_initial_states(self.encoding)
         self.instances: list[Instance] = []
+        self.retired: set[int] = set()
+        """The invariants that the engine no longer evaluates, since it has their conjuncts."""
         self.errors: list[BaseException] = []
         """The exceptions that the model raised, by the engine's number."""
         self.python_calls = 0
@@ -189,6 +198,7 @@ class CompiledModel(ABC):
     def _watch(self, tree: int, observe: Observe, picks: Sequence[int]) -> Footprint:
         instance, surroundings = self.instances[tree], self.surroundings
         run = self._new_run(instance, observe, picks)
+        run.has_part_proxies = True
         if surroundings is None:
             return self._perform(tree, run, picks)
         # A hit in a memoised function would hide a read of a variable from the footprint, so the run must
@@ -228,7 +238,7 @@ class CompiledModel(ABC):
             error, leaf = raised, self._intern_error(raised)
         else:
             effects = run.effects()
-            is_predicate = instance.kind in (*PREDICATES, CONTINUATION, VIEW)
+            is_predicate = instance.kind in (*PREDICATES, CONTINUATION, CONJUNCT, VIEW)
             leaf = self.encode_result(instance, result) if is_predicate else self.rules.add_outcome(*effects)
         # `picks` come from an earlier run with the same observations, so this run must use them all.
         if len(recorder.picks) < len(picks):
@@ -278,7 +288,7 @@ class CompiledModel(ABC):
     ) -> TrackedRun | RefinementRun:
         if instance.step_observations is not None:
             return HalfRun(self.encoding, instance.step_observations, observe, instance.name)
-        if instance.kind in PREDICATES or instance.kind == VIEW:
+        if instance.kind in PREDICATES or instance.kind in (CONJUNCT, VIEW):
             return ReadOnlyRun(self.encoding, observe, instance.name)
         if instance.kind == "refines":
             abstract = TrackedRun(self._refined.encoding, observe_state(self._refined.encoding.default))

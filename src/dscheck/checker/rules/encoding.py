@@ -11,12 +11,13 @@ annotation does not list get theirs when they first appear. For these, the value
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from dscheck._engine import Rules
 from dscheck.checker.notation.key_order import KeyOrders
 from dscheck.checker.notation.run import Place, represent_stored
+from dscheck.checker.notation.shapes import Shape, find_splits
 from dscheck.checker.notation.values import order
 from dscheck.checker.rules.filters.loops import Loops
 from dscheck.checker.rules.networks import create_network
@@ -31,12 +32,20 @@ if TYPE_CHECKING:
 
 class Encoding:
     def __init__(
-        self, model: Model, rules: Rules, monitored: Sequence[MonitoredProperty] = (), *, legacy: bool = False
+        self,
+        model: Model,
+        rules: Rules,
+        monitored: Sequence[MonitoredProperty] = (),
+        *,
+        legacy: bool = False,
+        unsplit: Container[str] | None = None,
     ) -> None:
         """`legacy` is for resuming a checkpoint of version 1, and turns off two optimisations.
 
         A checkpoint has digests of the calls to the engine, and a resumed search must repeat exactly those
         calls. So the model's loops then read all elements, and the engine gets new values one at a time.
+
+        `unsplit` is as for `find_splits`. If it is None, no value is split.
         """
         self.is_legacy = legacy
         self.model, self.layout, self.rules = model, model.layout, rules
@@ -55,22 +64,36 @@ class Encoding:
         assigned_in_setup = (place for start in self.layout.starts for place in start.values)
         self._fixed = list(dict.fromkeys([*self.layout.places, *assigned_in_setup]))
         """The places that have a slot from the start."""
+        splits = self.slots.splits = {} if unsplit is None else find_splits(self.layout, self._fixed, unsplit)
+        self.declared_values: dict[Place, Any] = {}
         for place in self._fixed:
-            if place.within is None:  # for a member of a set or dict, number 0 is always "absent"
-                self.slots.declare(place, self.represent(place, self.layout.default(place)))
-            self.slots.allocate(place)
+            declared = splits[place].example if place in splits else self.layout.default(place)
+            for target, value in self.list_stored(place, declared):
+                self.declared_values[target] = value
+                if target.within is None:  # for a member of a set or dict, number 0 is always "absent"
+                    self.slots.declare(target, value)
+                self.slots.allocate(target).example = declared if target in splits else None
         for monitored_property in monitored:
             self.slots.adopt(monitored_property.place, monitored_property.monitor)
             self.slots.allocate(monitored_property.place)
-        self.declared_values = {
-            place: self.represent(place, self.layout.default(place)) for place in self._fixed
-        }
         self.default = self.slots.encode(self.declared_values)
         """The state in which every variable holds its declared initial value."""
 
     def represent(self, place: Place, value: Any) -> Any:
         """Return the value that stands for one of this place, whatever the order of the dicts in it."""
         return represent_stored(self.key_orders, place, value)
+
+    def list_stored(self, place: Place, value: Any) -> list[tuple[Place, Any]]:
+        """Return what the slots of a place hold for a value."""
+        if (split := self.slots.splits.get(place)) is None or value is split.marker:
+            return [(place, self.represent(place, value))]
+        return [
+            (place, split.marker),
+            *((part, self.represent(part, one)) for part, one in split.split(value)),
+        ]
+
+    def list_shapes(self) -> Iterator[Shape]:
+        return (shape for split in self.slots.splits.values() for shape in split.shape.walk())
 
     def view(self, state: State) -> StateView:
         return StateView(self, state)

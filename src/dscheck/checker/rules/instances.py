@@ -69,6 +69,8 @@ PREDICATES = (
 """The kinds that only read the state."""
 CONTINUATION = "onward"
 """The kind of a tree that continues a step property in the other of its two states."""
+CONJUNCT = "conjunct"
+"""The kind of a part of an invariant; see conjunctions/."""
 SYMMETRY_CHECK = "likeness"
 """The kind of a tree that the engine builds itself, to check that another instance is symmetric. This value
 and that of CONTINUATION are the engine's names."""
@@ -84,10 +86,18 @@ UNFAIR, WEAK, STRONG = range(3)
 """The engine's codes for the fairness of a step."""
 
 
+class ConjunctOf(NamedTuple):
+    tree: int
+    """That of the whole invariant."""
+    position: tuple[int, ...]
+    elements: tuple[Hashable, ...]
+    """These two are as in `Context`."""
+
+
 @dataclass(frozen=True)
 class Instance:
     kind: str
-    """action, receive, fault, refines, VIEW, SYMMETRY_CHECK, CONTINUATION, or one of PREDICATES."""
+    """action, receive, fault, refines, VIEW, SYMMETRY_CHECK, CONTINUATION, CONJUNCT, or one of PREDICATES."""
     name: str
     args: tuple[Any, ...]
     source: Callable[..., Any]
@@ -101,6 +111,12 @@ class Instance:
     repeats_steps: bool = False
     formula: Formula | None = field(default=None, compare=False)
     """For a @temporal property, its formula; for a CONDITION, that part of it."""
+    conjunct: ConjunctOf | None = None
+
+    @property
+    def method(self) -> Hashable:
+        """Equal for the instances that run the same code. An action may be called "crash" too."""
+        return self.kind == "fault", self.name, self.conjunct and self.conjunct.position
 
     def label(self, delivered: Message | None = None) -> str:
         """Format it as in traces: `on_vote(s2) Vote(term=1, granted=True) s1->s2`.

@@ -246,6 +246,8 @@ class Slot:
         self._numbering = values
         self._size = 1
         self._views: dict[Hashable, View] = {}
+        self.example: Any = None
+        """For a split place: a value that its marker stands for."""
         self.view_limit: int | None = None
         """The number of the first value to which views are not applied; None while they apply to all."""
         self.observation = Observation(
@@ -297,6 +299,8 @@ class Slot:
 
         Of those that only the engine has, each is left out whose parts all occur in earlier ones.
         """
+        if self.example is not None:
+            return {len(self.values) - 1: self.example}
         if not isinstance(values := self.values, SlotValues):
             return dict(enumerate(values))
         numbers = {number for number, value in enumerate(list.__iter__(values)) if value is not values}

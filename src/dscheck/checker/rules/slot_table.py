@@ -23,6 +23,7 @@ from dscheck.checker.notation.values import order
 from dscheck.checker.rules.slot import Function, Group, Numbering, Slot, State, Update, Values, number_at
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.shapes import Split
     from dscheck.checker.rules.filters.conditions import Filter
 
 
@@ -52,6 +53,7 @@ class Slots:
         """Without `batches_values`, new values are reported one at a time, as old checkpoints need."""
         self._batches_values = batches_values
         self._rules = rules
+        self.splits: dict[Place, Split] = {}
         self._declared = _Declarations()
         self._adopted: dict[Place, Values] = {}
         self._slots: dict[Place, Slot] = {}
@@ -212,7 +214,17 @@ class Slots:
             after[updated.number] = updated.number_of(function(updated.values[after[updated.number]]))
         return after
 
+    def list_slots(self, place: Place) -> list[Slot]:
+        """Return the slot of a place, and those of its parts if it is split."""
+        return [self[one] for one in (place, *(self.splits[place].parts if place in self.splits else ()))]
+
     def value(self, place: Place, state: State) -> Any:
+        if split := self.splits.get(place):
+            return split.join([self.read(part, state) for part in split.parts])
+        return self.read(place, state)
+
+    def read(self, place: Place, state: State) -> Any:
+        """Like `value`, but a split place gives its marker."""
         slot = self._slots.get(place)
         return self.decode(place, 0 if slot is None else number_at(state, slot.number))
 

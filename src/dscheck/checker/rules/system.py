@@ -12,17 +12,17 @@ symmetry reduction and the audits.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from itertools import groupby
 from operator import itemgetter
 from time import monotonic
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from dscheck._compat.translation import translate_name
 from dscheck.checker.notation.closures import can_call
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.precision import requesting
+from dscheck.checker.notation.precision import CannotSplit, requesting
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.dict_order import DictOrderAudit, Scope
@@ -36,6 +36,7 @@ from dscheck.checker.rules.compiler import Compile
 from dscheck.checker.rules.direct.policy import Direct
 from dscheck.checker.rules.direct.runner import DirectRunner
 from dscheck.checker.rules.instances import (
+    CONTINUATION,
     STEPS,
     SYMMETRY_CHECK,
     Instance,
@@ -47,6 +48,7 @@ from dscheck.checker.rules.instances import (
 )
 from dscheck.checker.rules.reduction.transposition import map_to_abstract
 from dscheck.checker.rules.runs.tracked_run import observe_state
+from dscheck.checker.rules.slot import State, state_at
 from dscheck.common.errors import ModelError, user_code
 
 if TYPE_CHECKING:
@@ -54,7 +56,11 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
     from dscheck.checker.rules.reduction.permutations import PermutationTables
     from dscheck.checker.rules.reduction.transposition import Atom
+    from dscheck.checker.traces.slicing import EngineFinding
     from dscheck.common.limits import Budget
+
+MIN_SPLIT_COST: Final = 3_000
+"""An invariant is split once its tracked runs have cost this much, which is half its first allowance."""
 
 
 class System(CompiledModel):
@@ -72,6 +78,7 @@ class System(CompiledModel):
         direct: Direct = "auto",
         compile_mode: Compile = "on",
         legacy: bool = False,
+        unsplit: Container[str] | None = None,
     ) -> None:
         """`only` filters the steps, to search a subset of the model's behaviours.
 
@@ -79,9 +86,12 @@ class System(CompiledModel):
         sample of the audit. With `surroundings`, runs are checked for caches, randomness and changes outside
         the state. `direct` says when methods run directly, and `compile_mode` whether those runs are
         compiled. `legacy` numbers the values as an old checkpoint did, so that it can be resumed.
+
+        With `unsplit`, values and invariants are split into parts, except those with these labels. The caller
+        must then handle CannotSplit.
         """
         selected = _select_properties(model, properties)
-        super().__init__(model, selected, surroundings, legacy=legacy)
+        super().__init__(model, selected, surroundings, legacy=legacy, unsplit=unsplit)
         self.dict_order_audit = DictOrderAudit(self)
         self.direct = DirectRunner(self, direct, compile_mode, self.dict_order_audit)
         """Pass it to a breadth-first search, to run methods directly where footprints do not pay."""
@@ -90,6 +100,10 @@ class System(CompiledModel):
         self.set_order_dependences: list[Dependence] = []
         """What `audit_set_order` has found."""
         self._properties, self._only, self._seed = properties, only, seed
+        self.audit_seconds: dict[str, float] = {}
+        self._unsplit = unsplit
+        self._tried_splitting: set[str] = set()
+        self._checked_orders = 0
         self._permutations: PermutationTables | None = None
         self._add(fixed_steps(model))
         # The steps that deliver a message are added when it is first sent. `setup` may have sent some.
@@ -152,11 +166,26 @@ class System(CompiledModel):
     ) -> None:
         """Raise NeedsPrecision if a method depends on what the states lack; see `DictOrderAudit.run`."""
         self.model.layout.check_sharing()
-        self.stand_in_audit.run(path, budget, mode)
-        self.dict_order_audit.run(path, states, budget, mode=mode, scope=scope)
+        with self.timing_audit("proxies"):
+            self.stand_in_audit.run(path, budget, mode)
+        with self.timing_audit("the order of keys"):
+            if self._permutations is not None:
+                self.encoding.key_orders.add_images(
+                    [one.map_value for one in self._permutations.transpositions]
+                )
+            self.dict_order_audit.run(path, states, budget, mode=mode, scope=scope)
+        self._check_split_orders()
         if self.spec is not None:
             self.spec.stand_in_audit.run((), budget, mode)
             self.spec.dict_order_audit.run((), states, budget, mode=mode)
+
+    @contextmanager
+    def timing_audit(self, subject: str) -> Iterator[None]:
+        started = monotonic()
+        try:
+            yield
+        finally:
+            self.audit_seconds[subject] = monotonic() - started
 
     def estimate_value_bytes(self) -> int:
         """Return about how much memory the values of variables take, and the results of direct runs."""
@@ -181,6 +210,8 @@ class System(CompiledModel):
         """Run Python on states that the trees do not cover, once for each way to continue after `picks`."""
         with self._timed():
             for tree, state, picks in misses:
+                if tree in self.retired:  # in an earlier part of this round
+                    continue
                 self.identity_audit.sample(tree, state)
                 with self.profiler.tally_of(self.instances[tree]) as tally:
                     has_met_order = False
@@ -192,6 +223,10 @@ class System(CompiledModel):
                         self.add_footprint(tree, footprint)
                         self.stand_in_audit.sample(tree, state, footprint)
                 self.dict_order_audit.sample(tree, state, has_met_order)
+            if self._unsplit is not None:
+                for tree, state, _ in reversed(misses):
+                    self._split_if_costly(tree, state, self._unsplit)
+                self._check_split_orders()
             self._update_permutations()
 
     def learn_updates(self, gaps: list[tuple[int, int]]) -> None:
@@ -209,6 +244,59 @@ class System(CompiledModel):
             yield
         finally:
             self.python_seconds += monotonic() - started
+
+    # -- parts
+
+    def _split_if_costly(self, tree: int, state: State, unsplit: Container[str]) -> None:
+        if self.instances[tree].kind != "always":
+            return
+        method = self.direct.policy.method_of(tree)
+        if (
+            method.tracked_cost < MIN_SPLIT_COST
+            or method.name in unsplit
+            or method.name in self._tried_splitting
+        ):
+            return
+        from dscheck.checker.rules.conjunctions.trees import list_conjuncts
+
+        self._tried_splitting.add(method.name)
+        added = list(map(self._add_tree, list_conjuncts(self, method.trees, state)))
+        # The checks come after all conjuncts, so that a violation is not reported as an asymmetry.
+        for conjunct in added if self.has_symmetry else ():
+            self._add_symmetry_check(conjunct)
+        for whole in method.trees if added else ():
+            self.rules.retire(whole)
+            self.retired.add(whole)
+            method.is_eligible = False
+
+    def _check_split_orders(self) -> None:
+        """Shapes and conjuncts take the order of keys for fixed. Raise CannotSplit where it is not."""
+        orders = self.encoding.key_orders
+        labels = {self.instances[tree].name for tree in self.retired if orders.reordered_tables}
+        if orders.count != self._checked_orders:
+            self._checked_orders = orders.count
+            dicts = (shape for shape in self.encoding.list_shapes() if shape.cls is dict)
+            labels.update(shape.label for shape in dicts if orders.may_vary(shape.children))
+        if labels:
+            raise CannotSplit(labels)
+
+    def list_split_labels(self) -> set[str]:
+        return {shape.label for shape in self.encoding.list_shapes()} | {
+            self.instances[tree].name for tree in self.retired
+        }
+
+    def find_whole(self, path: Sequence[EngineStep], finding: EngineFinding) -> EngineFinding:
+        """Return the finding that the search would have had without conjuncts."""
+        kind, found, _ = finding
+        if (
+            self.retired
+            and kind in ("always", "fault")
+            and self.instances[found].kind not in (*STEPS, "every_step", CONTINUATION)
+        ):
+            for tree in sorted(tree for tree in self.retired if tree < found):
+                if not (footprint := self.run(tree, observe_state(state_at(path, -1)), ())).result:
+                    return "always" if footprint.error is None else "fault", tree, []
+        return finding
 
     # -- symmetry
 

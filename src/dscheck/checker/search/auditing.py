@@ -17,6 +17,7 @@ from contextvars import ContextVar
 from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Report, Search
+from dscheck.checker.notation.precision import CannotSplit
 from dscheck.checker.rules.audits.dict_order import Scope, StoredStates
 from dscheck.checker.rules.audits.identity_search import IDENTITY_ADVICE, IdentitySearch
 from dscheck.checker.rules.audits.set_dependences import Dependence, warn_of_order
@@ -34,6 +35,10 @@ if TYPE_CHECKING:
 AUDIT_SAMPLE_SIZE: Final = 200
 """Footprints that `audit="sample"` runs again. This takes a few milliseconds."""
 _audits_direct_runs: ContextVar[bool] = ContextVar("direct runs are always audited", default=False)
+
+
+def is_mutating() -> bool:
+    return _audits_direct_runs.get()
 
 
 @contextmanager
@@ -67,23 +72,27 @@ class Auditor:
         if search is not None and isinstance(report, Report):
             scope = StoredStates(sum(report.stored), search.state)
             stored = StoredSearch(search, scope.size, has_successors=not self._request.cluster)
+        mode = "strict" if self._request.strict and audit == "sample" else audit
         try:
-            system.audit_precision(report.trace, report.states, self._budget, audit, scope)
+            system.audit_precision(report.trace, report.states, self._budget, mode, scope)
         except KeyboardInterrupt:  # the verdict lists what is untested as an assumption
             return
         if audit == "none":
-            if _audits_direct_runs.get() and _has_run_directly(system):
+            if is_mutating() and _has_run_directly(system):
                 self._audit_identity(system, report)
             self.is_complete = True
             return
         try:
-            footprints = system.audit(
-                AUDIT_SAMPLE_SIZE if audit == "sample" else None, self._budget.seconds_left
-            )
-            self._audit_identity(system, report)
+            with system.timing_audit("hidden state"):
+                footprints = system.audit(
+                    AUDIT_SAMPLE_SIZE if audit == "sample" else None, self._budget.seconds_left
+                )
+            with system.timing_audit("`is`"):
+                self._audit_identity(system, report)
             if not (self.needs_tracked_runs or are_mistakes_skipped()):
                 self.set_order_dependences = system.set_order_dependences  # the audit fills it
-                audit_set_order(system, report, stored, self._budget, audit)
+                with system.timing_audit("the order of sets"):
+                    audit_set_order(system, report, stored, self._budget, audit)
         except KeyboardInterrupt:  # the result of the search remains valid
             return
         except HiddenState as error:
@@ -108,6 +117,8 @@ class Auditor:
         """
         if not (name := system.identity_audit.find_dependent_method(report.trace, self._budget)):
             return
+        if labels := system.list_split_labels():  # the comparison follows the objects of whole places
+            raise CannotSplit(labels)
         if _has_run_directly(system) and not self._has_checkpoint:
             self.needs_tracked_runs = True
         elif not IdentitySearch(system).compare_with_python(self._budget) or _has_run_directly(system):

@@ -69,6 +69,7 @@ _MANIFEST_SHAPE: Final = {
     "compiles?": bool,
     "merges_resets?": bool,
     "finds_stuck?": bool,
+    "unsplit?": [str],
     "expected_levels?": [int],
     "corrections?": {"*": int},
     "failed_properties?": [str],
@@ -155,6 +156,7 @@ class Checkpoint:
             "compiles": self._request.compile != "off",
             "merges_resets": True,
             "finds_stuck": True,
+            **({} if self._request.coverage else {"unsplit": []}),
             **fields,
         }
         if "expected_levels" in self._manifest and folder == self.folder:
@@ -241,6 +243,16 @@ class Checkpoint:
             return
         self._discard_states()
         self._manifest["precision"] = stored
+        self._save()
+
+    @property
+    def unsplit(self) -> frozenset[str] | None:
+        """As for `System`. Release 0.6.0 split nothing."""
+        return frozenset(self._manifest["unsplit"]) if "unsplit" in self._manifest else None
+
+    def restart_unsplit(self, labels: frozenset[str]) -> None:
+        self._journal.unlink(missing_ok=True)  # the expected levels remain, since the states are the same
+        self._manifest["unsplit"] = sorted(labels)
         self._save()
 
     def _discard_states(self) -> None:
@@ -352,6 +364,7 @@ class Checkpoint:
             self._manifest.get("encoding", 1) < _ENCODING
             or self._manifest.get("bytecode") != _name_bytecode()
             or self._manifest.get("compiles", False) != (self._request.compile != "off")
+            or (self._request.coverage and self.unsplit is not None)
         ):
             self._begin_repeat()
             raise CheckpointReopened

@@ -84,10 +84,11 @@ def build_counterexample(
     With `minimize`, a simpler path of the same length may replace the reported one.
     """
     assert report.finding is not None
+    finding = system.find_whole(report.trace, report.finding)
     if seconds != 0 and not _is_plain.get():
         with suppress(KeyboardInterrupt), enforce_limits(seconds):
             path_system, path, engine_finding = (
-                minimize_path(system, report) if minimize else (system, report.trace, report.finding)
+                minimize_path(system, report) if minimize else (system, report.trace, finding)
             )
             if path != report.trace:
                 path_system.dict_order_audit.check_path(path)
@@ -98,7 +99,7 @@ def build_counterexample(
     trace = build_trace(system, report.trace)
     return Counterexample(
         trace,
-        explain_operations(build_finding(system, report.trace, report.finding), trace),
+        explain_operations(build_finding(system, report.trace, finding), trace),
         trace_unminimized=True,
     )
 
@@ -107,8 +108,8 @@ def minimize_path(system: System, report: Report | SymbolicReport) -> Candidate:
     assert report.finding is not None
     # `_minimize_messages` tests single states, so it needs an invariant. `group_by_node` changes the state
     # before the last step, which a step property reads.
-    kind, _, _ = report.finding
-    candidate = Candidate(system, list(report.trace), report.finding)
+    candidate = Candidate(system, list(report.trace), system.find_whole(report.trace, report.finding))
+    kind, _, _ = candidate.violation
     if kind in ("always", "every_step") and len(report.trace) > 1:
         candidate = _minimize_nodes(candidate, min(report.states, _MAX_NODE_SEARCH_STATES))
     if kind == "always" and len(report.trace) > 1:

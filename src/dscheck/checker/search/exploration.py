@@ -67,9 +67,13 @@ class Exploration:
         workers: int,
         checkpoint: Checkpoint | None,
         pool: WorkerPool | None,
+        unsplit: frozenset[str] | None = None,
     ) -> None:
-        """`workers` is the number of threads; `pool` has the workers of a cluster, if one is used."""
-        self._budget = budget
+        """`workers` is the number of threads; `pool` has the workers of a cluster, if one is used.
+
+        `unsplit` is as for `System`.
+        """
+        self._budget, self._unsplit = budget, unsplit
         self._seconds = request.time and max(request.time - budget.elapsed(), _MIN_SECONDS)
         """The time that is left for all phases; None for no limit."""
         share = 1.0 if request.audit == "none" else 1.0 - AUDIT_TIME_SHARE
@@ -174,6 +178,7 @@ class Exploration:
             direct=self._request.direct,
             compile_mode=self._request.compile,
             legacy=self._checkpoint is not None and self._checkpoint.has_legacy_encoding,
+            unsplit=self._unsplit,
         )
         if self._checkpoint is not None:
             self._system.encoding.key_orders.merges_resets = self._checkpoint.merges_resets

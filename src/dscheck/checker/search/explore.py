@@ -24,11 +24,12 @@ from dscheck._compat import aliases
 from dscheck.checker.notation.copies import CopyMismatch, uses_live_copies
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.parameters import resolve_parameters
-from dscheck.checker.notation.precision import NeedsPrecision, raise_precision, with_precision
+from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision, raise_precision, with_precision
 from dscheck.checker.notation.properties import TEMPORAL
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.compiler import Compile
 from dscheck.checker.rules.direct.policy import Direct
+from dscheck.checker.search.auditing import is_mutating
 from dscheck.checker.search.checkpoint import Checkpoint, CheckpointReopened, open_checkpoint
 from dscheck.checker.search.exploration import Exploration
 from dscheck.checker.search.interrupts import raise_if_interrupted
@@ -328,17 +329,31 @@ class _Search:
             model = with_precision(model, checkpoint.precision) if checkpoint else model
             failed = checkpoint.failed_properties if checkpoint else []
             budget = self._start_budget(request)
+            unsplit: frozenset[str] | None = frozenset()
             while True:
+                unsplit = checkpoint.unsplit if checkpoint else unsplit
+                # Coverage lists the values of whole places, and `mutate` compares them.
+                if request.engine != "explicit" or request.coverage or is_mutating():
+                    unsplit = None
                 current = omit_properties(model, request, failed)
                 exploration: Exploration | DividedWalks
                 if request.walks is None:
-                    exploration = Exploration(model, current, budget, self._threads, checkpoint, self._pool)
+                    exploration = Exploration(
+                        model, current, budget, self._threads, checkpoint, self._pool, unsplit
+                    )
                 else:
                     from dscheck.checker.search.walk_parts import DividedWalks
 
                     exploration = DividedWalks(model, current, budget, self._threads, self._pool)
                 try:
                     result = _run_with_fitting_copies(exploration, checkpoint, progress)
+                except CannotSplit as error:
+                    if unsplit is None or error.labels <= unsplit:
+                        raise
+                    unsplit |= error.labels
+                    if checkpoint is not None:
+                        checkpoint.restart_unsplit(unsplit)
+                    continue
                 except NeedsPrecision as error:
                     model = with_precision(model, raise_precision(model.layout.precision, error))
                     if checkpoint is not None:

@@ -14,7 +14,7 @@ from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.properties import COUNTED
 from dscheck.checker.search.diagnostics.coverage import describe_coverage
-from dscheck.checker.search.diagnostics.profile import tabulate_costs, tabulate_fallbacks
+from dscheck.checker.search.diagnostics.profile import tabulate_audits, tabulate_costs, tabulate_fallbacks
 from dscheck.checker.search.outcome import find_origin
 from dscheck.checker.search.reports.caveats import format_warnings
 from dscheck.checker.search.reports.headline import format_headline
@@ -99,6 +99,7 @@ class Result(SearchOutcome):
         if self.shows_profile:
             yield tabulate_costs(self.profile)
             yield from tabulate_fallbacks(self.profile)
+            yield from tabulate_audits(self.audit_seconds)
 
     def _draw_properties(self) -> str:
         from dscheck.common.report.html import render_block  # slow to import, and seldom needed

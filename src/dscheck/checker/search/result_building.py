@@ -158,6 +158,7 @@ class FinishedSearch:
             python_calls=self.python.calls,
             python_seconds=self.python.seconds,
             profile=self.python.costs,
+            audit_seconds=system.audit_seconds,
             audited=self.auditor.footprints,
             audit_is_complete=self.auditor.is_complete,
             seconds=report.previous_seconds if isinstance(report, Report) else 0.0,

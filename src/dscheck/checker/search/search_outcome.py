@@ -95,6 +95,8 @@ class SearchOutcome(ModelOutcome):
     """Time spent in Python: running the model's methods and encoding their values."""
     profile: tuple[MethodCost, ...] = field(default=(), compare=False)
     """That time by method, largest first."""
+    audit_seconds: Mapping[str, float] = field(default_factory=dict, compare=False)
+    """The time of each audit after the search, by its subject."""
     shows_profile: bool = False
     """Whether the text and the JSON include `profile`."""
     audit_is_complete: bool

@@ -133,7 +133,11 @@ def mark_irrelevant(system: System, occurrence: Occurrence, step: Step, needed: 
     needed_messages = {
         str(describe_message(message)) for message, place in moved if slots[place].number in needed
     }
-    changed = [place for place, _, _ in occurrence.writes if slots[place].number in needed]
+    changed = [
+        place
+        for place, _, _ in occurrence.writes
+        if any(slot.number in needed for slot in slots.list_slots(place))
+    ]
     if system.model.layout.links in changed:  # later steps may read any variable from there
         changed = [place for place, _, _ in occurrence.writes]
     needed_variables = {display_name(place) for place in changed}

@@ -16,6 +16,7 @@ that takes a frame, runs up to the next `yield`, and returns the next frame.
     endings.py        decides whether one that waits forever is stuck, or only idle
     yields.py         finds the names and the messages that its `yield`s may have
     positions.py      the value of its variable, and how traces show it
+    references.py     lets a frame name the object of a variable
     generators.py     what translated code calls: for helpers, loops and `with`
     translation.py    builds the plain function of a generator
     control_flow.py   splits its statements into blocks

@@ -35,6 +35,7 @@ from dscheck.checker.notation.processes.generators import (
     set_coroutine_support,
 )
 from dscheck.checker.notation.processes.positions import DONE, UNNAMED, Paused, Position, parse_position
+from dscheck.checker.notation.processes.references import insert_references, resolve_references
 from dscheck.checker.notation.processes.yields import evaluate_position, find_yields
 from dscheck.checker.notation.ranges import Ranges, list_arguments
 from dscheck.checker.notation.run import Place, Run, current_run, require_run
@@ -127,6 +128,7 @@ class Process:
         """That of the parameter on whose node it runs."""
         self.is_table = len(self.ranges) > (self.node_index is not None)
         self.variable = _declare_variable(self.name, is_table=self.is_table)
+        self.has_references = bool(layout.precision.referenced)
         self.is_generator = isgeneratorfunction(function)
         self.is_coroutine = iscoroutinefunction(function)
         if function.__code__.co_argcount != 1 + len(self.ranges):
@@ -167,13 +169,14 @@ class Process:
 
     def advance(self, model: Model, arguments: Arguments, paused: Paused, message: Message | None) -> None:
         """Take one step of an instance."""
+        frame = resolve_references(model, paused.frame) if self.has_references else paused.frame
         if self.is_generator:
             resume = find_resume(self.reference, True)
-            value, frame = resume(model, *arguments, model, paused.frame, message, None)
+            value, frame = resume(model, *arguments, model, frame, message, None)
             assert paused.frame is not None
             note_left(model, identify_site(self.reference, paused.frame, True))
         elif self.is_coroutine:
-            value, frame = self._take_turn(model, arguments, paused.frame, message)
+            value, frame = self._take_turn(model, arguments, frame, message)
         else:
             value, frame = self.function(model, *arguments), None
         if frame is not None:
@@ -182,6 +185,8 @@ class Process:
             position = DONE
             if value is not None:
                 check_returns_none(self.declared, value)
+        if self.has_references:
+            frame = insert_references(model, frame)
         self.write(model, arguments, Paused(position, self.reference, frame))
 
     def _take_turn(

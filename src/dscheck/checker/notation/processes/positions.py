@@ -31,6 +31,7 @@ from dscheck.checker.notation.processes.generators import (
     find_translation,
     identify_site,
 )
+from dscheck.checker.notation.processes.references import VariableReference
 from dscheck.checker.notation.processes.translation import Saved, Site
 from dscheck.checker.notation.values import format_value
 from dscheck.common.annotations import list_alternatives, strip_arguments
@@ -74,7 +75,9 @@ class Local(NamedTuple):
     @property
     def is_passed_object(self) -> bool:
         """Whether it is such as a store or a lock that the code was given, which its variable shows."""
-        is_object_like = is_object(self.value) or callable(self.value)
+        is_object_like = (
+            is_object(self.value) or callable(self.value) or type(self.value) is VariableReference
+        )
         return self.name == "self" or (is_object_like and (self.is_parameter or not self.is_users))
 
     @property

@@ -5,27 +5,28 @@ A state records neither, unless its precision says so (notation/precision.py):
     self.waiting = {"b": 1, "a": 2}       in one step
     first = next(iter(self.waiting))      in a later step, this is "a"; in Python, it is "b"
 
-So the search keeps its runs, each as a tree and a state, and the audit repeats them with the other orders
-(variations.py). A method with loose slots is repeated in the other states too. If an outcome differs, the
-audit raises `NeedsPrecision`, and the search starts again with that order in the state. If none differs, and
-none was left out, the search has given Python's result: by induction, each run of Python has the outcome of
-one of these. A large search is audited on a sample, and its verdict lists that as an assumption.
+So the search keeps its runs, each as a tree and a state. The audit probes which of them list a dict
+(listings.py), and repeats those with the other orders (variations.py). A method with loose slots is repeated
+in the other states too. If an outcome differs, the audit raises `NeedsPrecision`, and the search starts again
+with that order in the state. If none differs, and none was left out, the search has given Python's result: by
+induction, each run of Python has the outcome of one of these. Otherwise its verdict lists an assumption.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Sequence
 from functools import partial
-from itertools import chain, islice, zip_longest
+from itertools import chain, starmap
 from math import inf
 from random import Random
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, cast
 
-from dscheck.checker.notation.key_order import IDENTITY, Identities
+from dscheck.checker.notation.key_order import IDENTITY, Identities, Variation
 from dscheck.checker.notation.precision import NeedsPrecision
-from dscheck.checker.rules.audits.variations import Comparison, Evaluation, evaluate_tree
-from dscheck.checker.rules.instances import CONTINUATION, STEPS
+from dscheck.checker.rules.audits.listings import probe_listings
+from dscheck.checker.rules.audits.variations import Comparison, Evaluation, evaluate_tree, interleave
+from dscheck.checker.rules.instances import CONJUNCT, CONTINUATION, STEPS, SYMMETRY_CHECK
 from dscheck.checker.rules.slot import State, number_at, trim_state
 from dscheck.common.formatting import join_with_and
 
@@ -36,12 +37,26 @@ if TYPE_CHECKING:
     from dscheck.common.limits import Budget
 
 SMALL_SEARCH: Final = 3_000
-"""A search of at most this many states gets `_RUNS_IF_SMALL` repeated runs."""
 
-_RUNS_IF_SMALL: Final = 60_000
-_MIN_RUNS: Final = 1_000
-_STATES_PER_RUN: Final = 2_000
-"""A larger search gets `_MIN_RUNS`, and one more for this many of its states."""
+
+class _Effort(NamedTuple):
+    probes: float
+    runs: float
+
+
+_FOR_SMALL_SEARCH: Final = _Effort(20_000, 6_000)
+_FOR_LARGE_SEARCH: Final = _Effort(1_000, 1_000)
+_FOR_EVIDENCE: Final = _Effort(60_000, 60_000)
+"""For a counterexample or a proof."""
+_BY_MODE: Final = {
+    "none": _Effort(1_000, 1_000),
+    "strict": _Effort(1_000_000, 200_000),
+    "all": _Effort(inf, inf),
+}
+_MAX_EARNED_PROBES: Final = 60_000
+"""Up to this limit, a search gets a further probe for each direct run that it has made in CPython."""
+_UNPROBED_SUBJECTS: Final = 32
+"""These many runs that list nothing are varied anyway, since an extension in C may bypass a watched dict."""
 
 _MAX_KEPT: Final = 4_096
 
@@ -100,8 +115,10 @@ class DictOrderAudit:
         """The tree, the state and the loose slots of the audited runs that have any."""
         self._audited: defaultdict[int, dict[tuple[int, ...], set[tuple[int, ...]]]] = defaultdict(dict)
         """For each tree, and the slots that an audited run has used: their values in such runs."""
+        self._probes_left: float = 0
         self._runs_left: float = 0
-        self._state_count, self._has_all_transitions = 0, True
+        self.uncompiled_runs = 0
+        self._state_count, self._has_all_runs = 0, True
         self._is_complete = True
         self._is_cut_short = False
         """Whether Ctrl-C or a limit has ended the audit."""
@@ -124,7 +141,9 @@ class DictOrderAudit:
         """Yield the tree and the state of each kept run of some trees."""
         for sample in self._samples.values():
             for trees, state in sample.kept:
-                yield from ((tree, state) for tree in trees if tree in selected)
+                conjuncts = ((tree, self._system.instances[tree].conjunct) for tree in trees)
+                wholes = dict.fromkeys(conjunct.tree if conjunct else tree for tree, conjunct in conjuncts)
+                yield from ((tree, state) for tree in wholes if tree in selected)
 
     def describe_assumption(self) -> Iterator[str]:
         """Yield what the verdict assumes, if the audit has left out some runs."""
@@ -151,7 +170,7 @@ class DictOrderAudit:
     ) -> None:
         """Audit the steps of a counterexample, and then the search.
 
-        With the `mode` "all", only `budget` limits the runs; with "none", a few runs show what is assumed.
+        `mode` is that of the option `audit`, or "strict". With "none", a few runs show what is assumed.
 
         Raises:
             NeedsPrecision: A method depends on what the states do not record.
@@ -159,31 +178,25 @@ class DictOrderAudit:
         if not self._may_matter():
             return
         self._is_complete, self._is_cut_short = False, True
-        self._state_count, self._has_all_transitions = states, True
+        self._state_count, self._has_all_runs = states, True
         self.check_path(path)
-        self._runs_left = _RUNS_IF_SMALL
-        if mode == "all":
-            self._runs_left = inf
-        elif mode == "none" or states > SMALL_SEARCH:
-            self._runs_left = _MIN_RUNS + states // _STATES_PER_RUN
+        probes, runs = _FOR_SMALL_SEARCH if states <= SMALL_SEARCH else _FOR_LARGE_SEARCH
+        usual = _Effort(probes + min(self.uncompiled_runs, _MAX_EARNED_PROBES), runs)
+        self._probes_left, self._runs_left = _BY_MODE.get(mode, _FOR_EVIDENCE if scope == "any" else usual)
         # A repeated run may store a dict in a new order, or share a container, which all runs must then try.
         known, is_complete = None, True
         while is_complete and known != self._alternatives:
-            known, samples = self._alternatives, self._select_samples()
+            known = self._alternatives
             self._audited.clear()
             self._loose.clear()
-            is_complete = self._audit(self._list_subjects(samples), budget) and self._audit_loose(
-                scope, budget
-            )
+            subjects = self._list_subjects(self._list_runs(scope), budget)
+            is_complete = self._audit(subjects, budget) and self._audit_loose(scope, budget)
         self._is_cut_short = budget.is_expired
-        has_all_runs = self._has_all_transitions and all(
-            sample.stride == 1 for sample in self._select_samples()
-        )
-        self._is_complete = is_complete and self._orders.is_complete and has_all_runs
+        self._is_complete = is_complete and self._orders.is_complete and self._has_all_runs
 
     def check_path(self, path: Sequence[EngineStep]) -> None:
         if self._may_matter():
-            self._runs_left = _RUNS_IF_SMALL
+            self._runs_left = _FOR_EVIDENCE.runs
             for subject in self._list_along(path):  # in order, since a step may reveal an order for the next
                 self._audit([subject], None)
 
@@ -202,7 +215,7 @@ class DictOrderAudit:
 
     def check(self, runs: Iterable[tuple[int, State]]) -> None:
         if self._may_matter():
-            self._runs_left = _RUNS_IF_SMALL
+            self._runs_left = _FOR_EVIDENCE.runs
             self._audited.clear()
             for tree, state in runs:
                 self._audit([self._create_subject(tree, state)], None)
@@ -255,19 +268,61 @@ class DictOrderAudit:
             (_, _, before), (_, _, after) = path[-2:]
             yield from self._list_step_properties(before, after)
 
-    def _list_subjects(self, samples: Sequence[_Sample]) -> Iterator[_Subject]:
-        """Yield the kept runs of all methods in turn, early and late states alike."""
+    def _list_runs(self, scope: Scope) -> Iterator[tuple[int, State]]:
+        """Yield the kept runs of all methods in turn, early and late states alike.
+
+        If some were not kept, yield those in all stored states instead, if the probes suffice.
+        """
+        samples, instances = self._select_samples(), self._system.instances
+        if any(sample.stride > 1 for sample in samples):
+            trees = [
+                tree
+                for tree, one in enumerate(instances)
+                if one.kind not in (SYMMETRY_CHECK, CONJUNCT, CONTINUATION)
+            ]
+            if isinstance(scope, StoredStates) and scope.size * len(trees) <= self._probes_left:
+                states = map(scope.load, Random(0).sample(range(scope.size), scope.size))
+                return (
+                    (tree, state)
+                    for state in states
+                    for tree in trees
+                    if not instances[tree].lacks_message(state)
+                )
+            self._has_all_runs = False
         shuffled = [Random(0).sample(sample.kept, len(sample.kept)) for sample in samples]
-        transitions = None
-        for trees, state in filter(None, chain.from_iterable(zip_longest(*shuffled))):
-            for tree in trees:
-                if self._system.instances[tree].kind not in ("every_step", CONTINUATION):
-                    yield self._create_subject(tree, state)
-                    continue
-                # Such a run has only one of its two states, so the transitions are computed again.
-                transitions = transitions or self._list_transition_subjects()
-                yield from islice(transitions, 1)
-        yield from transitions or ()
+        return ((tree, state) for trees, state in interleave(shuffled) for tree in trees)
+
+    def _list_subjects(self, runs: Iterable[tuple[int, State]], budget: Budget) -> Iterator[_Subject]:
+        """Return the runs that may depend on an order. The lines that list a dict take turns."""
+        system, varies_identity = self._system, self._varies_identity
+        groups: defaultdict[Hashable, list[tuple[int, State]]] = defaultdict(list)
+        unlisted: list[tuple[int, State]] = []
+        has_step_property = False
+        for tree, state in runs:
+            if system.instances[tree].step_observations is not None:
+                has_step_property = True
+                continue
+            if self._probes_left <= 0 or budget.is_expired:
+                self._has_all_runs = False
+                break
+            variation = Variation({})
+            self._probes_left -= 1 if varies_identity else probe_listings(system, tree, state, variation)
+            if variation.decisions or not variation.has_all_decisions:
+                groups[system.instances[tree].name, frozenset(variation.lines)].append((tree, state))
+            elif len(unlisted) < _UNPROBED_SUBJECTS:
+                unlisted.append((tree, state))
+        for tree, state in unlisted:
+            all(
+                self._create_comparison(tree, partial(self._evaluate, tree, state)).try_variations()
+            )  # the early ones
+        subjects: list[Iterable[_Subject]] = [
+            starmap(self._create_subject, group) for group in groups.values()
+        ]
+        if (
+            has_step_property
+        ):  # such a run has only one of its two states, so the transitions are computed again
+            subjects.append(self._list_transition_subjects())
+        return interleave(subjects)
 
     def _list_transitions(self) -> Iterator[tuple[State | None, State]]:
         """Search as many states again. Yield the state before each step, or None, and the one after it."""
@@ -288,7 +343,7 @@ class DictOrderAudit:
                     if after not in seen:
                         seen.add(after)
                         pending.append(after)
-        self._has_all_transitions = not pending
+        self._has_all_runs &= not pending
 
     def _list_transition_subjects(self) -> Iterator[_Subject]:
         for before, after in self._list_transitions():
@@ -300,11 +355,16 @@ class DictOrderAudit:
             yield _Subject(self._create_comparison(tree, partial(self._check_step, tree, before, after)))
 
     def _create_subject(self, tree: int, state: State) -> _Subject:
-        return _Subject(self._create_comparison(tree, partial(self._evaluate, tree, state)), (tree, state))
+        probe = partial(probe_listings, self._system, tree, state)
+        return _Subject(
+            self._create_comparison(tree, partial(self._evaluate, tree, state), probe), (tree, state)
+        )
 
-    def _create_comparison(self, tree: int, evaluate: Callable[[], Evaluation]) -> Comparison:
+    def _create_comparison(
+        self, tree: int, evaluate: Callable[[], Evaluation], probe: Callable[[Variation], int] | None = None
+    ) -> Comparison:
         name = self._system.instances[tree].name
-        return Comparison(self._system, name, evaluate, self._find_identities())
+        return Comparison(self._system, name, evaluate, self._find_identities(), probe)
 
     def _check_step(self, tree: int, before: State, after: State) -> Evaluation:
         self._runs_left -= 1
@@ -357,7 +417,7 @@ class DictOrderAudit:
         elif scope == "reachable":
             runs = ((tree, state) for _, state in self._list_transitions() for tree in trees)
         else:
-            size = scope.size if self._runs_left == inf else min(scope.size, _MAX_STATES)
+            size = int(min(scope.size, max(_MAX_STATES, self._probes_left)))
             indexes, is_complete = Random(0).sample(range(scope.size), size), size == scope.size
             runs = ((tree, state) for state in map(scope.load, indexes) for tree in trees)
         for tree, state in runs:

@@ -145,7 +145,7 @@ def _interleave_trees(system: CompiledModel, random: Random) -> list[int]:
     """
     trees_by_method: dict[str, list[int]] = {}
     for tree, instance in enumerate(system.instances):
-        if instance.kind != SYMMETRY_CHECK:
+        if instance.kind != SYMMETRY_CHECK and tree not in system.retired:
             trees_by_method.setdefault(instance.name, []).append(tree)
     for trees in trees_by_method.values():
         random.shuffle(trees)

@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from dscheck._engine import Search
 from dscheck.checker.notation.messages import Message
-from dscheck.checker.notation.precision import NeedsPrecision
+from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.dict_order import SMALL_SEARCH
 from dscheck.checker.rules.audits.instrumenting import instrumenting
@@ -33,7 +33,7 @@ from dscheck.checker.rules.audits.set_dependences import Dependence
 from dscheck.checker.rules.audits.set_iteration import SetOrders, Site, ordering_sets
 from dscheck.checker.rules.audits.set_uses import MESSAGES, SetUses, list_entry_points
 from dscheck.checker.rules.audits.variations import Branch, Evaluation, summarize_runs
-from dscheck.checker.rules.instances import CONTINUATION, STEPS, SYMMETRY_CHECK, Instance
+from dscheck.checker.rules.instances import CONJUNCT, CONTINUATION, STEPS, SYMMETRY_CHECK, Instance
 from dscheck.checker.rules.slot import State, pad_state
 from dscheck.common.errors import ModelError
 from dscheck.common.limits import Budget, raise_if_out_of_memory
@@ -139,7 +139,7 @@ class SetOrderAudit:
 
     def check_counterexample(self, path: Sequence[EngineStep], finding: EngineFinding) -> None:
         """Audit the steps of a path, and what is wrong at its end."""
-        system, (kind, violated, _) = self._system, finding
+        system, (kind, violated, _) = self._system, self._system.find_whole(path, finding)
         states = [state for _, _, state in path]
         subjects = [_Subject(tree, before) for (_, _, before), (tree, _, _) in pairwise(path)]
         if kind == "deadlock":
@@ -285,6 +285,8 @@ class SetOrderAudit:
                 if after is not None:
                     return self._check_step(tree, state, after), orders
                 footprints = list(system.runs(tree, state))
+        except CannotSplit:
+            raise
         except NeedsPrecision:
             return _UNKNOWN, orders
         except ModelError:
@@ -321,7 +323,7 @@ def _select_methods(system: System) -> dict[str, list[int]]:
     """Return the trees of each method that may show the order of a set."""
     trees: defaultdict[str, list[int]] = defaultdict(list)
     for tree, instance in enumerate(system.instances):
-        if instance.kind not in (CONTINUATION, SYMMETRY_CHECK):
+        if instance.kind not in (CONTINUATION, CONJUNCT, SYMMETRY_CHECK):
             trees[instance.name].append(tree)
     of_network = set(system.encoding.network.places())
     stored = (

@@ -10,14 +10,15 @@ is also tried in the states in which the search has run other methods.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
-from itertools import chain, islice, pairwise, zip_longest
+from itertools import chain, islice, pairwise
 from random import Random
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.stand_ins import compare_outcomes
+from dscheck.checker.rules.audits.variations import interleave
 from dscheck.checker.rules.instances import CONTINUATION, PREDICATES, STEPS, SYMMETRY_CHECK
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.slot import State
@@ -74,9 +75,9 @@ class StandInAudit:
         shared = min(self._system.python_calls // _CALLS_PER_RUN, _MAX_SHARED_RUNS)
         count = _RUNS_PER_METHOD * len(methods) + shared
         count *= _FACTOR_IF_ALL if mode == "all" else 1
-        repeated = _interleave(reversed(samples) for samples in self._samples.values())
+        repeated = interleave(reversed(samples) for samples in self._samples.values())
         states = self._list_expanded_states()
-        crossed = _interleave(self._cross(trees, states) for trees in methods)
+        crossed = interleave(self._cross(trees, states) for trees in methods)
         for subject in chain(islice(repeated, count), islice(crossed, count)):
             if budget.is_expired:
                 return
@@ -133,8 +134,4 @@ class StandInAudit:
                     picks = [random.randrange(1 << 16) for _ in range(_MAX_CHOICES)]
                     yield _Subject(tree, state, state, picks)
 
-        return _interleave(map(list_in, states))
-
-
-def _interleave(groups: Iterable[Iterable[_Subject]]) -> Iterator[_Subject]:
-    return filter(None, chain.from_iterable(zip_longest(*groups)))
+        return interleave(map(list_in, states))

@@ -11,7 +11,8 @@ So the slot of `busy` is loose: the comparison depends on its value, which the s
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator
-from typing import TYPE_CHECKING, Final, NamedTuple
+from itertools import chain, zip_longest
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from dscheck.checker.notation.key_order import IDENTITY, Decision, Identities, Variation, varying
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 _EARLY_ALTERNATIVES: Final = 3
 """These many alternatives of each decision are tried for all runs, before any others."""
 
+T = TypeVar("T")
 Picks = dict[Hashable, int]
 Decisions = dict[Hashable, Decision]
 
@@ -46,6 +48,11 @@ class Branch(NamedTuple):
 class Evaluation(NamedTuple):
     outcome: object
     branches: tuple[Branch, ...] = ()
+
+
+def interleave(groups: Iterable[Iterable[T]]) -> Iterator[T]:
+    """Take the subjects of an audit from all groups in turn, so that a short audit has some of each."""
+    return filter(None, chain.from_iterable(zip_longest(*groups)))
 
 
 def evaluate_tree(system: CompiledModel, tree: int, state: State) -> Evaluation:
@@ -91,7 +98,10 @@ class Comparison:
         name: str,
         evaluate: Callable[[], Evaluation],
         identities: Identities | None,
+        probe: Callable[[Variation], object] | None = None,
     ) -> None:
+        """`probe` may limit the decisions of a variation to the dicts that the method lists."""
+        self._probe = probe if identities is None else None
         self._slots, self._sharing, self._name = system.encoding.slots, system.model.layout.sharing, name
         self._function, self._identities = evaluate, identities
         self._expected = Evaluation(None)
@@ -165,6 +175,8 @@ class Comparison:
         return slots
 
     def _evaluate(self, variation: Variation) -> Evaluation:
+        if self._probe is not None:
+            self._probe(variation)
         self._sharing.is_paused = variation.may_pick_constant  # Python may not have it there
         with varying(variation):
             try:

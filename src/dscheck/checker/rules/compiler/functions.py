@@ -92,7 +92,12 @@ def _find_test(
 
 TRANSLATED: Final = (Model.is_majority, Node.reply, Node.broadcast, is_at)
 """The functions of dscheck that are compiled like a model's, besides those of `TRANSLATED_MODULES`."""
-TRANSLATED_MODULES: Final = (generators.__name__, instances.__name__, endings.__name__)
+TRANSLATED_MODULES: Final = (
+    generators.__name__,
+    instances.__name__,
+    endings.__name__,
+    "dscheck.checker.rules.conjunctions.trees",
+)
 
 
 SUBSTITUTES: Final[dict[Any, Any]] = {

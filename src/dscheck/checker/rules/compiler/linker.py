@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import inspect
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from enum import Enum
 from functools import cache, cached_property
 from itertools import zip_longest
@@ -85,7 +85,7 @@ class Linker:
         self._attributes = {id(owner): vars(owner) for owner in run.cells.writers}
         """Those of the model and its nodes. During direct runs, they have others."""
         self._locations = Locations()
-        self._methods: dict[str, int] = {}
+        self._methods: dict[Hashable, int] = {}
         self._trees: list[int] = []
         """The first of each method."""
         self._counts: list[tuple[int, int, int]] = []
@@ -106,7 +106,7 @@ class Linker:
         system, instance = self._system, self._system.instances[tree]
         if not (instance.kind in ("action", "receive", "leads_to") or returns_bool(instance)):
             raise NotCompiled("this kind of method is not compiled")
-        method = self._methods.setdefault(instance.name, len(self._methods))
+        method = self._methods.setdefault(instance.method, len(self._methods))
         if method == len(self._trees):
             self._trees.append(tree)
         layout, slots = system.model.layout, system.encoding.slots
@@ -259,6 +259,17 @@ class Linker:
         if type(empty) is defaultdict and isinstance(empty.default_factory, type | FunctionType):
             return "dict", is_sorted, empty.default_factory
         return objects.KINDS.get(type(empty)), is_sorted, None
+
+    def describe_shape(self, slot: int) -> Any:
+        """Return a container of a split slot's shape, whose parts are their slots; None if it has objects."""
+        slots, place = self._system.encoding.slots, self._run.cells.slots[slot].place
+        shape = slots.splits[place].shape
+        if any(
+            one.cls not in (list, dict) and objects.list_fields(one.cls) != (*one.children,)
+            for one in shape.walk()
+        ):
+            return None
+        return shape.join(slots[part].number for part in shape.parts)
 
     def unpack(self, slot: int, stored: Any) -> Any:
         return unpack_stored(self._run.cells.slots[slot], stored)

@@ -20,6 +20,7 @@ from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.precision import label_variable
 from dscheck.checker.notation.run import Collection, Disabled, Place, name_holder
 from dscheck.checker.notation.sets import BorrowedSet, TrackedSet
+from dscheck.checker.notation.shapes import Part
 from dscheck.checker.notation.values import check_value, key, order
 from dscheck.checker.notation.variables import (
     DictVariable,
@@ -114,6 +115,37 @@ class Cell:
         return position
 
 
+class SplitSlot:
+    """Joins and splits the value of a place for runs in CPython. The engine calls the methods."""
+
+    def __init__(self, cells: Cells, place: Place) -> None:
+        self._cells, self._place, self._split = cells, place, cells.encoding.slots.splits[place]
+        _, *self._slots = cells.encoding.slots.list_slots(place)
+        self._span = slice(self._slots[0].number, self._slots[-1].number + 1)
+        self._codes: list[tuple[int, ...]] = []
+        """For each result of `intern`: the value codes of the parts."""
+        self._joined: dict[tuple[int, ...], Any] = {}
+
+    def join(self) -> Any:
+        if (codes := tuple(self._cells.numbers[self._span])) not in self._joined:
+            self._joined[codes] = self._cells.encoding.slots.value(self._place, self._cells.numbers)
+        return self._joined[codes]
+
+    def intern(self, value: Any, _item_keys: object) -> int:
+        whole = Items(value) if type(self._split.marker) is Items else value
+        _, *stored = self._cells.encoding.list_stored(self._place, whole)
+        self._codes.append(tuple(map(self._cells.intern, self._slots, (one for _, one in stored))))
+        return len(self._codes) - 1
+
+    def list_writes(self, number: int) -> list[tuple[int, int]]:
+        codes = enumerate(self._codes[number], self._span.start)
+        return [(slot, code) for slot, code in codes if code != self._cells.numbers[slot]]
+
+
+def _decline_assignment(_value: Any) -> None:
+    raise Unsupported
+
+
 def _assign_whole(write: Callable[[Any], None], owner: Any, variable: WholeVariable, value: Any) -> None:
     write(variable.check_class(owner, value))
 
@@ -157,6 +189,8 @@ class Cells:
                     self.writers[owner][name] = write = partial(assign, number)
                     if isinstance(variable, WholeVariable):
                         self.writers[owner][name] = partial(_assign_whole, write, owner, variable)
+                    elif self._cells[number].holder in layout.referenced:
+                        self.writers[owner][name] = _decline_assignment
                     else:
                         self.plain_cells[owner, name] = number
         self.add_new_slots()
@@ -180,10 +214,13 @@ class Cells:
             return
         for slot in self.encoding.slots.all()[len(self.numbers) :]:
             place, member = slot.place, None
-            number = self._by_holder.get(place.within or place)
+            whole = place.whole if isinstance(place, Part) else place
+            number = self._by_holder.get(whole.within or whole)
             if number is not None and place.within is not None:
                 member = place.key, self._cells[number].rank(place.key)
-            self.state.add_slot(slot.values, partial(self.intern, slot), number, member)
+            split = SplitSlot(self, place) if place in self.encoding.slots.splits else None
+            intern = split.intern if split else partial(self.intern, slot)
+            self.state.add_slot(slot.values, intern, number, member, split, whole is not place)
             self.slots.append(slot)
 
     def allocate(self, members: list[tuple[int, Any]]) -> None:

@@ -18,6 +18,7 @@ from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
 from dscheck._engine import Dispatcher, NeedsTracking
+from dscheck.checker.notation.precision import CannotSplit
 from dscheck.checker.notation.run import Disabled
 from dscheck.checker.rules.compiler import Compile, CompilerBug
 from dscheck.checker.rules.compiler.linker import Linker
@@ -98,7 +99,7 @@ class Executor:
 
     def decline(self, tree: int, error: BaseException) -> None:
         """Undo a run that has raised."""
-        if isinstance(error, KeyboardInterrupt):
+        if isinstance(error, KeyboardInterrupt | CannotSplit):
             raise error
         raise_if_out_of_memory(error)
         run = self._run

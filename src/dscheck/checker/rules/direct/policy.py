@@ -158,7 +158,7 @@ class Policy:
     def _add_new_trees(self) -> None:
         for tree in range(len(self._method_of), len(self._instances)):
             instance = self._instances[tree]
-            name = instance.kind == "fault", instance.name  # an action may be called "crash" too
+            name = instance.method
             if name not in self.methods:
                 self.methods[name] = Method(
                     instance.name, _is_eligible(instance), needs_observation=instance.kind not in STEPS
@@ -213,9 +213,8 @@ class Policy:
         return is_tracked, trees
 
     def list_costly(self, states: int) -> list[str]:
-        return [
-            method.name for method in self.methods.values() if method.direct_runs * _COSTLY_SHARE > states
-        ]
+        costly = (method for method in self.methods.values() if method.direct_runs * _COSTLY_SHARE > states)
+        return list(dict.fromkeys(method.name for method in costly))
 
     def _allowance(self, method: Method, states: int, has_compiled: bool) -> int:
         """Return a method's total allowance, including what it has spent.

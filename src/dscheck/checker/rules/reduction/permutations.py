@@ -16,7 +16,9 @@ updated whenever methods of the model have run.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Hashable, Sequence
+from contextlib import suppress
 from itertools import chain, pairwise, repeat
 from typing import TYPE_CHECKING, Final
 
@@ -46,7 +48,7 @@ class PermutationTables:
         self, system: CompiledModel, classes: Sequence[Sequence[Atom]], max_compared: int | None
     ) -> None:
         self._system = system
-        self._transpositions = [
+        self.transpositions = [
             Transposition(system.encoding, *neighbours) for atoms in classes for neighbours in pairwise(atoms)
         ]
         self._sizes: list[int] = []
@@ -54,7 +56,9 @@ class PermutationTables:
         self._group_count = self._instance_count = 0
         self._trees: dict[Hashable, int | None] = {}
         """Trees by the keys that `_index` gives them; None where several trees have the same key."""
-        self._slot_images: list[dict[int, int]] = [{} for _ in self._transpositions]
+        self._conjuncts: defaultdict[Hashable, list[int]] = defaultdict(list)
+        self._conjunct_images: dict[tuple[Transposition, int], int] = {}
+        self._slot_images: list[dict[int, int]] = [{} for _ in self.transpositions]
         self._checked_sizes: dict[Collection, int] = {}
         """The number of members of each filtered set whose images have been checked."""
         known = system.encoding.slots.count_values()
@@ -64,7 +68,7 @@ class PermutationTables:
     def update(self) -> None:
         """Extend the engine's tables with all new items and their images, up to a fixed point."""
         cells: list[tuple[int, int]] = []  # the slot and number of each new value
-        images: _Images = [([], [], []) for _ in self._transpositions]
+        images: _Images = [([], [], []) for _ in self.transpositions]
         while self._add_new_items(cells, images):
             if self._max_values is not None and self._system.encoding.slots.count_values() > self._max_values:
                 raise NotPermutable("permuting the nodes gives too many values that the search has not seen")
@@ -98,7 +102,7 @@ class PermutationTables:
             self._index(tree)
         cells += [(slot.number, number) for slot, number in new_cells]
         for transposition, (value_images, tree_images, set_images) in zip(
-            self._transpositions, images, strict=True
+            self.transpositions, images, strict=True
         ):
             for slot, number in new_cells:
                 image_slot = slots[transposition.map_place(slot.place)]
@@ -125,7 +129,7 @@ class PermutationTables:
             members = slots.group(collection).slots
             if new := members[self._checked_sizes.get(collection, 0) :]:
                 self._checked_sizes[collection] = len(members)
-                for transposition, slot_images in zip(self._transpositions, self._slot_images, strict=True):
+                for transposition, slot_images in zip(self.transpositions, self._slot_images, strict=True):
                     image = slots.group(transposition.map_collection(collection))
                     if not {slot_images[slot] for slot in new}.issubset(image.slots):
                         raise NotPermutable(f"a loop over {collection} has an asymmetric condition")
@@ -141,6 +145,8 @@ class PermutationTables:
         method = instance.kind, instance.name
         if instance.delivery is not None:
             self._trees[*method, instance.delivery.identity] = tree
+        elif instance.conjunct is not None:
+            self._conjuncts[instance.method].append(tree)
         elif instance.kind != SYMMETRY_CHECK:
             unordered = (*method, "any order", unordered_key(instance.args))
             self._trees[unordered] = None if unordered in self._trees else tree
@@ -152,6 +158,10 @@ class PermutationTables:
         # The engine builds such a tree itself, to check that another tree is symmetric. It is its own image.
         if instance.kind == SYMMETRY_CHECK:
             return tree
+        if instance.conjunct is not None:
+            if (transposition, tree) not in self._conjunct_images:
+                self._map_conjuncts(self._conjuncts[instance.method])
+            return self._conjunct_images[transposition, tree]
         if instance.delivery is not None:
             # Swap the atoms in the message for which the tree was created. If the resulting message was never
             # sent, registering it creates its trees, which must be indexed before the lookup.
@@ -167,3 +177,22 @@ class PermutationTables:
         if image is None:
             raise NotPermutable(f"{instance.label()} has no counterpart")
         return image
+
+    def _map_conjuncts(self, trees: list[int]) -> None:
+        """Map the conjuncts with one position by their elements; if one has no image, each to itself.
+
+        Either is sound, since all are true while the invariant is. The first takes fewer comparisons.
+        """
+        instances = {tree: self._system.instances[tree] for tree in trees}
+        names = {tree: (*one.args, *one.conjunct.elements) for tree, one in instances.items() if one.conjunct}
+        for identify in (key, unordered_key):
+            by_name = {identify(name): tree for tree, name in names.items()}
+            with suppress(KeyError, NotPermutable):
+                if len(by_name) == len(names):
+                    self._conjunct_images |= {
+                        (swap, tree): by_name[identify(swap.map_value(name))]
+                        for swap in self.transpositions
+                        for tree, name in names.items()
+                    }
+                    return
+        self._conjunct_images |= {(swap, tree): tree for swap in self.transpositions for tree in trees}

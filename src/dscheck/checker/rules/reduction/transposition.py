@@ -22,6 +22,7 @@ from dscheck.checker.notation.introspection import FrozenContainer, Ranked, insp
 from dscheck.checker.notation.messages import Message, from_packed
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Collection, Place
+from dscheck.checker.notation.shapes import Part
 from dscheck.checker.notation.singletons import find_singleton
 from dscheck.checker.notation.values import key, order
 from dscheck.checker.rules.networks import Queue
@@ -135,7 +136,7 @@ class Transposition:
         A monitor refers to clients by number, and is left unchanged. If the atoms are servers, that is its
         true image. If they are clients, the engine's check finds an asymmetry, and they are not reduced.
         """
-        if place in self._monitors:
+        if place in self._monitors or place in self._encoding.slots.splits:
             return value
         if place is self._layout.links and value is not None:
             raise NotPermutable("its variables share containers")
@@ -147,6 +148,18 @@ class Transposition:
         return image
 
     def map_place(self, place: Place) -> Place:
+        splits = self._encoding.slots.splits
+        whole = place.whole if isinstance(place, Part) else place
+        image: Place | None = self._map_whole_place(whole)
+        if (whole in splits) != (image in splits):
+            image = None
+        elif image is not None and isinstance(place, Part):
+            image = splits[image].by_path.get(key(self.map_value(place.path)))
+        if image is None:
+            raise NotPermutable(f"{place} has no counterpart")
+        return image
+
+    def _map_whole_place(self, place: Place) -> Place:
         layout, network = self._layout, self._encoding.network
         owner, element = self._owner(place), self.map_value(place.key)
         if network.has(place):  # its key is a message, or the two ends of a channel

@@ -27,18 +27,21 @@ if TYPE_CHECKING:
 class DecodedRun(TrackedRun):
     """A pick that is beyond the options of its choice counts from their start again."""
 
+    has_part_proxies = True
+
     def __init__(self, encoding: Encoding, state: State, picks: Sequence[int] = ()) -> None:
         super().__init__(encoding, StateObserver(state), picks)
         self._state, self._loops = state, None
 
     def describe_effects(self) -> object:
         """Return an object that is equal for runs with the same choices and effects."""
+        self._split_written()
         written = {place: key(value) for place, value in self._written.items()}
         changed = {place: new for place, new in written.items() if new != key(self._read_original(place))}
         return changed, self.path, [event.identity() for event in self.recorded]
 
     def _read_original(self, place: Place) -> Any:
-        return self._slots.value(place, self._state)
+        return self._slots.read(place, self._state)
 
     def read(self, place: Place) -> Any:
         return self._written[place] if place in self._written else self._read_original(place)
@@ -103,6 +106,7 @@ def perform_decoded(
         assert abstract is not None
         written = DecodedRun(abstract, abstract.default)
         outer = RefinementRun(run, written, instance.name)
+        outer.has_part_proxies = True
     with encoding.layout.lock, running(outer or run):
         result = instance.perform(run)
     return result, written.describe_effects()

@@ -43,13 +43,17 @@ class Footprint(NamedTuple):
     """Whether it has got a dict whose order the state may have lost."""
 
     def next_picks(self, fixed_count: int) -> list[int] | None:
-        """Return the picks for the next combination of choices, depth first; None after the last.
+        return find_next_picks(self.path, fixed_count)
 
-        The first `fixed_count` choices keep their options. Choices beyond the result take their first option.
-        """
-        choices = [(-code, picked) for code, picked in self.path if code < 0]
-        while len(choices) > fixed_count:
-            option_count, picked = choices.pop()
-            if picked + 1 < option_count:
-                return [earlier for _, earlier in choices] + [picked + 1]
-        return None
+
+def find_next_picks(path: Path, fixed_count: int) -> list[int] | None:
+    """Return the picks for the next combination of choices, depth first; None after the last.
+
+    The first `fixed_count` choices keep their options. Choices beyond the result take their first option.
+    """
+    choices = [(-code, picked) for code, picked in path if code < 0]
+    while len(choices) > fixed_count:
+        option_count, picked = choices.pop()
+        if picked + 1 < option_count:
+            return [earlier for _, earlier in choices] + [picked + 1]
+    return None

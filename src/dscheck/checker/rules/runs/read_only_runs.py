@@ -17,6 +17,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any
 
 from dscheck._engine import Packed
+from dscheck.checker.notation.parts import PartBuffer, open_parts
 from dscheck.checker.notation.properties import ReadOnly
 from dscheck.checker.notation.run import Collection, Loop, Place, Run
 from dscheck.checker.rules.runs.slot_run import Effects
@@ -53,7 +54,7 @@ class RefinementRun(Run):
 
     def __init__(self, concrete: TrackedRun, abstract: TrackedRun, name: str) -> None:
         self.concrete, self.key_orders, self.layout = concrete, concrete.key_orders, concrete.layout
-        self._name = name
+        self._name, self.splits = name, concrete.splits
         self.abstract = abstract
         """Starts from the state in which each abstract variable has its declared initial value."""
         self._owners = {id(abstract.model), *map(id, abstract.layout.nodes)}
@@ -64,6 +65,9 @@ class RefinementRun(Run):
 
     def effects(self) -> Effects:
         return self.abstract.effects()
+
+    def open_parts(self, place: Place) -> PartBuffer:
+        return open_parts(self, place)
 
     def _side(self, target: Place | Collection | Target) -> TrackedRun:
         return self.abstract if id(target.owner) in self._owners else self.concrete

@@ -18,8 +18,9 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.items import Items
-from dscheck.checker.notation.run import Collection, Place, Run
-from dscheck.checker.notation.values import order
+from dscheck.checker.notation.parts import PartBuffer, open_parts
+from dscheck.checker.notation.run import Collection, Place, Run, represent_stored
+from dscheck.checker.notation.values import key, order
 from dscheck.checker.rules.slot import NOT_VIEWED, Function, Observation, Observe
 
 if TYPE_CHECKING:
@@ -52,6 +53,7 @@ class SlotRun(Run):
         A new view is evaluated on every value that its list has had.
         """
         self.layout, self._slots, self._observe_state = layout, slots, observe
+        self.splits = slots.splits
         self._results: dict[int, int] = {}
         self._written: dict[Place, Any] = {}
         self._pending: dict[Place, list[NamedUpdate]] = {}
@@ -98,6 +100,9 @@ class SlotRun(Run):
             self.write(place, function(self.read(place)))
         else:
             self._pending.setdefault(place, []).append((name, function))
+
+    def open_parts(self, place: Place) -> PartBuffer:
+        return open_parts(self, place)
 
     # -- collections
 
@@ -157,6 +162,7 @@ class SlotRun(Run):
         New places get their slots in canonical order. So the numbering is the same in every process, even if
         the model iterates over a built-in set.
         """
+        self._split_written()
         if not (touched := self.touched()):
             return [], []
         new = [place for place in touched if not self._slots.has(place)]
@@ -174,6 +180,16 @@ class SlotRun(Run):
                     writes.append((slot.number, new_index))
         updates = [(slot.place, *update) for slot in slots for update in self._pending.get(slot.place, ())]
         return writes, [self._slots.operator(*update) for update in updates]
+
+    def _split_written(self) -> None:
+        """Turn the writes of split values into those of their parts."""
+        if not (self.splits and hasattr(self, "bindings")):  # without them, no method has run
+            return
+        self._written |= self.bindings.written_parts
+        for place in [place for place in self._written if place in self.splits]:
+            if key(whole := self._written.pop(place)) != key(self.splits[place].marker):
+                for part, value in self.splits[place].split(whole):
+                    self._written[part] = represent_stored(self.key_orders, part, value)
 
     def touched(self) -> list[Place]:
         return [*self._written, *self._pending]

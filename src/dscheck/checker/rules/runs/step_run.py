@@ -82,7 +82,7 @@ class StepObservations(NamedTuple):
 class _EarlierRun(ReadOnlyRun):
     """The run over the state before a step; it counts observations, also repeated ones."""
 
-    observation_count = 0
+    is_earlier, observation_count = True, 0
 
     def _observe(self, observation: Observation) -> int:
         self.observation_count += 1
@@ -106,6 +106,7 @@ class StepRun(ReadOnlyRun):
         # Both runs execute one method, so they share `cached` and `has_copies`.
         if self.cached:
             self.earlier.cached = self.cached
+        self.earlier.has_part_proxies = self.has_part_proxies
         count = self.earlier.observation_count
         try:
             with running(self.earlier):

@@ -14,7 +14,8 @@ outcome in every state that gives the same results:
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
+from itertools import chain
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
@@ -141,22 +142,26 @@ class TrackedRun(SlotRun):
 def encode_initial_states(encoding: Encoding) -> list[list[int]]:
     """Return the distinct initial states, with the messages that set-up has sent."""
     slots, states = encoding.slots, []
-    # A cache, since most values occur in many states: (slot, value code) by the place and the value's id.
-    writes: dict[tuple[Place, int], tuple[int, int]] = {}
+    # A cache, since most values occur in many states: (slot, code) pairs, by the place and the value's id.
+    writes: dict[tuple[Place, int], list[tuple[int, int]]] = {}
+    distinct: dict[Hashable, Any] = {}
     for start in encoding.layout.starts:
-        state = encoding.default.copy()
-        assigned = list(zip(start.values, map(id, start.values.values()), strict=True))
+        state, values = encoding.default.copy(), dict(start.values)
+        for place in slots.splits:
+            value = values[place] if place in values else encoding.layout.default(place)
+            values[place] = distinct.setdefault(key(value), value)
+        assigned = list(zip(values, map(id, values.values()), strict=True))
         if not all(map(writes.__contains__, assigned)):
             # A slot numbers its values in the order in which it first sees them, and saved searches
             # (checkpoints) contain these numbers. So the order of this loop, which includes the declared
             # values, must not change.
-            for place, value in (encoding.declared_values | start.values).items():
+            for place, value in (encoding.declared_values | values).items():
                 if (place, id(value)) not in writes:
-                    writes[place, id(value)] = (
-                        slots[place].number,
-                        slots[place].number_of(encoding.represent(place, value)),
-                    )
-        for slot, number in map(writes.__getitem__, assigned):
+                    writes[place, id(value)] = [
+                        (slots[target].number, slots[target].number_of(stored))
+                        for target, stored in encoding.list_stored(place, value)
+                    ]
+        for slot, number in chain.from_iterable(map(writes.__getitem__, assigned)):
             state[slot] = number
         if start.sent:
             run = TrackedRun(encoding, observe_state(state))

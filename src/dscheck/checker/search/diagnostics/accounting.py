@@ -19,6 +19,7 @@ from dscheck.checker.search.diagnostics.properties import NO_OPERATION
 from dscheck.checker.search.omissions import FAILED_ADVISORY
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import join_with_and
+from dscheck.common.option_names import format_option
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -36,7 +37,7 @@ def build_account(system: System, result: Result) -> Account:
         ),
         left_out=tuple(_find_omissions(system, result)),
         assumptions=(*_list_assumptions(model, result), *system.list_assumptions()),
-        untested=tuple(_find_untested(result)),
+        untested=(*_find_untested(result), *_find_unaudited(system, result)),
         allow_vacuous=result.request.allow_vacuous,
     )
 
@@ -132,6 +133,16 @@ def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
             qualified_names = ", ".join(f"{spec}.{name}" for name in names)
             remedy = f"state it in {system.model} too"
             yield Omission(qualified_names, len(names), reason, remedy, ignored=True)
+
+
+def _find_unaudited(system: System, result: Result) -> Iterator[Doubt]:
+    if result.request.strict and result.finding is None and result.is_finished:
+        for audited in filter(None, (system, system.spec)):
+            for assumption in audited.dict_order_audit.describe_assumption():
+                yield Doubt(
+                    f"it is only assumed that {assumption}",
+                    f"use {format_option('audit', 'all')}, or a smaller model",
+                )
 
 
 def _find_untested(result: Result) -> Iterator[Doubt]:

@@ -107,7 +107,8 @@ def _group_variables(system: System) -> dict[str, list[Place]]:
     groups: dict[str, list[Place]] = {}
     for place in system.encoding.places():
         if system.encoding.slots.has(place):
-            groups.setdefault(place.variable, []).append(place)
+            slots = system.encoding.slots.list_slots(place)
+            groups.setdefault(place.variable, []).extend(slot.place for slot in slots)
     return groups
 
 

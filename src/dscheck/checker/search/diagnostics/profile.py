@@ -84,6 +84,11 @@ def tabulate_fallbacks(costs: Sequence[MethodCost]) -> Iterator[Table]:
         yield Table(["method", "runs in Python", "line", "reason"], rows, right_aligned=range(1, 2))
 
 
+def tabulate_audits(seconds: Mapping[str, float]) -> Iterator[Table]:
+    if rows := [Row([subject, format_duration(spent)]) for subject, spent in seconds.items()]:
+        yield Table(["audit of", "time"], rows, right_aligned=range(1, 2))
+
+
 def _find_cause(cost: MethodCost) -> MethodCost | Fallback:
     """Return what has the line that causes most of a method's runs in Python."""
     return next((one for one in cost.fallbacks if one.runs > cost.tracked_runs), cost)

@@ -21,6 +21,7 @@ from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import TableVariable
 from dscheck.checker.rules.networks import Queue
 from dscheck.checker.rules.slot import Slot, State, number_at
+from dscheck.checker.rules.slot_table import Slots
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.lint.finite_types import (
     FiniteTypes,
@@ -135,7 +136,7 @@ def _iter_excluded_values(system: System) -> Iterator[_ExcludedValue]:
     model, slots = type(system.model), system.encoding.slots
     types = FiniteTypes(model)
     variable_slots = [slots[place] for place in system.encoding.places() if slots.has(place)]
-    yield from _find_in_variables(variable_slots, types, model)
+    yield from _find_in_variables(slots, variable_slots, types, model)
     for place in filter(slots.has, system.encoding.network.places()):
         excluded: dict[int, list[Subject]] = {}  # by the message's id, since many queues have the same head
         for number, value in enumerate(slots[place].values):
@@ -149,7 +150,9 @@ def _iter_excluded_values(system: System) -> Iterator[_ExcludedValue]:
                     yield _ExcludedValue(subject, slots[place].number, number, f"{message!r} is in flight")
 
 
-def _find_in_variables(slots: Sequence[Slot], types: FiniteTypes, model: type) -> Iterator[_ExcludedValue]:
+def _find_in_variables(
+    table: Slots, slots: Sequence[Slot], types: FiniteTypes, model: type
+) -> Iterator[_ExcludedValue]:
     """Yield the excluded values among the slots of variables. What is tested depends on the kind of variable:
 
     kind     slots                    a slot holds                         tested
@@ -172,13 +175,25 @@ def _find_in_variables(slots: Sequence[Slot], types: FiniteTypes, model: type) -
         test = None if is_set else types.build_test(find_entry_type(value_type) if is_dict else value_type)
         subject = Subject(name, format_annotation(annotation))
         for slot in variable_slots if test or key_test else ():
-            for number, stored in slot.cover_values().items():
+            for holder, number, stored in _list_values(table, slot):
                 if collection and not stored:
                     continue
                 value = unpack(stored[0] if is_dict else stored)
                 if (key_test and not key_test(slot.place.key)) or (test and not test(value)):
                     text = str(slot.place) if is_set else f"{slot.place} = {format_value(value)}"
-                    yield _ExcludedValue(subject, slot.number, number, text)
+                    if holder is not slot:
+                        text = f"{holder.place} = {format_value(holder.values[number])}"
+                    yield _ExcludedValue(subject, holder.number, number, text)
+
+
+def _list_values(table: Slots, slot: Slot) -> Iterator[tuple[Slot, int, Any]]:
+    """Yield the values of a place, each with its slot and code. In a split one, one part varies at a time."""
+    yield from ((slot, *numbered) for numbered in slot.cover_values().items())
+    _, *parts = table.list_slots(slot.place)
+    for varied in parts:
+        for number, value in varied.cover_values().items():
+            stored = [value if part is varied else part.values[0] for part in parts]
+            yield varied, number, table.splits[slot.place].join(stored)
 
 
 def _find_excluded_fields(message: Message, types: FiniteTypes, model: type) -> Iterator[Subject]:

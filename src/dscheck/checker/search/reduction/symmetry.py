@@ -184,12 +184,13 @@ class SymmetryReduction:
 
         sample = SampledStates(system.encoding, search, report)
         classes = [part for members in classes for part in self._split_by_sample(system, sample, members)]
-        classes = _guess_classes(system, classes)  # it comes second, since it permutes every initial state
         # Symmetry is verified on footprints, which would be slow for a method that mostly has direct runs.
-        if classes and (costly := system.direct.policy.list_costly(report.states)):
+        if count_permutations(classes) >= MIN_PERMUTATIONS and (
+            costly := system.direct.policy.list_costly(report.states)
+        ):
             self._refuse(f"it needs footprints, which do not pay for {', '.join(costly)}")
             return []
-        return classes
+        return _guess_classes(system, classes)  # it comes last, since it permutes every initial state
 
     def _split_by_sample(self, system: System, sample: SampledStates, members: list[Atom]) -> Classes:
         """Split a class into the parts that the sample does not refute, and note one reason."""

@@ -1,0 +1,231 @@
+"""The shapes of nested values, by which a search gives each part a slot of its own.
+
+    shards = [{"count": 0, "log": []}, {"count": 0, "log": []}]
+    shards[0]['count'], shards[0]['log'], shards[1]['count'], shards[1]['log']
+
+One rule applies at every depth: a list, dict, mutable record or object is *split* if it has the same class
+and keys in all initial states. Anything else in it is a *part*, and may become any value. If a step changes a
+shape, `CannotSplit` names it, and the search starts again with that container as one part.
+
+The place of a split value holds a marker. A run gets proxies for that (parts.py), and code that is given a
+whole state finds the joined value there.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Container, Hashable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from types import FunctionType, MemberDescriptorType
+from typing import TYPE_CHECKING, Any, Final, NoReturn
+
+from dscheck._engine import InvalidValue, Packed, freeze, list_children, list_repeated
+from dscheck.checker.notation.classes import describe_class, is_installed
+from dscheck.checker.notation.codec import SPLIT, Proxy, is_packed, unpack
+from dscheck.checker.notation.introspection import is_internal
+from dscheck.checker.notation.items import Items
+from dscheck.checker.notation.precision import CannotSplit
+from dscheck.checker.notation.run import Place, name_holder
+from dscheck.checker.notation.singletons import find_singleton
+from dscheck.checker.notation.values import format_value, is_value, key
+from dscheck.common.annotations import list_attributes
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
+
+MIN_PARTS: Final = 4
+"""A variable with fewer has few values anyway."""
+_MAX_PARTS: Final = 512
+_CONTROLS_ACCESS: Final = ("__getattr__", "__getattribute__", "__setattr__", "__delattr__", "__del__")
+_PLAIN_DESCRIPTORS: Final = (FunctionType, property, staticmethod, classmethod, MemberDescriptorType)
+
+
+@dataclass(frozen=True, slots=True, eq=False, kw_only=True)
+class Part(Place):
+    whole: Place
+    path: tuple[Hashable, ...]
+    """The keys that lead to it."""
+    text: str
+
+    def __str__(self) -> str:
+        return self.text
+
+
+@dataclass(eq=False)
+class Shape:
+    cls: type
+    children: dict[Any, Shape | Part]
+    """By index, key or name."""
+    label: str
+    """The same for the containers of a variable that look alike, also at other nodes."""
+    proxy_class: type | None = None
+    """For a record or object, once a run has used it."""
+
+    @cached_property
+    def identity(self) -> Hashable:
+        return key(tuple(self.children))
+
+    @cached_property
+    def parts(self) -> list[Part]:
+        return [
+            part
+            for one in self.children.values()
+            for part in (one.parts if isinstance(one, Shape) else [one])
+        ]
+
+    def walk(self) -> Iterator[Shape]:
+        yield self
+        for child in self.children.values():
+            if isinstance(child, Shape):
+                yield from child.walk()
+
+    def give_up(self) -> NoReturn:
+        raise CannotSplit([self.label])
+
+    def match(self, container: Any) -> dict[Any, Any]:
+        """Return the children of a container, which must have this class and these keys."""
+        children = _read_children(container) if type(container) is self.cls else {}
+        if key(tuple(children)) != self.identity:
+            self.give_up()
+        return children
+
+    def build(self, children: Iterable[Any]) -> Any:
+        if self.cls is list:
+            return list(children)
+        named = dict(zip(self.children, children, strict=True))
+        if self.cls is dict:
+            return named
+        record: object = object.__new__(self.cls)
+        for name, child in named.items():
+            setattr(record, name, child)
+        return record
+
+    def split(self, container: Any) -> Iterator[tuple[Part, Hashable]]:
+        """Yield the stored value of each part of a thawed container."""
+        for child, value in zip(self.children.values(), self.match(container).values(), strict=True):
+            if isinstance(child, Shape):
+                yield from child.split(value)
+            else:
+                yield child, freeze(value)
+
+    def join(self, stored: Iterator[Any]) -> Any:
+        """Return a new container, given the stored value of each part."""
+        children = self.children.values()
+        return self.build(
+            [one.join(stored) if isinstance(one, Shape) else unpack(next(stored)) for one in children]
+        )
+
+
+class Split:
+    """A place whose value is split. Its methods take and give values as such a place would store them."""
+
+    def __init__(self, shape: Shape, example: Any) -> None:
+        self.shape, self.parts = shape, shape.parts
+        self.example = example
+        """Its value in the first initial state."""
+        self.marker: Any = {Items: Items((SPLIT,)), tuple: (SPLIT,)}.get(type(example), SPLIT)
+
+    def split(self, stored: Any) -> Iterator[tuple[Part, Hashable]]:
+        return self.shape.split(_thaw_tree(stored, self.parts[0].whole))
+
+    def join(self, stored: Iterable[Any]) -> Any:
+        container = self.shape.join(iter(stored))
+        if type(self.marker) is Items:
+            return Items(tuple(map(freeze, container)))
+        return freeze(container) if self.marker is SPLIT else (freeze(container),)
+
+    @cached_property
+    def by_path(self) -> dict[Hashable, Part]:
+        return {key(part.path): part for part in self.parts}
+
+
+def find_splits(layout: Layout, places: Iterable[Place], unsplit: Container[str]) -> dict[Place, Split]:
+    """`unsplit` has the labels of the shapes that an earlier attempt has seen change."""
+    by_variable: defaultdict[tuple[Any, str], dict[Place, Split]] = defaultdict(dict)
+    for place in places:
+        default = layout.default(place)
+        example = layout.starts[0].values.get(place, default)
+        if not (_read_children(_thaw_tree(example, place)) and _can_have_proxies(layout, place, example)):
+            continue
+        distinct = {key(value := start.values.get(place, default)): value for start in layout.starts}
+        root = Part(place.owner, place.name, whole=place, path=(), text=str(place))
+        shape = _find_shape([_thaw_tree(value, place) for value in distinct.values()], root, unsplit)
+        if isinstance(shape, Shape):
+            by_variable[place.owner, place.name][place] = Split(shape, example)
+    return {
+        place: split
+        for splits in by_variable.values()
+        if MIN_PARTS <= sum(len(split.parts) for split in splits.values()) <= _MAX_PARTS
+        for place, split in splits.items()
+    }
+
+
+def _can_have_proxies(layout: Layout, place: Place, example: Any) -> bool:
+    if layout.has_real_object(place.owner, place.name) or (place.within and place.within.has_positions):
+        return False
+    variable = layout.variable(place.owner, place.name)
+    is_list = isinstance(getattr(variable, "entries", variable).declared_as, list)  # and no deque
+    return is_list or type(example) is not Items
+
+
+def _thaw_tree(stored: Any, place: Place) -> Any:
+    """Return None for an immutable value, and for one whose parts refer to each other."""
+    if type(stored) is Items:
+        container = list(map(unpack, stored))
+    else:
+        packed = stored[0] if place.within and type(stored) is tuple else stored
+        container = packed.thaw() if type(packed) is Packed else None
+    return None if list_repeated(container) else container
+
+
+def _find_shape(values: Sequence[Any], part: Part, unsplit: Container[str]) -> Shape | Part:
+    cls, contents = type(values[0]), list(map(_read_children, values))
+    names = tuple(contents[0])
+    label = f"{name_holder(part)}: {cls.__name__} of {len(names)} at depth {len(part.path)}"
+    if not 0 < len(names) <= _MAX_PARTS or label in unsplit or not is_value(names):
+        return part
+    if len({*map(type, values)}) > 1 or len({key(tuple(content)) for content in contents}) > 1:
+        return part
+    if cls not in (list, dict) and not (_can_imitate(cls, names) and all(map(is_packed, values))):
+        return part
+    children = {}
+    for name in names:
+        text = f"{part}[{format_value(name)}]" if cls in (list, dict) else f"{part}.{name}"
+        child = Part(part.owner, part.name, whole=part.whole, path=(*part.path, name), text=text)
+        children[name] = _find_shape([content[name] for content in contents], child, unsplit)
+    shape = Shape(cls, children, label)
+    return shape if len(shape.parts) > 1 else part
+
+
+def _read_children(value: Any) -> dict[Any, Any]:
+    """Return nothing unless it is a built-in list or dict, or a mutable record or object."""
+    if type(value) in (list, dict):
+        return dict(enumerate(value)) if type(value) is list else value
+    if (description := describe_class(type(value))).kind != "record" or find_singleton(id(value)):
+        return {}
+    children, count = list_children(value), len(description.fields)
+    names = [*(name for name, _ in description.fields), *children[count::2]]
+    named = zip(names, [*children[:count], *children[count + 1 :: 2]], strict=False)
+    return {name: child for name, child in named if child is not InvalidValue}  # a field may be unassigned
+
+
+def list_class_members(cls: type) -> dict[str, Any]:
+    members = {name: member for base in cls.__mro__[-2::-1] for name, member in list_attributes(base)}
+    return {
+        name: one for name, one in members.items() if name not in ("__dict__", "__weakref__", "__slots__")
+    }
+
+
+def _can_imitate(cls: type, fields: Sequence[str]) -> bool:
+    """Return whether a proxy can run the methods of a class. A library's code may need the real object."""
+    if any(is_installed(base) or is_internal(base) for base in cls.__mro__):
+        return False
+    members = list_class_members(cls)
+    reserved = {*_CONTROLS_ACCESS, "builtin", *(name for name in dir(Proxy) if not name.startswith("__"))}
+    descriptors = (member for member in members.values() if hasattr(type(member), "__get__"))
+    return (
+        reserved.isdisjoint([*members, *fields])
+        and all(type(descriptor) in _PLAIN_DESCRIPTORS for descriptor in descriptors)
+        and not any(type(members.get(name)) is property for name in fields)
+    )

@@ -1,0 +1,156 @@
+"""Decides from the source whether the parts of a function may be evaluated without those before them.
+
+That holds if it is *pure*: it changes no object, keeps no iterator, and has no `while` loop, which might end
+only because of an earlier test. Attributes are not resolved: `x.size` stands for every function of that name
+in the model's files. What is unknown is impure.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import itertools
+import sys
+from collections import Counter, OrderedDict, defaultdict, deque
+from dataclasses import is_dataclass
+from enum import EnumType
+from types import FunctionType
+from typing import Final
+
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.processes.declaration import at
+from dscheck.checker.notation.source import list_files, read_model_file
+from dscheck.checker.notation.type_calls import restore_builtin
+from dscheck.checker.rules.audits.instrumenting import is_model_code
+from dscheck.common.syntax import Function, NamedFunction, find_definition, list_bound_names, list_parameters
+
+_ITERATORS: Final = (enumerate, zip, reversed, map, filter, itertools.chain, itertools.pairwise)
+_COMBINATIONS: Final = (itertools.combinations, itertools.permutations, itertools.product)
+_LAZY: Final = frozenset(function.__name__ for function in (*_ITERATORS, *_COMBINATIONS))
+_CONSUMERS: Final = (
+    all,
+    any,
+    sum,
+    min,
+    max,
+    sorted,
+    list,
+    tuple,
+    set,
+    frozenset,
+    dict,
+    *_ITERATORS,
+    *_COMBINATIONS,
+)
+_FUNCTIONS: Final = (*_CONSUMERS, len, abs, range, isinstance, type, super, bool, int, float, str, divmod, at)
+_READING_METHODS: Final = frozenset(
+    (
+        *("get", "keys", "values", "items", "count", "index", "copy", "startswith", "endswith"),
+        *("issubset", "issuperset", "isdisjoint", "union", "intersection", "difference"),
+        *("all", "pairs", "in_flight", "is_majority", *_LAZY),
+    )
+)
+_OTHER_METHODS: Final = {
+    name for cls in (list, set, deque, OrderedDict, Counter) for name in dir(cls)
+} - _READING_METHODS
+_STATEMENTS: Final = (
+    *(ast.Return, ast.If, ast.For, ast.Assign, ast.AnnAssign, ast.Expr),
+    *(ast.Assert, ast.Raise, ast.Pass, ast.Continue, ast.Break),
+)
+
+
+class Purity:
+    def __init__(self, model: Model) -> None:
+        self._methods: defaultdict[str, list[tuple[Function, dict[str, object]]]] = defaultdict(list)
+        self._seen: set[Function] = set()
+        self._is_known = True
+        classes = [base for owner in (model, *model.layout.nodes) for base in type(owner).__mro__]
+        files = {
+            file: cls.__module__
+            for cls in classes
+            if is_model_code(cls.__module__)
+            for file in list_files(cls)
+        }
+        files |= {
+            getattr(sys.modules.get(name), "__file__", ""): name for name in model.layout.precision.modules
+        }
+        for name, module in files.items():
+            # Reading a defaultdict changes it.
+            if not name or (file := read_model_file(name)) is None or "defaultdict" in file.used_names:
+                self._is_known = False
+                continue
+            for node, scope in file.definitions.items():
+                if isinstance(node, NamedFunction) and isinstance(scope, ast.ClassDef):
+                    self._methods[node.name].append((node, getattr(sys.modules.get(module), "__dict__", {})))
+
+    def is_pure(self, function: FunctionType) -> bool:
+        self._seen.clear()
+        special = (name for name in self._methods if name.startswith("__") and not name.endswith("init__"))
+        return self._is_known and all(map(self._are_pure, special)) and self._is_pure_function(function)
+
+    def _are_pure(self, method: str) -> bool:
+        return all(self._check(*found) for found in self._methods.get(method, ()))
+
+    def _is_pure_function(self, function: FunctionType) -> bool:
+        found = find_definition(function.__code__)
+        return found is not None and self._check(found[0], function.__globals__)
+
+    def _check(self, function: Function, namespace: dict[str, object]) -> bool:
+        if function in self._seen:
+            return True
+        self._seen.add(function)
+        if not isinstance(function, ast.FunctionDef):
+            return False
+        scope = (
+            vars(builtins)
+            | namespace
+            | dict.fromkeys([*list_parameters(function), *list_bound_names(function.body)])
+        )
+        parents = ast.walk(ast.Module(function.body, []))
+        return all(
+            self._allows(node, parent, scope) for parent in parents for node in ast.iter_child_nodes(parent)
+        )
+
+    def _allows(self, node: ast.AST, parent: ast.AST, scope: dict[str, object]) -> bool:
+        is_called = isinstance(parent, ast.Call) and parent.func is node
+        match node:
+            case ast.stmt():
+                return isinstance(node, _STATEMENTS)
+            case (
+                ast.NamedExpr()
+                | ast.Yield()
+                | ast.YieldFrom()
+                | ast.Attribute(ctx=ast.Store())
+                | ast.Subscript(ctx=ast.Store())
+            ):
+                return False
+            case ast.Attribute(attr=name):
+                is_known = not is_called or name in _READING_METHODS or name in self._methods
+                return is_known and name not in _OTHER_METHODS and self._are_pure(name)
+            case ast.Name(name):
+                return self._allows_object(restore_builtin(scope.get(name)), is_called=is_called)
+            case ast.GeneratorExp():
+                return _is_consumer(parent, scope)
+            case ast.Call(ast.Name(name) | ast.Attribute(attr=name)) if _LAZY & {
+                name,
+                getattr(scope.get(name), "__name__", ""),
+            }:
+                return _is_consumer(parent, scope)
+        return not is_called
+
+    def _allows_object(self, value: object, *, is_called: bool) -> bool:
+        if any(value is function for function in _FUNCTIONS):
+            return True
+        if isinstance(value, FunctionType):
+            return self._is_pure_function(value)
+        if isinstance(value, type):
+            is_record = is_dataclass(value) and not hasattr(value, "__post_init__")
+            return not is_called or is_record or issubclass(value, tuple) or isinstance(value, EnumType)
+        return not (is_called or callable(value))
+
+
+def _is_consumer(node: ast.AST, scope: dict[str, object]) -> bool:
+    """Return whether a node is the only user of an iterator among its children."""
+    if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
+        return any(scope.get(node.func.id) is consumer for consumer in _CONSUMERS)
+    return isinstance(node, ast.For | ast.comprehension | ast.Starred)
