@@ -3,7 +3,8 @@
 notation.py and reference.py run a model on real objects, and import nothing from dscheck. generator.py
 writes a model for each seed, from the shapes.py of its values and the statements.py of its steps.
 object_generator.py writes a second family, with the classes and constants of object_shapes.py, which
-graphs.py helps to copy. comparison.py runs dscheck in each mode, and lists the disagreements. In `tests/`:
+graphs.py helps to copy, and nested_generator.py a third, whose values and invariants are split into parts.
+comparison.py runs dscheck in each mode, and lists the disagreements. In `tests/`:
 
     python -m model_checker.plain_python 0 300 default symbolic     disagreements for 300 seeds in these modes
     python -m model_checker.plain_python --show 17                  a seed's model, and its result in Python

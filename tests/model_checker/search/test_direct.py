@@ -41,6 +41,7 @@ from dscheck import (
     require,
     var,
 )
+from dscheck.checker.notation import shapes
 from dscheck.checker.rules import slot
 from dscheck.checker.rules.direct import policy
 from dscheck.checker.search.reduction import symmetry
@@ -234,6 +235,7 @@ def test_views_are_not_applied_to_all_values_of_direct_runs(monkeypatch: pytest.
     monkeypatch.setattr(policy, "_FIRST_ALLOWANCE", 100)
     monkeypatch.setattr(policy, "_MAX_HEAD_START", 0)
     monkeypatch.setattr(slot, "_MAX_VIEW_RESULTS", 50)
+    monkeypatch.setattr(shapes, "MIN_PARTS", 6)
     result = explore(Shuffle(), audit="all")
     assert (result.states, result.counts) == (120, {"ace_on_top": 24})
     assert list_direct(result) == {"swap", "ace_on_top"}  # its five results would otherwise cover all states

@@ -140,7 +140,7 @@ class PartBuffer:
             run.bindings.adopt_proxies()
         for buffer in proxies:
             heap.hold(buffer.object, buffer._site)
-        written = {}
+        written: dict[Place, Any] = {}
         for buffer, name, value in others:
             child = buffer.shape.children[name]
             frozen = value if type(value) in SCALARS else heap.freeze(value, buffer._find_site(name))

@@ -172,7 +172,7 @@ def _can_have_proxies(layout: Layout, place: Place, example: Any) -> bool:
 def _thaw_tree(stored: Any, place: Place) -> Any:
     """Return None for an immutable value, and for one whose parts refer to each other."""
     if type(stored) is Items:
-        container = list(map(unpack, stored))
+        container: Any = list(map(unpack, stored))
     else:
         packed = stored[0] if place.within and type(stored) is tuple else stored
         container = packed.thaw() if type(packed) is Packed else None
