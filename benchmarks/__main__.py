@@ -76,6 +76,7 @@ PARTS: Final = {
     "follow": Part("follow 20000 --only generated"),
     "reading": Part("histories.logs --rows 250000"),
     "revisions": Part("versioned_kv --only revisions --scale 0.25"),
+    "rewrites": Part("rewrites"),
     "naive": Part("naive --runs 1"),
     "symbolic": Part(f"symbolic --runs 1 {_only(*_SYMBOLIC_MODELS)} {_BOTH_ENGINES}"),
     "porcupine": Part("verify.whole_commands --runs 3", "go"),

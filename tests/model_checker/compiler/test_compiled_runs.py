@@ -517,3 +517,19 @@ def test_messages_in_flight_are_those_of_cpython(read, kind):
     result = search(Network(), compile="check", depth=3, audit="none")
     assert summarize(result) == summarize(search(Network(), compile="off", depth=3, audit="none"))
     assert any(cost.compiled_runs for cost in result.profile if cost.name == "on_ping")
+
+
+@pytest.mark.slow
+def test_a_run_that_copies_many_items_is_left_to_python():
+    class Copying(Model):
+        size: int = var(0)
+
+        @action
+        def copy(self):
+            items = [0] * 50_000
+            for _ in range(100):
+                items = [*items, 0]
+            self.size = len(items)
+
+    [cost] = explore(Copying(), direct="on", deadlock=True, audit="none").profile
+    assert [fallback.reason for fallback in cost.fallbacks] == ["the run is very long"]

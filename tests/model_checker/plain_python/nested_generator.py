@@ -14,6 +14,7 @@ import json
 from copy import copy, deepcopy
 from dataclasses import dataclass
 from itertools import combinations
+from typing import Literal
 
 from dscheck import Model, Node, action, always, before, choose, each, every_step, require, var
 
@@ -58,7 +59,7 @@ HOLDERS = [  # the annotation, the declared value, the setup, and the rows
     ("object", "None", f"p.rows = {LIST}", "p.rows"),
     ("object", "None", f"p.rows = {DICT}", "p.rows.values()"),
     ("dict", "{}", f"p.rows = {DICT}", "p.rows.values()"),
-    ("dict[range(2), object]", "each(None)", f"p.rows = {DICT}", "p.rows.values()"),
+    ("dict[Literal[0, 1], object]", "each(None)", f"p.rows = {DICT}", "p.rows.values()"),
 ]
 
 KEEPING = [
@@ -107,18 +108,18 @@ DISTURBING = [
     "self.seen = json.dumps(a.pair)",
 ]
 CHECKS = [
-    "if not all(row.n <= LIMIT and row.pair[0] <= LIMIT for row in ROWS):\n    return False",
-    "if any(x > LIMIT or x < 0 for row in ROWS for x in row.pair):\n    return False",
-    "for row in ROWS:\n    if not is_small(row, limit=LIMIT):\n        return False",
-    "for row in ROWS:\n    if not row.log:\n        continue\n    if row.log[0] >= LIMIT:\n        return False",
-    "for row in ROWS:\n    if row.n:\n        break\n    if row.pair[1] >= LIMIT:\n        return False",
-    "for k, row in enumerate(ROWS):\n    if k and row.n >= last + LIMIT:\n        return False\n    last = row.n",
-    "most = 9\nfor row in ROWS:\n    if row.n >= most + LIMIT:\n        return False\n    most = row.n",
-    "if not all(x.n + y.n <= LIMIT for x, y in combinations(ROWS, 2)):\n    return False",
-    "if not (p.rows[0].n < LIMIT and 9 // (LIMIT - p.rows[0].n)):\n    return False",
-    "if not (9 // (LIMIT - p.rows[1].n) and p.rows[1].n < LIMIT):\n    return False",
+    "if not all(row.n <= LIMIT and row.pair[0] <= LIMIT for row in ROWS): return False",
+    "if any(x > LIMIT or x < 0 for row in ROWS for x in row.pair): return False",
+    "for row in ROWS:\n    if not is_small(row, limit=LIMIT): return False",
+    "for row in ROWS:\n    if not row.log: continue\n    if row.log[0] >= LIMIT: return False",
+    "for row in ROWS:\n    if row.n: break\n    if row.pair[1] >= LIMIT: return False",
+    "for k, row in enumerate(ROWS):\n    if k and row.n >= last + LIMIT: return False\n    last = row.n",
+    "most = 9\nfor row in ROWS:\n    if row.n >= most + LIMIT: return False\n    most = row.n",
+    "if not all(x.n + y.n <= LIMIT for x, y in combinations(ROWS, 2)): return False",
+    "if not (p.rows[0].n < LIMIT and 9 // (LIMIT - p.rows[0].n)): return False",
+    "if not (9 // (LIMIT - p.rows[1].n) and p.rows[1].n < LIMIT): return False",
     "unused = 1 // (LIMIT - len(p.rows[0].log))",
-    "first = p.rows[0]\nif first.n and not (first.pair[0] < LIMIT and first.pair[1] < LIMIT):\n    return False",
+    "first = p.rows[0]\nif first.n and not (first.pair[0] < LIMIT and first.pair[1] < LIMIT): return False",
     "assert p.rows[0].n <= LIMIT and p.rows[1].n <= LIMIT",
 ]
 

@@ -23,12 +23,17 @@ def summarize(source, **options):
 
 
 def assert_agreement(seed, modes):
-    comparison = Comparison.of_seed(seed, generate_nested)
+    source = generate_nested(seed).source
     with patch.object(shapes, "MIN_PARTS", inf), patch.object(system, "MIN_SPLIT_COST", inf):
-        unsplit = summarize(comparison.source)
+        unsplit = summarize(source)
     with patch.object(system, "MIN_SPLIT_COST", (0, 100)[seed % 2]):
-        assert summarize(comparison.source) == unsplit
-        assert summarize(comparison.source, direct="on", compile="check") == unsplit
+        assert summarize(source) == unsplit
+        assert summarize(source, direct="on", compile="check") == unsplit
+        try:
+            comparison = Comparison.of_seed(seed, generate_nested)
+        except (ZeroDivisionError, AssertionError):  # the reference does not catch those of an invariant
+            assert unsplit[0] in ("fault", "always", "every_step")
+            return
         assert [(mode, found) for mode in modes for found in comparison.compare(mode)] == []
 
 

@@ -173,7 +173,8 @@ impl Context<'_> {
         // 4096 / 64 = 64. The interval is a power of two, so a mask tests for its multiples. With very many
         // trees it is 0, and the clock is read at every state.
         let interval = TREES_PER_CLOCK_READ >> (self.snapshot.rules.forest.trees.len() + 1).ilog2();
-        if state as usize & interval.saturating_sub(1) == 0 {
+        // An inline run may take milliseconds.
+        if state as usize & interval.saturating_sub(1) == 0 || self.snapshot.rules.compiled.is_some() {
             let is_late = self.limits.is_expired();
             self.stop.fetch_or(is_late, Ordering::Relaxed);
         }

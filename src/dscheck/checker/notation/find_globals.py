@@ -13,11 +13,11 @@ from collections import deque
 from collections.abc import Iterator, Mapping
 from functools import cached_property, lru_cache
 from itertools import chain
-from types import BuiltinFunctionType, FunctionType, ModuleType
+from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
 from typing import Any, Final, NamedTuple
 
 from dscheck._engine import VariableBase
-from dscheck.checker.notation.bytecode import may_need_builtin_classes
+from dscheck.checker.notation.bytecode import list_bound_names, may_need_builtin_classes
 from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.code_names import (
     CallGraph,
@@ -35,6 +35,16 @@ from dscheck.common.user_frames import is_user_code
 
 _LOOKUPS: Final = frozenset(("getattr", "attrgetter", "vars", "__dict__"))
 """Code that uses one of these can reach an attribute without naming it."""
+_ACCEPT_PROXIES: Final = frozenset(
+    (
+        *("dscheck", "builtins", "abc", "enum", "typing", "dataclasses", "collections", "copy", "contextlib"),
+        *("itertools", "functools", "operator", "math", "fractions", "bisect", "heapq", "asyncio", "logging"),
+    )
+)
+"""The packages that treat a proxy as the real object, or else raise."""
+_HARMLESS_SPECIAL: Final = frozenset(
+    ("__init__", "__post_init__", "__class__", "__name__", "__qualname__", "__setattr__")
+)
 _MAX_OBJECTS: Final = 1_000
 """The most objects of one global that are searched for functions."""
 
@@ -86,10 +96,7 @@ class NamedObjects:
 
     @cached_property
     def exposed_names(self) -> frozenset[str] | None:
-        """The names of the variables whose proxy might give a wrong result without an error; None for all.
-
-        A function that may treat a proxy so gets it from its callers, or from what it or they call.
-        """
+        """The names of the variables whose proxy might give a wrong result without an error; None for all."""
         has_library = any(map(self._uses_library, self._functions))
         exposing = {
             function
@@ -97,6 +104,40 @@ class NamedObjects:
             if may_inspect_proxy(function.__code__)
             or (has_library and may_catch_rejection(function.__code__))
         }
+        return self._find_given_names(exposing)
+
+    @cached_property
+    def escaping_names(self) -> frozenset[str] | None:
+        """The variables that may reach code which is not known to accept proxies; None for all."""
+        if any(self._is_unknown(value) for _, value in self.list_bindings()):
+            return None
+        return self._find_given_names(set(filter(self._may_call_unknown, self._functions)))
+
+    def _may_call_unknown(self, function: FunctionType) -> bool:
+        if function.__code__.co_filename == "<string>" and function.__name__.startswith("__"):
+            return False  # a generated method of a dataclass
+        names = used_names(function.__code__)
+        special = {name for name in names if name.startswith("__") or name in ("asdict", "astuple")}
+        named = [
+            *map(function.__globals__.get, names),
+            *list_captured(function).values(),
+            *(function.__defaults__ or ()),
+        ]
+        imports = list_bound_names(function.__code__, "module")
+        return bool(special - _HARMLESS_SPECIAL or imports - _ACCEPT_PROXIES) or any(
+            map(self._is_unknown, named)
+        )
+
+    def _is_unknown(self, value: Any) -> bool:
+        value = value.__func__ if type(value) is MethodType else value
+        definition = (
+            value if issubclass(type(value), type | FunctionType | BuiltinFunctionType) else type(value)
+        )
+        module = value.__name__ if type(value) is ModuleType else definition.__module__
+        return not self._is_users(module) and find_package(str(module)).lstrip("_") not in _ACCEPT_PROXIES
+
+    def _find_given_names(self, exposing: set[FunctionType]) -> frozenset[str] | None:
+        """A function gets a variable from its callers, or from what it or they call."""
         if not exposing:
             return frozenset()
         graph, names = CallGraph(), {function: used_names(function.__code__) for function in self._functions}

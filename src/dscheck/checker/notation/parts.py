@@ -211,7 +211,7 @@ class _PartRecord(Proxy):
         buffer: PartBuffer = getattr(self, _BUFFER)
         buffer.shape.give_up()
 
-    __delattr__ = __hash__ = __dir__ = require_real
+    __delattr__ = __hash__ = __dir__ = __getstate__ = require_real
     __dict__ = property(require_real)
 
     def __setattr__(self, name: str, value: Any) -> None:

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 from dscheck._engine import InvalidValue, Packed, freeze, list_children, list_repeated
 from dscheck.checker.notation.classes import describe_class, is_installed
 from dscheck.checker.notation.codec import SPLIT, Proxy, is_packed, unpack
+from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.introspection import is_internal
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.precision import CannotSplit
@@ -164,6 +165,9 @@ def find_splits(layout: Layout, places: Iterable[Place], unsplit: Container[str]
 def _can_have_proxies(layout: Layout, place: Place, example: Any) -> bool:
     if layout.has_real_object(place.owner, place.name) or (place.within and place.within.has_positions):
         return False
+    escaping = find_named_objects(type(layout.model), layout.precision.modules).escaping_names
+    if escaping is None or place.name in escaping:
+        return False
     variable = layout.variable(place.owner, place.name)
     is_list = isinstance(getattr(variable, "entries", variable).declared_as, list)  # and no deque
     return is_list or type(example) is not Items
@@ -212,9 +216,7 @@ def _read_children(value: Any) -> dict[Any, Any]:
 
 def list_class_members(cls: type) -> dict[str, Any]:
     members = {name: member for base in cls.__mro__[-2::-1] for name, member in list_attributes(base)}
-    return {
-        name: one for name, one in members.items() if name not in ("__dict__", "__weakref__", "__slots__")
-    }
+    return {name: one for name, one in members.items() if name not in ("__dict__", "__weakref__")}
 
 
 def _can_imitate(cls: type, fields: Sequence[str]) -> bool:

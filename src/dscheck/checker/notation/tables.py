@@ -104,10 +104,15 @@ class EntryVariable(Protocol):
         """Return the result of reading an entry that was assigned `value`."""
 
 
+def _format_view(view: Any) -> str:
+    return f"{view.__class__.__name__}({list(view)})"
+
+
 class _Keys(KeysView[Any]):
     """The keys of a table. Like the views of a dict, all three views are reversible."""
 
     _mapping: Any
+    __repr__ = _format_view
     __class__ = property(lambda _: type({}.keys()))
 
     def __reversed__(self) -> Iterator[Any]:
@@ -116,6 +121,7 @@ class _Keys(KeysView[Any]):
 
 class _Values(ValuesView[Any]):
     _mapping: Any
+    __repr__ = _format_view
     __class__ = property(lambda _: type({}.values()))
 
     def __iter__(self) -> Iterator[Any]:
@@ -129,6 +135,7 @@ class _Values(ValuesView[Any]):
 
 class _Items(ItemsView[Any, Any]):
     _mapping: Any
+    __repr__ = _format_view
     __class__ = property(lambda _: type({}.items()))
 
     def __iter__(self) -> Iterator[Any]:

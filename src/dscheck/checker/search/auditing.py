@@ -70,7 +70,8 @@ class Auditor:
         scope: Scope = "reachable"
         stored = None
         if search is not None and isinstance(report, Report):
-            scope = StoredStates(sum(report.stored), search.state)
+            expanded = {"exhausted": sum(report.stored), "depth": sum(report.stored[:-1])}.get(report.stop)
+            scope = StoredStates(sum(report.stored), search.state, expanded)
             stored = StoredSearch(search, scope.size, has_successors=not self._request.cluster)
         mode = "strict" if self._request.strict and audit == "sample" else audit
         try:

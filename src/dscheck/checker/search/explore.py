@@ -1,11 +1,12 @@
 """`explore`: the public function that searches a model.
 
-It starts an `Exploration` for each engine. In four cases the search is repeated:
+It starts an `Exploration` for each engine. In five cases the search is repeated:
 
 * A user's subclass violates an advisory property. The next search leaves it out.
 * The model compares values with `is`, and had direct runs. The next search tracks every run, for the audit.
 * The model depends on the order of a dict's keys, or changes a shared container. The next search records that
   in its states; see notation/precision.py.
+* A value changes its shape. The next search does not split it; see notation/shapes.py.
 * A checkpoint of an earlier release numbers values differently, or needs another kind of copies of nodes.
 
 With `keep_going`, all of this happens once more after each violation; see keep_going.py.

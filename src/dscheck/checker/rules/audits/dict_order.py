@@ -24,9 +24,10 @@ from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, cast
 
 from dscheck.checker.notation.key_order import IDENTITY, Identities, Variation
 from dscheck.checker.notation.precision import NeedsPrecision
+from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.listings import probe_listings
 from dscheck.checker.rules.audits.variations import Comparison, Evaluation, evaluate_tree, interleave
-from dscheck.checker.rules.instances import CONJUNCT, CONTINUATION, STEPS, SYMMETRY_CHECK
+from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.slot import State, number_at, trim_state
 from dscheck.common.formatting import join_with_and
 
@@ -95,6 +96,8 @@ class _Subject(NamedTuple):
 class StoredStates(NamedTuple):
     size: int
     load: Callable[[int], State]
+    expanded: int | None = None
+    """If the search has finished without a violation: the number of states below its limit on the depth."""
 
 
 Scope = StoredStates | Literal["reachable", "any"]
@@ -273,24 +276,30 @@ class DictOrderAudit:
 
         If some were not kept, yield those in all stored states instead, if the probes suffice.
         """
-        samples, instances = self._select_samples(), self._system.instances
+        samples, system = self._select_samples(), self._system
         if any(sample.stride > 1 for sample in samples):
-            trees = [
-                tree
-                for tree, one in enumerate(instances)
-                if one.kind not in (SYMMETRY_CHECK, CONJUNCT, CONTINUATION)
-            ]
-            if isinstance(scope, StoredStates) and scope.size * len(trees) <= self._probes_left:
-                states = map(scope.load, Random(0).sample(range(scope.size), scope.size))
-                return (
-                    (tree, state)
-                    for state in states
-                    for tree in trees
-                    if not instances[tree].lacks_message(state)
-                )
+            count = len(system.trees(*STEPS, *PREDICATES))
+            if isinstance(scope, StoredStates) and scope.expanded and scope.size * count <= self._probes_left:
+                return self._list_stored_runs(scope, scope.expanded)
             self._has_all_runs = False
         shuffled = [Random(0).sample(sample.kept, len(sample.kept)) for sample in samples]
         return ((tree, state) for trees, state in interleave(shuffled) for tree in trees)
+
+    def _list_stored_runs(self, stored: StoredStates, expanded: int) -> Iterator[tuple[int, State]]:
+        system = self._system
+        steps, others = system.trees(*STEPS), system.trees(*PREDICATES, "refines", VIEW)
+        for index in Random(0).sample(range(stored.size), stored.size):
+            state = stored.load(index)
+            yield from ((tree, state) for tree in others)
+            if index < expanded and self._is_within_bounds(state):
+                yield from (
+                    (tree, state) for tree in steps if not system.instances[tree].lacks_message(state)
+                )
+
+    def _is_within_bounds(self, state: State) -> bool:
+        return all(
+            evaluate_tree(self._system, tree, state).outcome == {1} for tree in self._system.trees("bound")
+        )
 
     def _list_subjects(self, runs: Iterable[tuple[int, State]], budget: Budget) -> Iterator[_Subject]:
         """Return the runs that may depend on an order. The lines that list a dict take turns."""
@@ -334,7 +343,7 @@ class DictOrderAudit:
             if not pending or self._runs_left <= 0:
                 break
             before = pending.popleft()
-            if not all(self._evaluate(tree, before).outcome == {1} for tree in system.trees("bound")):
+            if not self._is_within_bounds(before):
                 continue
             for tree in system.trees(*STEPS):
                 outcomes = cast("frozenset[Any]", self._evaluate(tree, before).outcome)

@@ -54,7 +54,7 @@ _OTHER_METHODS: Final = {
     name for cls in (list, set, deque, OrderedDict, Counter) for name in dir(cls)
 } - _READING_METHODS
 _STATEMENTS: Final = (
-    *(ast.Return, ast.If, ast.For, ast.Assign, ast.AnnAssign, ast.Expr),
+    *(ast.Return, ast.If, ast.For, ast.Match, ast.Assign, ast.AnnAssign, ast.Expr),
     *(ast.Assert, ast.Raise, ast.Pass, ast.Continue, ast.Break),
 )
 
@@ -129,6 +129,8 @@ class Purity:
                 return is_known and name not in _OTHER_METHODS and self._are_pure(name)
             case ast.Name(name):
                 return self._allows_object(restore_builtin(scope.get(name)), is_called=is_called)
+            case ast.Lambda():  # one that is kept would see later assignments
+                return isinstance(parent, ast.keyword) or _is_consumer(parent, scope)
             case ast.GeneratorExp():
                 return _is_consumer(parent, scope)
             case ast.Call(ast.Name(name) | ast.Attribute(attr=name)) if _LAZY & {

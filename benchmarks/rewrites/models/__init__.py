@@ -1,0 +1,1 @@
+"""The models of `python -m benchmarks.rewrites`."""

@@ -1,0 +1,109 @@
+"""An invariant that is checked part by part has the result of the user's method."""
+
+import pytest
+
+from dscheck import Model, Node, Verdict, action, always, explore, require, var
+from dscheck.checker.rules import system
+
+
+class Worker(Node):
+    jobs: int = var(0)
+
+
+class Workers(Model):
+    def setup(self):
+        self.workers = self.make(Worker, 4, "w")
+
+    @action
+    def accept(self, w: Worker):
+        require(w.jobs < 3)
+        w.jobs += 1
+
+    def are_below(self, limit):
+        return not any(w.jobs >= limit for w in self.workers)
+
+
+@pytest.fixture(autouse=True)
+def splits_at_once(monkeypatch):
+    monkeypatch.setattr(system, "MIN_SPLIT_COST", 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("symmetry", ["off", "on"])
+def test_each_conjunct_has_its_own_footprints(symmetry):
+    class Checked(Workers):
+        @always
+        def type_ok(self):
+            for w in self.workers:
+                if w.jobs < 0:
+                    return False
+            return self.are_below(4)
+
+    result = explore(Checked(), symmetry=symmetry, audit="all")
+    assert (result.states, result.python_calls) == (256, 3 * 4 * 4 + 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("symmetry", ["off", "on"])
+def test_a_later_conjunct_raises_only_if_python_gets_there(symmetry):
+    class Guarded(Workers):
+        @always
+        def first(self):
+            return self.are_below(2) and all(6 // (2 - w.jobs) for w in self.workers)
+
+        @always
+        def second(self, w: Worker):
+            return w.jobs < 2
+
+    class Unguarded(Workers):
+        @always
+        def first(self):
+            return all(6 // (2 - w.jobs) for w in self.workers) and self.are_below(2)
+
+    result = explore(Guarded(), symmetry=symmetry)
+    assert (result.verdict, result.finding.name, len(result.trace.steps)) == (
+        Verdict.VIOLATED,
+        "first",
+        2,
+    )
+    assert explore(Unguarded(), symmetry=symmetry).verdict is Verdict.INVALID
+
+
+@pytest.mark.parametrize("name", ["by_set", "by_local", "by_iterator"])
+def test_parts_that_affect_each_other_stay_together(name):
+    class Carrying(Workers):
+        @always
+        def by_set(self):
+            seen = set()
+            return all(not w.jobs or (w.jobs not in seen and not seen.add(w.jobs)) for w in self.workers)
+
+        @always
+        def by_local(self):
+            last = 3
+            for w in self.workers:
+                if w.jobs > last:
+                    return False
+                last = w.jobs
+            return True
+
+        @always
+        def by_iterator(self):
+            allowed = (count for count in [*[0] * 4, *[1] * 4, *[2] * 4, *[3] * 4])
+            return all(w.jobs in allowed for w in self.workers)
+
+    assert explore(Carrying(), properties=[name]).verdict is Verdict.VIOLATED
+
+
+def test_a_key_that_is_added_later_is_checked():
+    class Accounts(Model):
+        balances: dict = var(dict.fromkeys("abcd", 0), fixed_keys=False)
+
+        @action
+        def borrow(self):
+            self.balances["e"] = -1
+
+        @always
+        def are_covered(self):
+            return all(balance >= 0 for balance in self.balances.values())
+
+    assert explore(Accounts()).verdict is Verdict.VIOLATED

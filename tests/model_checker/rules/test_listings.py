@@ -1,0 +1,95 @@
+"""The audit finds the runs that list a dict, and tries their orders."""
+
+import json
+import pickle
+from copy import copy, deepcopy
+
+import pytest
+
+from dscheck import Model, Verdict, action, always, explore, require, var
+from dscheck.checker.notation.codec import WatchedDict
+from dscheck.checker.rules.audits import dict_order
+
+
+def test_a_watched_dict_reports_each_use_of_its_order():
+    functions = [
+        list,
+        tuple,
+        set,
+        dict,
+        str,
+        reversed,
+        min,
+        copy,
+        deepcopy,
+        json.dumps,
+        pickle.dumps,
+        "".join,
+    ]
+    functions += [
+        lambda d: {**d},
+        lambda d: d | {},
+        lambda d: {} | d,
+        lambda d: d.copy(),
+        lambda d: dict(**d),
+    ]
+    for function in [*functions, dict.fromkeys, lambda d: f"{[d]}", lambda d: d.popitem()]:
+        uses = []
+        watched = WatchedDict(lambda uses=uses: uses.append(1))
+        watched.update(a=1, b=2)
+        assert (watched["a"], len(watched), watched == {}, uses) == (1, 2, False, [])
+        function(watched)
+        assert uses, function
+
+
+class Buffering(Model):
+    buffer: object = var((0, {}, {"x": 0, "y": 0}))
+
+    @action
+    def grow(self):
+        size, *dicts = self.buffer
+        require(size < 15)
+        self.buffer = size + 1, *dicts
+
+    @action
+    def receive(self, key: range(3)):
+        self.buffer[1][key] = True
+
+    @always
+    def is_in_order(self):
+        return self.list_writes() == sorted(self.buffer[1]) and list(self.buffer[2]) == ["x", "y"]
+
+    def list_writes(self):
+        return sorted(self.buffer[1])
+
+
+@pytest.fixture
+def has_few_runs(monkeypatch):
+    monkeypatch.setattr(dict_order, "_FOR_SMALL_SEARCH", dict_order._Effort(10_000, 10))
+    monkeypatch.setattr(dict_order, "_UNPROBED_SUBJECTS", 0)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("has_few_runs")
+@pytest.mark.parametrize("direct", ["off", "on"])
+def test_a_rare_line_gets_its_turn(direct, monkeypatch):
+    class Rare(Buffering):
+        def list_writes(self):
+            if self.buffer[0] == 11:
+                return list(self.buffer[1])
+            return super().list_writes()
+
+    monkeypatch.setattr(dict_order, "_MAX_KEPT", 4)
+    assert explore(Rare(), direct=direct).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("has_few_runs")
+def test_strict_completes_the_audit_or_is_undecided(monkeypatch):
+    assert "tested on a sample" in "".join(explore(Buffering()).account.assumptions)
+    result = explore(Buffering(), strict=True, profile=True)
+    assert (result.verdict, result.states, result.account.assumptions) == (Verdict.HOLDS, 16 * 8, ())
+    assert "the order of keys" in str(result)
+    monkeypatch.setitem(dict_order._BY_MODE, "strict", dict_order._Effort(10, 10))
+    assert explore(Buffering(), strict=True).verdict is Verdict.UNDECIDED
+    assert explore(Buffering(), strict=True, audit="all").verdict is Verdict.HOLDS
