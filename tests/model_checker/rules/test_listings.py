@@ -6,7 +6,7 @@ from copy import copy, deepcopy
 
 import pytest
 
-from dscheck import Model, Verdict, action, always, explore, require, var
+from dscheck import Model, Verdict, action, always, explore, prove, require, var
 from dscheck.checker.notation.codec import WatchedDict
 from dscheck.checker.rules.audits import dict_order
 
@@ -93,3 +93,4 @@ def test_strict_completes_the_audit_or_is_undecided(monkeypatch):
     monkeypatch.setitem(dict_order._BY_MODE, "strict", dict_order._Effort(10, 10))
     assert explore(Buffering(), strict=True).verdict is Verdict.UNDECIDED
     assert explore(Buffering(), strict=True, audit="all").verdict is Verdict.HOLDS
+    assert prove(Buffering(), strict=True).verdict is Verdict.UNDECIDED

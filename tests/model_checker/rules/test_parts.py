@@ -2,7 +2,7 @@
 
 import reprlib
 from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, NewType
 
 import pytest
 
@@ -111,6 +111,28 @@ def test_a_value_that_unknown_code_may_get_has_no_proxies():
     assert explore(Shards()).graph.system.encoding.slots.splits
     result = explore(Printed())
     assert (result.verdict, result.graph.system.encoding.slots.splits) == (Verdict.VIOLATED, {})
+
+
+Field = NewType("Field", str)
+
+
+@pytest.mark.slow
+def test_symmetry_permutes_the_keys_of_a_split_value_but_not_its_attributes():
+    class Counting(Model):
+        records: object = var(None)
+
+        def setup(self):
+            self.domain(Field, ("count", "size"))
+            self.records = {name: [Record(), Record()] for name in ("count", "size")}
+            for records in self.records.values():
+                records[0].other = 0
+
+        @action
+        def flip(self, name: Field):
+            self.records[name][0].count ^= 1
+
+    result = explore(Counting(), symmetry="on", deadlock=True)
+    assert (result.states, result.symmetry.visited) == (4, 3)
 
 
 class Store:

@@ -46,7 +46,7 @@ _PLAIN_DESCRIPTORS: Final = (FunctionType, property, staticmethod, classmethod, 
 class Part(Place):
     whole: Place
     path: tuple[Hashable, ...]
-    """The keys that lead to it."""
+    """The keys that lead to it. Attributes are bytes, which symmetry does not permute."""
     text: str
 
     def __str__(self) -> str:
@@ -196,7 +196,8 @@ def _find_shape(values: Sequence[Any], part: Part, unsplit: Container[str]) -> S
     children = {}
     for name in names:
         text = f"{part}[{format_value(name)}]" if cls in (list, dict) else f"{part}.{name}"
-        child = Part(part.owner, part.name, whole=part.whole, path=(*part.path, name), text=text)
+        step = name if cls in (list, dict) else name.encode()
+        child = Part(part.owner, part.name, whole=part.whole, path=(*part.path, step), text=text)
         children[name] = _find_shape([content[name] for content in contents], child, unsplit)
     shape = Shape(cls, children, label)
     return shape if len(shape.parts) > 1 else part

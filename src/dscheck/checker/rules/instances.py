@@ -86,6 +86,15 @@ UNFAIR, WEAK, STRONG = range(3)
 """The engine's codes for the fairness of a step."""
 
 
+EngineFinding = tuple[str, int, list[int]]
+"""A violation as the engine reports it: its kind, and the tree and picks of the method that has failed.
+
+The kind is "always" for any property of one state; "every_step"; "deadlock"; "fault" for an exception; or
+"initial" or "refines" for a state or step that the abstract model does not allow. The tree is -1 if no
+instance has failed.
+"""
+
+
 class ConjunctOf(NamedTuple):
     tree: int
     """That of the whole invariant."""

@@ -54,9 +54,9 @@ from dscheck.common.errors import ModelError, user_code
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.notation.marks import Declared
+    from dscheck.checker.rules.instances import EngineFinding
     from dscheck.checker.rules.reduction.permutations import PermutationTables
     from dscheck.checker.rules.reduction.transposition import Atom
-    from dscheck.checker.traces.slicing import EngineFinding
     from dscheck.common.limits import Budget
 
 MIN_SPLIT_COST: Final = 3_000

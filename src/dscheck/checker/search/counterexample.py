@@ -38,10 +38,9 @@ from dscheck.common.limits import enforce_limits
 if TYPE_CHECKING:
     from dscheck._engine import Report
     from dscheck._engine import Step as EngineStep
-    from dscheck.checker.rules.instances import Instance
+    from dscheck.checker.rules.instances import EngineFinding, Instance
     from dscheck.checker.search.symbolic.report import SymbolicReport
     from dscheck.checker.traces.finding import Finding
-    from dscheck.checker.traces.slicing import EngineFinding
     from dscheck.checker.traces.trace import Trace
 
 

@@ -24,10 +24,9 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from dscheck._engine import Step as EngineStep
-    from dscheck.checker.rules.instances import Instance
+    from dscheck.checker.rules.instances import EngineFinding, Instance
     from dscheck.checker.rules.slot import State
     from dscheck.checker.rules.system import System
-    from dscheck.checker.traces.slicing import EngineFinding
 
 
 def build_finding(system: System, path: Sequence[EngineStep], engine_finding: EngineFinding) -> Finding:

@@ -17,6 +17,7 @@ from dscheck.checker.notation.messages import format_route
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.operations import Abandoned, Failed, Invoked, Responded
 from dscheck.checker.notation.values import format_value, key
+from dscheck.checker.rules.instances import EngineFinding
 from dscheck.checker.rules.slot import state_at
 from dscheck.checker.traces.hidden_changes import format_completely, hides_change
 from dscheck.checker.traces.itf_values import (
@@ -26,7 +27,7 @@ from dscheck.checker.traces.itf_values import (
     encode_variables,
     name_arguments,
 )
-from dscheck.checker.traces.slicing import EngineFinding, compute_slice
+from dscheck.checker.traces.slicing import compute_slice
 from dscheck.checker.traces.trace import Change, OperationEvent, Step, Trace, TraceMessage
 
 if TYPE_CHECKING:

@@ -24,8 +24,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.instances import EngineFinding
     from dscheck.checker.rules.system import System
-    from dscheck.checker.traces.slicing import EngineFinding
 
     Violation = tuple[Finding, EngineFinding] | None
 

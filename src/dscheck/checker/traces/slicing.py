@@ -18,6 +18,7 @@ from collections.abc import Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
+from dscheck.checker.rules.instances import EngineFinding
 from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import state_at
 
@@ -25,14 +26,6 @@ if TYPE_CHECKING:
     from dscheck._engine import Path
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.rules.system import System
-
-EngineFinding = tuple[str, int, list[int]]
-"""A violation as the engine reports it: its kind, and the tree and picks of the method that has failed.
-
-The kind is "always" for any property of one state; "every_step"; "deadlock"; "fault" for an exception; or
-"initial" or "refines" for a state or step that the abstract model does not allow. The tree is -1 if no
-instance has failed.
-"""
 
 
 def compute_slice(

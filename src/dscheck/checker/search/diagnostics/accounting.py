@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 def build_account(system: System, result: Result) -> Account:
     """`result` need not have its verdict yet."""
     model = system.model
+    must_be_audited = result.request.strict and result.finding is None and result.is_finished
     counts = {"state": result.states, "transition": result.transitions}
     return Account(
         exercised=tuple(
@@ -37,7 +38,7 @@ def build_account(system: System, result: Result) -> Account:
         ),
         left_out=tuple(_find_omissions(system, result)),
         assumptions=(*_list_assumptions(model, result), *system.list_assumptions()),
-        untested=(*_find_untested(result), *_find_unaudited(system, result)),
+        untested=(*_find_untested(result), *(find_unaudited(system) if must_be_audited else ())),
         allow_vacuous=result.request.allow_vacuous,
     )
 
@@ -135,14 +136,12 @@ def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
             yield Omission(qualified_names, len(names), reason, remedy, ignored=True)
 
 
-def _find_unaudited(system: System, result: Result) -> Iterator[Doubt]:
-    if result.request.strict and result.finding is None and result.is_finished:
-        for audited in filter(None, (system, system.spec)):
-            for assumption in audited.dict_order_audit.describe_assumption():
-                yield Doubt(
-                    f"it is only assumed that {assumption}",
-                    f"use {format_option('audit', 'all')}, or a smaller model",
-                )
+def find_unaudited(system: System) -> Iterator[Doubt]:
+    """Yield what `--strict` does not accept of the audit of keys."""
+    remedy = f"explore it with {format_option('audit', 'all')}, or use an OrderedDict or a smaller model"
+    for audited in filter(None, (system, system.spec)):
+        for assumption in audited.dict_order_audit.describe_assumption():
+            yield Doubt(f"it is only assumed that {assumption}", remedy)
 
 
 def _find_untested(result: Result) -> Iterator[Doubt]:

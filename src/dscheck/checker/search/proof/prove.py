@@ -26,6 +26,7 @@ from dscheck.checker.search.diagnostics.accounting import (
     describe_bounds,
     describe_zero_budgets,
     find_revision_omissions,
+    find_unaudited,
 )
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.lint.mistakes import find_mistakes_in_source
@@ -188,7 +189,8 @@ class _Prover:
         self._prepare()
         report = self._check_base_case()
         # This tests the runs of the base case, and further down those of the inductive step too.
-        self._system.audit_precision(report.trace, report.states, self._budget)
+        mode = "strict" if self._request.strict else "sample"
+        self._system.audit_precision(report.trace, report.states, self._budget, mode)
         if report.finding is not None:
             audit_set_order(self._system, report, None, self._budget)
             return partial(self._report_violation, report)
@@ -199,7 +201,7 @@ class _Prover:
             if self._has_searched_all:
                 audit_set_order(self._system, report, None, self._budget)
             raise
-        self._system.audit_precision((), report.states, self._budget, scope="any")
+        self._system.audit_precision((), report.states, self._budget, mode, scope="any")
         if cti is None:
             self._audited = self._system.audit(_AUDIT_SAMPLE_SIZE, self._budget.seconds_left)
         audit_set_order(self._system, report, None, self._budget)
@@ -376,10 +378,13 @@ class _Prover:
         left_out = [omission] if names else []
         for name, reason in self._failed.items():
             left_out.append(Omission(name, 1, reason, f"see the counterexample with --property {name}"))
+        unaudited = tuple(find_unaudited(self._system)) if self._request.strict and self._is_prepared else ()
         return Account(
             exercised=(Exercise("state", states), Exercise("rule", self._counters.checked)) if states else (),
             left_out=(*left_out, *find_revision_omissions(self._model)),
-            untested=() if self._properties else (Doubt("all its invariants are advisory, and failed"),),
+            untested=unaudited
+            if self._properties
+            else (Doubt("all its invariants are advisory, and failed"),),
             assumptions=(
                 *describe_bounds(self._model),
                 *describe_zero_budgets(self._model),

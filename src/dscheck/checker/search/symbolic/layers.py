@@ -16,8 +16,8 @@ from dscheck.checker.search.symbolic.steps import find_violating_step
 if TYPE_CHECKING:
     from dscheck._engine import StateSet
     from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.instances import EngineFinding
     from dscheck.checker.search.symbolic.refinement import Refinement
-    from dscheck.checker.traces.slicing import EngineFinding
 
 
 class LayeredSearch:

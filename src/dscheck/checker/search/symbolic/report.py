@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from dscheck._engine import StateSet
     from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.instances import EngineFinding
     from dscheck.checker.search.symbolic.state_space import StateSpace
-    from dscheck.checker.traces.slicing import EngineFinding
 
 
 @dataclass(frozen=True)

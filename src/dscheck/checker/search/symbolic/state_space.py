@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Aborted, Diagrams, StateSet
 from dscheck.checker.notation.properties import COUNTED
+from dscheck.checker.rules.instances import EngineFinding
 from dscheck.checker.search.symbolic.order import order_by_rules
 from dscheck.checker.search.symbolic.warmup import LARGE_BATCH_WALKS, WARM_UP_TIME_SHARE, warm_up
-from dscheck.checker.traces.slicing import EngineFinding
 from dscheck.common.limits import Budget, Limits
 
 if TYPE_CHECKING:
