@@ -32,7 +32,7 @@ _PAIRS: Final = {
 def _time_search(dscheck: Sequence[str], arguments: str, runs: int) -> tuple[int, float]:
     command = [*dscheck, "explore", *arguments.split(), "--workers", "1", "--no-progress", "--json", "-"]
     results = [measure(command) for _ in range(runs)]
-    return json.loads(results[0][0])["stats"]["states"], median(cost.cpu for _, cost in results)
+    return json.loads(results[0][0])["covered"]["states"], median(cost.cpu for _, cost in results)
 
 
 def main() -> None:
