@@ -321,15 +321,13 @@ class DictOrderAudit:
             elif len(unlisted) < _UNPROBED_SUBJECTS:
                 unlisted.append((tree, state))
         for tree, state in unlisted:
-            all(
-                self._create_comparison(tree, partial(self._evaluate, tree, state)).try_variations()
-            )  # the early ones
+            comparison = self._create_comparison(tree, partial(self._evaluate, tree, state))
+            all(comparison.try_variations())  # it stops after the early ones
         subjects: list[Iterable[_Subject]] = [
             starmap(self._create_subject, group) for group in groups.values()
         ]
-        if (
-            has_step_property
-        ):  # such a run has only one of its two states, so the transitions are computed again
+        # A run of a step property has only one of its two states, so the transitions are computed again.
+        if has_step_property:
             subjects.append(self._list_transition_subjects())
         return interleave(subjects)
 
