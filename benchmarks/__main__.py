@@ -81,6 +81,7 @@ PARTS: Final = {
     "symbolic": Part(f"symbolic --runs 1 {_only(*_SYMBOLIC_MODELS)} {_BOTH_ENGINES}"),
     "porcupine": Part("verify.whole_commands --runs 3", "go"),
     "general-search": Part("verify.general --seed 3", "go"),
+    "scaling": Part("verify.scaling"),
     "porcupine-stores": Part("versioned_kv --up-to 20000", "go"),
     "checks": Part(f"verify --logs {{logs}} {_only(*_CHECKS)}", "go"),
     "spin": Part(f"explore --one-thread {_only(*_SPACES)}", "spin cc cargo"),

@@ -11,5 +11,4 @@ Porcupine. suite.py lists the histories, tools.py measures one command, and repo
 | basic | those on which the search was designed |
 | varied | other types and patterns of latency, chosen without knowledge of the search |
 | wrong | those of varied with one result changed, which may leave a history linearizable |
-| scaling | workloads with few states at two lengths, for dscheck alone |
 """

@@ -1,7 +1,7 @@
 """Times `dscheck verify` and Porcupine on histories that need the general search for linearizability.
 
 A history is named GROUP/TYPE_CLIENTS_CALLS_TIMEOUTS, followed by its pattern of latency and its wrong result.
-The groups are basic, varied, wrong and scaling. A type that begins with "my-" is a user's type.
+The groups are basic, varied and wrong. A type that begins with "my-" is a user's type.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import sys
 import tempfile
 from collections.abc import Mapping
 from concurrent.futures import ProcessPoolExecutor
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
@@ -62,18 +62,6 @@ class Runner:
             rows[name] = self._measure(name, case, commands)
             report.print_comparison(name, rows[name], self.limit)
         report.print_summary(group, rows)
-
-    def scale(self, group: str, cases: Mapping[str, Case]) -> None:
-        report.print_cells("N calls, and 10 N", ["CPU s", "at 10 N", "ratio", "peak MB", "at 10 N", "ratio"])
-        for name, case in cases.items():
-            short, long = self._measure_alone(group, case, self.limit), None
-            if short.is_decided:
-                long = self._measure_alone(group, replace(case, calls=10 * case.calls), 10 * self.limit)
-            report.print_scaling(name, short, long, self.limit)
-
-    def _measure_alone(self, group: str, case: Case, limit: int) -> tools.Outcome:
-        command = tools.make_dscheck_command(_OWN_PROGRAM, case.data_type, self._write(group, case), limit)
-        return self._measure(f"{group}/{case.name}", case, {DSCHECK: command})[DSCHECK]
 
     def _write(self, group: str, case: Case) -> Path:
         file = self.folder / f"{group}_{case.name}.jsonl"
@@ -135,17 +123,14 @@ def _run(args: argparse.Namespace, folder: Path) -> None:
     except OSError as error:
         raise BenchmarkError(f"--keep: cannot create the folder {folder}: {error.strerror}") from error
     porcupine = None
-    if not args.no_porcupine and set(selected) != {"scaling"}:
+    if not args.no_porcupine:
         porcupine = peers.build(folder)
         if porcupine is None:
             raise BenchmarkError("Porcupine cannot be built: install Go, or use --no-porcupine")
     baseline = args.baseline.absolute() if args.baseline else None
     runner = Runner(folder, args.runs, args.limit, porcupine, baseline, prints_commands=bool(args.keep))
     for group, cases in selected.items():
-        if group == "scaling":
-            runner.scale(group, cases)
-        else:
-            runner.compare(group, cases)
+        runner.compare(group, cases)
 
 
 def main() -> None:

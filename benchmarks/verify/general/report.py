@@ -31,17 +31,6 @@ def print_comparison(name: str, row: Row, limit: int) -> None:
     print_cells(name, [*(_format_time(outcome, limit) for outcome in row.values()), verdict])
 
 
-def print_scaling(name: str, short: Outcome, long: Outcome | None, limit: int) -> None:
-    """`long` is None if that history was not tried. Its limit is ten times `limit`."""
-    cells = [_format_time(short, limit)]
-    if long:
-        cells.append(_format_time(long, 10 * limit))
-    if long and long.is_decided:
-        cells.append(f"{long.cpu / short.cpu:.1f}")
-        cells += [f"{short.peak / 1e6:.0f}", f"{long.peak / 1e6:.0f}", f"{long.peak / short.peak:.1f}"]
-    print_cells(name, cells)
-
-
 def _count_only(rows: Mapping[str, Row], tool: str, other: str) -> int:
     return sum(row[tool].is_decided and not row[other].is_decided for row in rows.values())
 

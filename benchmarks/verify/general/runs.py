@@ -63,7 +63,6 @@ class Timing:
 
 @dataclass(frozen=True)
 class Workload:
-    shared: SharedObject
     clients: int
     calls: int
     timeout_share: float
@@ -85,7 +84,7 @@ class Plant(NamedTuple):
 
 
 @dataclass
-class _Call:
+class Call:
     process: int
     client: int
     key: int
@@ -111,7 +110,8 @@ class _Timeline:
         return self.states[max(0, end - count) : end][::-1]
 
 
-def _schedule(rng: Random, workload: Workload) -> list[_Call]:
+def schedule(rng: Random, workload: Workload) -> list[Call]:
+    """Return the calls with their times, but without requests."""
     timing = workload.timing
     free = {client: rng.randint(0, 1000) for client in range(workload.clients)}
     processes, calls = list(range(workload.clients)), []
@@ -135,21 +135,21 @@ def _schedule(rng: Random, workload: Workload) -> list[_Call]:
         else:
             effect = timing.place_effect(rng, start, end)
         key = rng.randrange(workload.keys) if workload.keys > 1 else 0
-        calls.append(_Call(processes[client], client, key, start, None if times_out else end, effect))
+        calls.append(Call(processes[client], client, key, start, None if times_out else end, effect))
         free[client] = end + idle
         if times_out:
             processes[client] += workload.clients
     return calls
 
 
-def _execute(rng: Random, workload: Workload, calls: list[_Call]) -> list[_Timeline]:
+def _execute(rng: Random, shared: SharedObject, workload: Workload, calls: list[Call]) -> list[_Timeline]:
     """Give each call its request and its result, and return the timeline of each key."""
-    timelines = [_Timeline(workload.shared.initial) for _ in range(workload.keys)]
+    timelines = [_Timeline(shared.initial) for _ in range(workload.keys)]
     for serial, call in enumerate(sorted(calls, key=lambda call: call.effect or call.start)):
         timeline = timelines[call.key]
         [seen] = timeline.list_states_before(call.start, 1)
-        call.request = workload.shared.draw(rng, Caller(call.client, serial, seen))
-        call.result, after = workload.shared.apply(timeline.states[-1], call.request)
+        call.request = shared.draw(rng, Caller(call.client, serial, seen))
+        call.result, after = shared.apply(timeline.states[-1], call.request)
         if call.effect is not None:
             timeline.times.append(call.effect)
             timeline.states.append(after)
@@ -168,7 +168,7 @@ def _add_to(result: Any, amount: int) -> Any:
     return result
 
 
-def _falsify(call: _Call, mistake: Mistake, shared: SharedObject, timeline: _Timeline) -> Any:
+def _falsify(call: Call, mistake: Mistake, shared: SharedObject, timeline: _Timeline) -> Any:
     """Return a wrong result, or the right one if the call cannot make this mistake."""
     if mistake is Mistake.IMPOSSIBLE:
         return _add_to(call.result, _NEVER_REACHED)
@@ -179,7 +179,7 @@ def _falsify(call: _Call, mistake: Mistake, shared: SharedObject, timeline: _Tim
     return next((result for result in results if result not in (call.result, *results[:10])), call.result)
 
 
-def _plant(plant: Plant, shared: SharedObject, calls: list[_Call], timelines: list[_Timeline]) -> None:
+def _plant(plant: Plant, shared: SharedObject, calls: list[Call], timelines: list[_Timeline]) -> None:
     for call in calls[int(plant.position * len(calls)) :]:
         wrong = _falsify(call, plant.mistake, shared, timelines[call.key])
         if call.end is not None and wrong != call.result:
@@ -188,7 +188,7 @@ def _plant(plant: Plant, shared: SharedObject, calls: list[_Call], timelines: li
     raise ValueError(f"{type(shared).__name__}: no call after {plant.position:.0%} can be {plant.mistake}")
 
 
-def _format(call: _Call, workload: Workload) -> str:
+def _format(call: Call, workload: Workload) -> str:
     line: dict[str, Any] = {"process": call.process, "call": call.start}
     line |= {"type": "info"} if call.end is None else {"return": call.end}
     line |= {"f": call.request.function, "argument": call.request.argument}
@@ -199,11 +199,11 @@ def _format(call: _Call, workload: Workload) -> str:
     return json.dumps(line) + "\n"
 
 
-def write_run(file: Path, workload: Workload, plant: Plant | None = None) -> None:
+def write_run(file: Path, shared: SharedObject, workload: Workload, plant: Plant | None = None) -> None:
     """Write a line for each call. `plant` changes one result, and nothing else."""
     rng = Random(workload.seed)
-    calls = _schedule(rng, workload)
-    timelines = _execute(rng, workload, calls)
+    calls = schedule(rng, workload)
+    timelines = _execute(rng, shared, workload, calls)
     if plant:
-        _plant(plant, workload.shared, calls, timelines)
+        _plant(plant, shared, calls, timelines)
     file.write_text("".join(_format(call, workload) for call in calls), encoding="utf-8")

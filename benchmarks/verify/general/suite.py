@@ -94,10 +94,8 @@ class Case:
 
     def write(self, file: Path) -> None:
         shared, timing = self.data_type.shared, TIMINGS[self.timing]
-        workload = Workload(
-            shared, self.clients, self.calls, self.timeout_share, timing, self.keys, self.seed
-        )
-        runs.write_run(file, workload, self.plant)
+        workload = Workload(self.clients, self.calls, self.timeout_share, timing, self.keys, self.seed)
+        runs.write_run(file, shared, workload, self.plant)
 
 
 _BASIC: Final = (
@@ -146,19 +144,10 @@ _VARIED: Final = (
     Case("my-counter", 32, 500, 0, "slow-requests"),
 )
 
-_SCALING: Final = (
-    Case("cas", 5, 10_000, 0.05),
-    Case("my-cas", 10, 10_000, 0.02),
-    Case("set", 5, 10_000, 0.01, "late"),
-    Case("my-semaphore", 5, 10_000, 0.05, "faults"),
-    Case("my-snapshot", 8, 10_000, 0.01, "tail"),
-)
-"""The shorter history of each pair."""
-
 
 def list_groups(seed: int) -> dict[str, Sequence[Case]]:
     """Return the cases of each group. `seed` selects the histories of the groups varied and wrong."""
     varied = [replace(case, seed=1000 * seed + index) for index, case in enumerate(_VARIED)]
     plants = map(Plant, cycle(Mistake), cycle((0.05, 0.9)))
     wrong = [replace(case, plant=plant) for case, plant in zip(varied, plants, strict=False)]
-    return {"basic": _BASIC, "varied": varied, "wrong": wrong, "scaling": _SCALING}
+    return {"basic": _BASIC, "varied": varied, "wrong": wrong}

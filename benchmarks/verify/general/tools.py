@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import signal
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -61,9 +62,9 @@ def run_once(command: Command) -> Outcome:
         ending = Ending.OVER_LIMIT if cost.cpu > 0.8 * command.limit else Ending.KILLED
     elif cost.exit_code == 3:
         ending = Ending.UNDECIDED
-    elif printed == "Illegal\n" or (cost.exit_code == 1 and " is not linearizable" in printed):
+    elif printed == "Illegal\n" or (cost.exit_code == 1 and re.match(r".* (is not|violates|has) ", printed)):
         ending = Ending.VIOLATED
-    elif printed == "Ok\n" or (cost.exit_code == 0 and " is linearizable" in printed):
+    elif printed == "Ok\n" or (cost.exit_code == 0 and re.match(r".* (is|satisfies|has) ", printed)):
         ending = Ending.HOLDS
     else:
         raise BenchmarkError(f"{' '.join(command.words)}: no verdict, exit code {cost.exit_code}\n{printed}")

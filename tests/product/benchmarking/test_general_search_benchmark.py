@@ -32,12 +32,10 @@ def test_a_run_is_linearizable_until_a_result_is_made_impossible(name, tmp_path)
 
 
 @pytest.mark.exhaustive
-def test_the_runner_prints_verdicts_a_summary_and_ratios(tmp_path, capsys):
+def test_the_runner_prints_verdicts_and_a_summary(tmp_path, capsys):
     runner = Runner(tmp_path, runs=1, limit=20, porcupine=None, baseline=None, prints_commands=False)
     right = suite.Case("my-cas", clients=3, calls=30, timeout_share=0.05)
     runner.compare("small", {"right": right, "wrong": replace(right, plant=Plant(Mistake.IMPOSSIBLE, 0.2))})
-    runner.scale("small", {"longer": right})
     rows = {line.split()[0]: line.split()[1:] for line in capsys.readouterr().out.splitlines() if line}
     assert (rows["right"][-1], rows["wrong"][-1]) == ("holds", "violated")
     assert " ".join(rows["small:"]) == "dscheck decides 2 of 2"
-    assert [float(cell) > 0 for cell in rows["longer"]] == [True] * 6
