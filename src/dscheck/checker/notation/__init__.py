@@ -17,6 +17,7 @@ When a model's class is defined:
 When it is instantiated:
 
     setup.py, layout.py                run `setup`, and list the places of the state
+    flat_containers.py                 built-in containers for its later runs
     behaviour.py, ranges.py            list the marked methods, with the ranges of their parameters
     processes/                         turns each @process into actions, handlers and a variable
     annotations.py, quantifiers.py     resolve an annotation, and list its values

@@ -161,6 +161,12 @@ class Bindings:
         """Whether the run has thawed a value, or has got a proxy."""
         return bool(self._heaps or self._current)
 
+    @property
+    def is_unused(self) -> bool:
+        """Whether there is nothing to commit or restore."""
+        has_objects = self._heaps or self._current or self.buffers or self.real or self.constants
+        return not (has_objects or self.changes or self.commit_links or self.at_end)
+
     def get(self, target: Target, make: Callable[[], Any]) -> Any:
         if target not in self._current:
             self._original[target] = self._current[target] = make()

@@ -205,10 +205,6 @@ class Run(ABC):
         """Return the buffer of a place in `splits`."""
         raise NotImplementedError
 
-    def lend_table(self, target: Target) -> dict[Any, Any] | None:
-        """Return a built-in dict for a table of values, if the run needs no proxy to see what is used."""
-        return None
-
     def has_changed(self, owner: Node, name: str) -> bool:
         """Only a tracked run knows this."""
         return False

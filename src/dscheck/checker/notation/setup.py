@@ -13,22 +13,29 @@ assignments and messages are one initial state.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from functools import partial
+from contextlib import suppress
+from functools import lru_cache
 from itertools import chain, compress, repeat
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from dscheck._engine import Packed
 from dscheck.checker.notation import values
 from dscheck.checker.notation.constants import allow_none_if_annotated, freeze_attributes
-from dscheck.checker.notation.held_objects import CHANGED, Target
+from dscheck.checker.notation.flat_containers import FlatVariables, NeedsProxies
+from dscheck.checker.notation.held_objects import CHANGED
 from dscheck.checker.notation.layout import DraftLayout, InitialState, Layout
 from dscheck.checker.notation.marks import check_returns_none
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.precision import Precision, repeat_precisely, requested, requesting
+from dscheck.checker.notation.precision import (
+    NeedsPrecision,
+    Precision,
+    repeat_precisely,
+    requested,
+    requesting,
+)
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, name_holder, running
 from dscheck.checker.notation.stand_ins import confirm_error
 from dscheck.checker.notation.variables import Variable, update_declarations, variables_of
-from dscheck.common.errors import ControlFlow, ModelError, user_code
+from dscheck.common.errors import ModelError, user_code
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
@@ -39,11 +46,9 @@ if TYPE_CHECKING:
 N = TypeVar("N", bound=Node)
 
 _RUNS_WITH_PROXIES: Final = 16
-"""Later runs get built-in dicts for tables of values, which is much faster."""
-
-
-class _NeedsProxies(ControlFlow):
-    """A run has done more with such a dict than to assign values to its keys."""
+"""Later runs get built-in containers where they can."""
+_INTERNAL: Final = ("layout", "_setup_run", "_model", "name", "_rank")
+"""Our own attributes of a model or a node."""
 
 
 def set_up(model: Model) -> None:
@@ -57,38 +62,61 @@ def set_up(model: Model) -> None:
 
 
 def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:
-    created: list[Node] = []
-    draft = next(_enumerate_runs(model, original_attributes, created, None), None)
-    if draft is None:
-        raise ModelError(
-            f"{model}.setup: there is no initial state, because every choice fails a require(...); relax one"
-        )
+    runner = _Runner(model, original_attributes)
+    draft = runner.run_draft()
     layout = Layout(model, tuple(draft.nodes), draft.domains)
     layout.singletons.continue_from(draft.layout.singletons)
-    starts: dict[Hashable, InitialState] = {}
-    previous_attributes: dict[str, Any] = {}
-    numbering = _AssignmentNumbers(layout)
-    for run in _enumerate_runs(model, original_attributes, created, layout):
-        run.check_same("nodes", list(layout.nodes), run.nodes)
-        attributes = run.attributes(original_attributes)
-        if starts:  # there is an earlier run to compare with
-            for name in previous_attributes | attributes:
-                run.check_same(name, previous_attributes.get(name), attributes.get(name))
-        previous_attributes = attributes
-        changed, numbers = numbering.select_changes(run.written)
-        start = InitialState(changed, tuple(run.sent), run.list_orders())
-        identity = (numbers, start.sent and values.key(start.sent), start.orders and frozenset(start.orders))
-        if identity in starts:
-            layout.repeated_starts.append(start)
-        else:
-            starts[identity] = start
-    layout.starts = list(starts.values())
+    results = _Results(layout, original_attributes)
+    runner.run_all(layout, results.add)
+    results.restore_attributes()
     layout.sharing.end_setup()
     vars(model)["_setup_run"] = None  # set-up is over
     for owner in (model, *layout.nodes):
         freeze_attributes(owner, layout.precision.globals)
     layout.plain_constants.install_exact()
     layout.globals.add_attributes()
+
+
+class _Results:
+    """Adds the result of each run to the layout's initial states."""
+
+    def __init__(self, layout: Layout, original_attributes: dict[str, Any]) -> None:
+        self._layout, self._ignored = layout, {*original_attributes, *_INTERNAL}
+        self._nodes, self._owners = list(layout.nodes), (layout.model, *layout.nodes)
+        self._namespaces = list(map(vars, self._owners))
+        self._attributes: list[dict[str, Any]] = []
+        """Those of each owner after the last run."""
+        self._numbering = _AssignmentNumbers(layout)
+        self._seen: set[Hashable] = set()
+        self._is_sorted = lru_cache(maxsize=4096)(lambda holder, keys: list(keys) == holder.sort(keys))
+
+    def add(self, run: SetupRun) -> None:
+        run.check_same("nodes", self._nodes, run.nodes)
+        self._check_attributes(run)
+        changed, numbers = self._numbering.select_changes(run.written)
+        orders: tuple[tuple[Collection, tuple[Any, ...]], ...] = ()
+        for collection, keys in run.keys.items():
+            if not self._is_sorted(collection, tuple(keys)):
+                orders += ((collection, tuple(keys)),)
+        start = InitialState(changed, tuple(run.sent), orders)
+        identity = (numbers, start.sent and values.key(start.sent), orders and frozenset(orders))
+        (self._layout.repeated_starts if identity in self._seen else self._layout.starts).append(start)
+        self._seen.add(identity)
+
+    def _check_attributes(self, run: SetupRun) -> None:
+        attributes = list(map(dict.copy, self._namespaces))
+        if self._attributes and attributes != self._attributes:
+            for owner, before, after in zip(self._owners, self._attributes, attributes, strict=True):
+                for name in before | after:
+                    if name not in self._ignored:
+                        run.check_same(f"{owner}.{name}", before.get(name), after.get(name))
+        self._attributes = attributes
+
+    def restore_attributes(self) -> None:
+        """The last run may have failed a `require` before it had set them all."""
+        for namespace, attributes in zip(self._namespaces, self._attributes, strict=False):
+            namespace.clear()
+            namespace.update(attributes)
 
 
 class _AssignmentNumbers:
@@ -115,14 +143,16 @@ class _AssignmentNumbers:
             if last_values.get(place, self) is not value:  # `self` stands for no value
                 last_values[place], last_numbers[place] = value, self._number(place, values.key(value))
         numbers = list(map(last_numbers.__getitem__, written))
+        if all(numbers):
+            return written, tuple(sorted(numbers))
         changed = dict(compress(written.items(), numbers))  # those whose number is not 0
         return changed, tuple(sorted(filter(None, numbers)))
 
     def _number(self, place: Place, key: Hashable) -> int:
-        if (place, key) not in self._numbers:
+        if (number := self._numbers.get((place, key))) is None:
             is_default = key == values.key(self._layout.default(place))
-            self._numbers[place, key] = 0 if is_default else len(self._numbers) + 1
-        return self._numbers[place, key]
+            number = self._numbers[place, key] = 0 if is_default else len(self._numbers) + 1
+        return number
 
 
 def _prepare_class(cls: type, model: Model) -> None:
@@ -130,75 +160,95 @@ def _prepare_class(cls: type, model: Model) -> None:
     allow_none_if_annotated(cls, type(model))
 
 
-def _enumerate_runs(
-    model: Model, original_attributes: dict[str, Any], created: list[Node], layout: Layout | None
-) -> Iterator[SetupRun]:
-    """Yield one run of `setup` for each combination of choices that passes every `require`.
+class _Runner:
+    def __init__(self, model: Model, original_attributes: dict[str, Any]) -> None:
+        self._model, self._original_attributes, self._name = model, original_attributes, f"{model}.setup"
+        self._created: list[Node] = []
+        self._shared: list[tuple[Model | Node, Variable]] = []
+        """A container may occur twice in a declared value. Assigning that value makes the sharing known."""
 
-    `created` collects the node objects, which all runs share. `layout` is None for the draft.
-    """
-    script: list[int] | None = []
-    name = f"{model}.setup"
-    # A container may occur twice in a declared value. Assigning that value makes the sharing known.
-    owners = () if layout is None else (model, *layout.nodes)
-    variables = ((owner, variable) for owner in owners for variable in variables_of(type(owner)).values())
-    shared = [(owner, variable) for owner, variable in variables if variable.has_shared_initial]
+    def run_draft(self) -> SetupRun:
+        script: list[int] | None = []
+        while script is not None:
+            if self._run_with_proxies(run := SetupRun(self._model, self._created, None, script)):
+                return run
+            script = run.next_script()
+        raise ModelError(
+            f"{self._name}: there is no initial state, because every choice fails a require(...); relax one"
+        )
 
-    def perform(run: SetupRun) -> None:
-        # Remove the attributes that the previous run set. The model reaches this run through `_setup_run`.
-        vars(model).clear()
-        vars(model).update(original_attributes, layout=run.layout, _setup_run=run)
-        run.layout.plain_constants.install_exact()
-        with running(run), user_code(name):
-            if layout is None:
-                _prepare_class(type(model), model)
-            for owner, variable in shared:
-                variable.reset(owner)
-            try:
-                check_returns_none(name, cast(object, model.setup()))
-            finally:
-                run.take_back_tables()
+    def run_all(self, layout: Layout, accept: Callable[[SetupRun], None]) -> None:
+        """Call `accept` with one run for each combination of choices that passes every `require`."""
+        owners = (self._model, *layout.nodes)
+        variables = ((owner, variable) for owner in owners for variable in variables_of(type(owner)).values())
+        self._shared = [(owner, variable) for owner, variable in variables if variable.has_shared_initial]
+        flat, successes = FlatVariables(), 0
+        script: list[int] | None = []
+        while script is not None:
+            if successes >= _RUNS_WITH_PROXIES:
+                script = self._run_flat(SetupRun(self._model, self._created, layout, script, flat), accept)
+            if script is not None:
+                if self._run_with_proxies(run := SetupRun(self._model, self._created, layout, script)):
+                    accept(run)
+                    flat.learn(run.written)
+                    successes += 1
+                script = run.next_script()
+
+    def _run_with_proxies(self, run: SetupRun) -> bool:
+        """Return whether it has passed every `require`."""
+        try:
+            self._perform(run)
+        except Disabled:
+            return False
+        except Exception as error:
+            layout = None if isinstance(run.layout, DraftLayout) else run.layout
+            confirm_error(
+                error, lambda: self._perform(SetupRun(self._model, self._created, layout, run.script))
+            )
+            raise
+        return True
+
+    def _run_flat(self, run: SetupRun, accept: Callable[[SetupRun], None]) -> list[int] | None:
+        """Go through the following scripts. Return the first that needs proxies, or raises an error."""
+        try:
+            while True:
+                with suppress(Disabled):
+                    self._perform(run, accept)
+                    accept(run)
+                if (script := run.next_script()) is None:
+                    return None
+                run.start(script)
+        except (NeedsPrecision, MemoryError):
+            raise
+        except (Exception, NeedsProxies):
+            return run.script
+
+    def _perform(self, run: SetupRun, accept: Callable[[SetupRun], None] | None = None) -> None:
+        """With `accept`, go on with the next script for as long as there is nothing to commit."""
+        self._reset_model(run)
+        with running(run), user_code(self._name):
+            if isinstance(run.layout, DraftLayout):
+                _prepare_class(type(self._model), self._model)
+            self._call_setup(run)
+            while accept and run.bindings.is_unused and (script := run.next_script()):
+                accept(run)
+                run.start(script)
+                self._reset_model(run)
+                self._call_setup(run)
             run.list_globals()
         run.layout.globals.check()  # the run has restored an attribute that it changed through a variable
 
-    def perform_again(script: list[int]) -> None:
-        perform(SetupRun(model, created, layout, script))
+    def _reset_model(self, run: SetupRun) -> None:
+        """Remove the attributes that the previous run set. The model finds this one in `_setup_run`."""
+        attributes = vars(self._model)
+        attributes.clear()
+        attributes.update(self._original_attributes, layout=run.layout, _setup_run=run)
+        run.layout.plain_constants.install_exact()
 
-    tables: dict[Target, _Table | None] | None = None
-    count = 0
-    while script is not None:
-        if (count := count + 1) == _RUNS_WITH_PROXIES and layout is not None:
-            tables = {}
-        run = SetupRun(model, created, layout, script, tables)
-        try:
-            perform(run)
-        except Disabled:
-            pass
-        except (Exception, _NeedsProxies) as error:
-            if tables is not None:
-                tables = None
-                continue
-            confirm_error(error, partial(perform_again, script))
-            raise
-        else:
-            yield run
-        script = run.next_script()
-
-
-class _Table(NamedTuple):
-    declared: dict[Any, Any]
-    places: list[Place]
-
-
-def _describe_table(target: Target) -> _Table | None:
-    """Return None unless a dict can stand for the table, and its entries are immutable."""
-    owner, name, layout = target.owner, target.name, target.owner.layout
-    if type(layout.variable(owner, name).entries) is not Variable or layout.has_real_object(owner, name):
-        return None
-    places = [layout.place(owner, name, key) for key in layout.keys(owner, name)]
-    declared = {place.key: layout.default(place) for place in places}
-    is_plain = len(declared) == len(places) and Packed not in map(type, declared.values())
-    return _Table(declared, places) if is_plain else None
+    def _call_setup(self, run: SetupRun) -> None:
+        for owner, variable in self._shared:
+            variable.reset(owner)
+        check_returns_none(self._name, run.flat.call(run, self._model))
 
 
 class SetupRun(Run):
@@ -215,48 +265,26 @@ class SetupRun(Run):
         model: Model,
         created: list[Node],
         layout: Layout | None,
-        script: Sequence[int],
-        tables: dict[Target, _Table | None] | None = None,
+        script: list[int],
+        flat: FlatVariables | None = None,
     ) -> None:
-        """`tables` caches `_describe_table`. Without it, the run gets proxies for all tables."""
-        self._tables = tables
-        self._lent: list[tuple[Target, _Table, dict[Any, Any]]] = []
-        self.nodes: list[Node] = []
+        """`layout` is None for the draft."""
+        self.flat = flat or FlatVariables()
         self.domains: dict[Any, tuple[Any, ...]] = {}
-        self.layout = layout or DraftLayout(model, self.nodes, self.domains)
         self._model = model
         self._created = created  # shared by all runs, so that they reuse the same node objects
-        self._position = 0  # of the next node in `_created`
-        self._script, self._picks = script, chain(script, repeat(0))
+        self.start(script)
+        self.layout = layout or DraftLayout(model, self.nodes, self.domains)
+
+    def start(self, script: list[int]) -> None:
+        self.script, self._picks = script, chain(script, repeat(0))
         self._option_counts: list[int] = []
+        self.nodes: list[Node] = []
+        self._position = 0  # of the next node in `_created`
         self.written: dict[Place, Any] = {}
         self.sent: list[Message] = []
-        self._keys: dict[Collection, dict[Any, None]] = {}
+        self.keys: dict[Collection, dict[Any, None]] = {}
         """The keys of each dict variable that it has written, in their order."""
-
-    def lend_table(self, target: Target) -> dict[Any, Any] | None:
-        if self._tables is None or self.bindings.find(target) is not None:
-            return None
-        if target not in self._tables:
-            self._tables[target] = _describe_table(target)
-        if (table := self._tables[target]) is None:
-            return None
-        entries = vars(target.owner)[target.name] = table.declared.copy()  # it hides the descriptor
-        self._lent.append((target, table, entries))
-        return entries
-
-    def take_back_tables(self) -> None:
-        for target, table, entries in self._lent:
-            del vars(target.owner)[target.name]
-            are_values = values.SCALARS.issuperset(map(type, entries.values())) or values.is_value(
-                (*entries.values(),)
-            )
-            is_assigned = self.bindings.find(target) is not None
-            if is_assigned or self.has_copies or not are_values or [*entries] != [*table.declared]:
-                raise _NeedsProxies
-            if self.bindings.changes:  # another variable may hold it too
-                self.hold(entries, target)
-            self.written.update(zip(table.places, entries.values(), strict=True))
 
     def list_globals(self) -> None:
         """Before the commit: list the attributes that `setup` has created, if a variable may share one."""
@@ -266,33 +294,19 @@ class SetupRun(Run):
             layout.globals.add_attributes()
             bindings.changes[layout] = CHANGED  # the links have the kept globals, even without a change
 
-    def list_orders(self) -> tuple[tuple[Collection, tuple[Any, ...]], ...]:
-        """Return the keys of the dict variables whose order is not the one that stands for all."""
-        if not self._keys:
-            return ()
-        orders = ((collection, tuple(keys)) for collection, keys in self._keys.items())
-        return tuple((collection, keys) for collection, keys in orders if list(keys) != collection.sort(keys))
-
     def next_script(self) -> list[int] | None:
         """Return the script of the next run, or None after the last.
 
         For two choices of two options each, the scripts are [], [0, 1], [1] and [1, 1].
         """
-        picks = [*self._script, *[0] * len(self._option_counts)]
-        for position in reversed(range(len(self._option_counts))):
-            if picks[position] + 1 < self._option_counts[position]:
-                return [*picks[:position], picks[position] + 1]
+        counts = self._option_counts
+        picks = (self.script + [0] * len(counts))[: len(counts)]
+        while picks:
+            picks[-1] += 1
+            if picks[-1] < counts[len(picks) - 1]:
+                return picks
+            picks.pop()
         return None
-
-    def attributes(self, original_attributes: dict[str, Any]) -> dict[str, Any]:
-        # The five names are dscheck's own attributes of a model or a node.
-        ignored = {*original_attributes, "layout", "_setup_run", "_model", "name", "_rank"}
-        return {
-            f"{owner}.{name}": value
-            for owner in (self._model, *self.nodes)
-            for name, value in vars(owner).items()
-            if name not in ignored
-        }
 
     def check_same(self, subject: str, this: object, other: object) -> None:
         if this != other:
@@ -304,25 +318,27 @@ class SetupRun(Run):
     # -- nodes and domains
 
     def make(self, kind: type[N], count: int, prefix: str) -> list[N]:
-        nodes = [self._make(kind, f"{prefix}{number}") for number in range(1, count + 1)]
+        taken = {node.name for node in self.nodes}
+        nodes = [self._make(kind, f"{prefix}{number}", taken) for number in range(1, count + 1)]
         self.nodes += nodes
         return nodes
 
-    def _make(self, kind: type[N], name: str) -> N:
-        if any(node.name == name for node in self.nodes):
+    def _make(self, kind: type[N], name: str, taken: set[str]) -> N:
+        if name in taken:
             raise ModelError(
                 f"make({kind.__name__}, ...): a node {name} already exists; choose another prefix"
             )
         # Nodes are compared by identity, and the layout refers to those of the draft. So a later run returns
-        # the draft's object at this position, and uses `fresh` only to reset that object's attributes.
-        fresh = kind._create(self._model, name, self._position)
+        # the draft's object at this position.
         if self._position == len(self._created):
+            self._created.append(kind._create(self._model, name, self._position))
             _prepare_class(kind, self._model)
-            self._created.append(fresh)
         node = self._created[self._position]
         self.check_same("a node", (node.name, type(node).__name__), (name, kind.__name__))
         assert isinstance(node, kind)
-        node.__dict__ = dict(vars(fresh))  # drops the attributes that an earlier run set
+        vars(node).clear()  # drops the attributes that an earlier run set
+        vars(node).update(_model=self._model, name=name, _rank=self._position)
+        self.flat.install(node)
         self._position += 1
         return node
 
@@ -334,7 +350,7 @@ class SetupRun(Run):
         self.nodes.remove(node)
 
     def domain(self, kind: Any, members: Iterable[Hashable]) -> None:
-        name = getattr(kind, "__name__", str(kind))
+        name = getattr(kind, "__name__", kind)
         if not isinstance(members, Iterable):
             raise ModelError(f"domain({name}, {members!r}): pass all of its values, such as range(3)")
         listed = tuple(values.in_order(members))
@@ -353,14 +369,14 @@ class SetupRun(Run):
     def write(self, place: Place, value: Hashable) -> None:
         self.written[place] = value
         if (collection := place.within) is not None and collection.empty is not None:
-            keys = self._keys.setdefault(collection, dict.fromkeys(collection.declared_keys))
+            keys = self.keys.setdefault(collection, dict.fromkeys(collection.declared_keys))
             if value:
                 keys.setdefault(place.key)
             else:
                 keys.pop(place.key, None)
 
     def reorder(self, holder: Collection, keys: list[Any]) -> None:
-        self._keys[holder] = dict.fromkeys(keys)
+        self.keys[holder] = dict.fromkeys(keys)
 
     def note_reordered(self, table: Place) -> None:
         if isinstance(self.layout, DraftLayout):

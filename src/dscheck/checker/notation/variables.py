@@ -449,11 +449,6 @@ class TableVariable(ObjectVariable):
         super().__set_name__(owner, name)
         self.entries.name = name
 
-    def get(self, owner: Any, key: Hashable = None) -> Any:
-        if (run := current_run()) and run.is_setup and (table := run.lend_table(Target(owner, self))):
-            return table
-        return super().get(owner, key)
-
     def initial_at(self, place: Place) -> Any:
         table_key = (place.within or place).key  # the key of a place within a set is the member
         return self.entry(table_key).initial_at(place)
