@@ -33,8 +33,9 @@ Step: TypeAlias = tuple[int, list[int], list[int]]
 """(tree or -1 for an initial state, picks, slot values after the step)."""
 _T = TypeVar("_T")
 
-DirectCall: TypeAlias = tuple[Callable[..., Any], tuple[Any, ...], bool, int | None]
-"""A function, its arguments, whether it is a step, and the leaf of True if it is a boolean predicate."""
+DirectCall: TypeAlias = tuple[Callable[..., Any], tuple[Any, ...], bool, int | None, bool]
+"""A function, its arguments, whether it is a step, the leaf of True if it is a boolean predicate, and whether
+it may insert keys by reading a `defaultdict`."""
 
 class Contradiction(Exception):  # noqa: N818
     """A run diverged from an earlier run that had made the same observations.
@@ -346,7 +347,7 @@ class DirectState:
     def choose(self, options: Sequence[_T], /) -> _T: ...
     def switch_state(self) -> bool:
         """Move to the other state of the step whose property is running. Return False if there is none."""
-    def discard(self) -> bool:
+    def discard(self, allows_defaults: bool = True, /) -> bool:
         """End a run, and undo it. Return whether it has only read the variables."""
     def take_writes(self) -> list[tuple[int, int]]:
         """End the run of a refinement mapping on this abstract state, and return its writes."""

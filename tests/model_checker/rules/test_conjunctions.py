@@ -1,5 +1,7 @@
 """An invariant that is checked part by part has the result of the user's method."""
 
+import collections
+
 import pytest
 
 from dscheck import Model, Node, Verdict, action, always, explore, require, var
@@ -107,3 +109,45 @@ def test_a_key_that_is_added_later_is_checked():
             return all(balance >= 0 for balance in self.balances.values())
 
     assert explore(Accounts()).verdict is Verdict.VIOLATED
+
+
+def test_an_assignment_that_few_conjuncts_use_still_raises():
+    class Dividing(Workers):
+        @always
+        def has_share(self):
+            share = 6 // (2 - self.workers[0].jobs)
+            return all(w.jobs < 4 for w in self.workers) and (self.workers[1].jobs < 4 or share > 0)
+
+    assert explore(Dividing()).verdict is Verdict.INVALID
+
+
+def make_counts():
+    """As from another module: no file of the model has the name of this class."""
+    return vars(collections)["default" + "dict"](int)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("direct", ["off", "on"])
+@pytest.mark.parametrize("where", ["variable", "value", "later"])
+def test_a_read_that_inserts_a_default_affects_the_next_conjunct(where, direct):
+    class Counting(Workers):
+        counts: dict = var(make_counts() if where == "variable" else {})
+        nested: object = var((make_counts(),) if where == "value" else None)
+
+        @action
+        def start(self):
+            require(where == "later" and self.workers[1].jobs == 3)
+            self.nested = (make_counts(),)
+
+        @always
+        def stays_empty(self):
+            counts = self.nested[0] if self.nested else self.counts
+            return (
+                self.are_below(4)
+                and (self.workers[0].jobs < 3 or not (self.nested or self.has_default) or counts["a"] == 0)
+                and len(counts) == 0
+            )
+
+        has_default = where == "variable"
+
+    assert explore(Counting(), direct=direct).verdict is Verdict.VIOLATED

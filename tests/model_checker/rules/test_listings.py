@@ -6,7 +6,7 @@ from copy import copy, deepcopy
 
 import pytest
 
-from dscheck import Model, Verdict, action, always, explore, prove, require, var
+from dscheck import Model, Verdict, action, always, before, choose, every_step, explore, prove, require, var
 from dscheck.checker.notation.codec import WatchedDict
 from dscheck.checker.rules.audits import dict_order
 
@@ -65,7 +65,7 @@ class Buffering(Model):
 
 @pytest.fixture
 def has_few_runs(monkeypatch):
-    monkeypatch.setattr(dict_order, "_FOR_SMALL_SEARCH", dict_order._Effort(10_000, 10))
+    monkeypatch.setattr(dict_order, "_FOR_SMALL_SEARCH", dict_order.Effort(10_000, 10))
     monkeypatch.setattr(dict_order, "_UNPROBED_SUBJECTS", 0)
 
 
@@ -90,7 +90,35 @@ def test_strict_completes_the_audit_or_is_undecided(monkeypatch):
     result = explore(Buffering(), strict=True, profile=True)
     assert (result.verdict, result.states, result.account.assumptions) == (Verdict.HOLDS, 16 * 8, ())
     assert "the order of keys" in str(result)
-    monkeypatch.setitem(dict_order._BY_MODE, "strict", dict_order._Effort(10, 10))
+    monkeypatch.setitem(dict_order._BY_MODE, "strict", dict_order.Effort(10, 10))
     assert explore(Buffering(), strict=True).verdict is Verdict.UNDECIDED
     assert explore(Buffering(), strict=True, audit="all").verdict is Verdict.HOLDS
     assert prove(Buffering(), strict=True).verdict is Verdict.UNDECIDED
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("read", "verdict"), [(len, Verdict.HOLDS), (sum, Verdict.UNDECIDED)])
+def test_too_many_orders_matter_only_if_the_dict_is_listed(read, verdict, monkeypatch):
+    class Wide(Model):
+        held: object = var(None)
+
+        @action
+        def fill(self):
+            self.held = dict.fromkeys(range(4)[:: choose((1, -1))])
+
+        @always
+        def is_small(self):
+            return self.held is None or read(self.held) < 100
+
+    monkeypatch.setattr("dscheck.checker.notation.key_order._MAX_ORDERS", 6)
+    assert explore(Wide(), strict=True).verdict is verdict
+
+
+@pytest.mark.slow
+def test_a_step_property_is_audited_up_to_the_depth():
+    class Growing(Buffering):
+        @every_step
+        def keeps_keys(self):
+            return before(lambda: sum(self.buffer[1])) <= sum(self.buffer[1])
+
+    assert explore(Growing(), depth=3).account.assumptions == ("depth at most 3",)

@@ -46,6 +46,8 @@ struct Call {
     is_step: bool,
     /// For a predicate that returns a bool: the leaf of `True`.
     if_true: Option<i64>,
+    /// Whether a predicate may insert keys by reading a `defaultdict`.
+    allows_defaults: bool,
 }
 
 #[pyclass(module = "dscheck._engine")]
@@ -169,9 +171,9 @@ impl Dispatcher {
         }
         self.state.try_borrow_mut(py)?.begin_call();
         if let Entry::Vacant(new) = self.calls.entry(tree) {
-            let (function, arguments, is_step, if_true) =
+            let (function, arguments, is_step, if_true, allows_defaults) =
                 executor.call_method1("prepare", (tree,))?.extract()?;
-            new.insert(Call { function, arguments, is_step, if_true });
+            new.insert(Call { function, arguments, is_step, if_true, allows_defaults });
         }
         let ran = if self.calls[&tree].is_step {
             self.run_step(executor, tree, results)
@@ -208,7 +210,7 @@ impl Dispatcher {
             _ => executor.call_method1(intern!(py, "finish_reading"), (tree, result))?.extract()?,
         };
         let mut state = self.state.try_borrow_mut(py)?;
-        let has_only_read = state.discard(py)? && state.arities.is_empty();
+        let has_only_read = state.discard(py, self.calls[&tree].allows_defaults)? && state.arities.is_empty();
         if has_only_read && self.raised.bind(py).is_empty() { Ok(leaf) } else { needs_tracking() }
     }
 
@@ -259,7 +261,7 @@ impl Dispatcher {
         if self.has_effects(py)? {
             self.run.call_method0(py, intern!(py, "clear"))?;
         }
-        self.state.try_borrow_mut(py)?.discard(py).map(|_| Leaf::Disabled)
+        self.state.try_borrow_mut(py)?.discard(py, true).map(|_| Leaf::Disabled)
     }
 
     fn take_outcome(&self, executor: &Bound<PyAny>) -> PyResult<Leaf> {

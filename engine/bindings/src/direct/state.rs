@@ -374,13 +374,14 @@ impl DirectState {
         options.get_item(pick)
     }
 
-    pub fn discard(&mut self, py: Python<'_>) -> PyResult<bool> {
+    #[pyo3(signature = (allows_defaults = true, /))]
+    pub fn discard(&mut self, py: Python<'_>, allows_defaults: bool) -> PyResult<bool> {
         if self.objects.used.is_empty() {
             return Ok(true);
         }
         let change = self.compare(py)?;
         self.undo(py)?;
-        Ok(change != Change::Any)
+        Ok(change == Change::None || (change == Change::Defaults && allows_defaults))
     }
 
     fn take_writes(this: &Bound<Self>) -> PyResult<Vec<(u32, u32)>> {

@@ -27,7 +27,7 @@ from dscheck.checker.mutation.switch import EndlessLoop, NotApplicable
 from dscheck.checker.notation.bytecode import UnknownOperator
 from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.faults import can_happen
-from dscheck.checker.search.auditing import audit_direct_runs
+from dscheck.checker.search.auditing import mutating
 from dscheck.checker.search.counterexample import plain_counterexamples
 from dscheck.checker.search.diagnostics.growth import find_outgrown
 from dscheck.checker.search.explore import explore
@@ -66,9 +66,9 @@ class Trial:
         self.model, self.options = model, options
         self.mutations = Mutations(model)
         self.patches = {patch.mutation.key: patch for patch in self.mutations.patches}
-        # Without a patch, the switch only counts iterations. `audit_direct_runs` keeps one audit on, even
+        # Without a patch, the switch only counts iterations. `mutating` keeps one audit on, even
         # with `audit="none"`: whether the model applies `is` to values, which direct runs may get wrong.
-        with self.mutations.apply(None, None) as switch, audit_direct_runs():
+        with self.mutations.apply(None, None) as switch, mutating():
             self.original = original = explore(model, **options, **original_options)
         # States can be compared only at one precision, so the mutants start at that of the original.
         if original.graph and original.graph.system.model.layout.precision != model.layout.precision:
@@ -130,7 +130,7 @@ class Trial:
                 checked.name for checked in self.original.properties if checked.name not in missed
             ]
         # Only a counterexample's length is needed, and warnings of mistakes are pointless for a mutant.
-        with plain_counterexamples(), skip_mistakes(), audit_direct_runs():
+        with plain_counterexamples(), skip_mistakes(), mutating():
             try:
                 return explore(self.model, **options)
             except NotSymmetric:  # the mutation has broken the symmetry

@@ -81,8 +81,6 @@ class KeyOrders:
         self._orders: dict[tuple[Keys, int], list[tuple[int, ...]]] = {}
         self.reordered_tables: set[str] = set()
         """The tables that were assigned a dict with their keys in another order."""
-        self.is_complete = True
-        """False once a dict has had too many orders to try."""
         self.merges_resets = True
         """Whether a value that a crash restores is represented too. Release 0.5.0 kept its declared order."""
 
@@ -134,7 +132,6 @@ class KeyOrders:
         if (keys, self.count) not in self._orders:
             given = tuple(range(len(keys)))
             others = [order for order in islice(self._permute(keys), _MAX_ORDERS + 1) if order != given]
-            self.is_complete &= len(others) <= _MAX_ORDERS
             self._orders[keys, self.count] = [
                 given,
                 *others[:1],
@@ -157,11 +154,11 @@ class KeyOrders:
     @contextmanager
     def tentatively(self) -> Iterator[None]:
         """Forget the orders that the block meets, since no run of the search has them."""
-        saved = set(self._unstable), set(self.reordered_tables), self.is_complete
+        saved = set(self._unstable), set(self.reordered_tables)
         try:
             yield
         finally:
-            self._unstable, self.reordered_tables, self.is_complete = saved
+            self._unstable, self.reordered_tables = saved
             self._orders.clear()
 
 
@@ -202,6 +199,8 @@ class Variation:
         """Whether a run has changed a constant that it got instead of a copy."""
         self.decisions: dict[Hashable, Decision] = {}
         """Those that the runs have met, in order, by where they are."""
+        self.truncated: set[Hashable] = set()
+        """Where a dict has more orders than its decision offers."""
         self.watches_dicts = False
         """Whether a dict inside a value is a decision only once it is listed (rules/audits/listings.py)."""
         self.has_all_decisions = False
@@ -229,6 +228,8 @@ class Variation:
         for position, keys, is_plain in orders.describe(packed):
             if len(options := orders.list_orders(keys)) < 2:
                 continue
+            if len(options) > _MAX_ORDERS:
+                self.truncated.add((where, position))
             if is_watched and is_plain:
                 watched[position] = WatchedDict(partial(self.pick, (where, position), label, len(options)))
             else:

@@ -166,6 +166,7 @@ class System(CompiledModel):
     ) -> None:
         """Raise NeedsPrecision if a method depends on what the states lack; see `DictOrderAudit.run`."""
         self.model.layout.check_sharing()
+        self._check_split_orders()  # also before the audits, which Ctrl-C may end
         with self.timing_audit("proxies"):
             self.stand_in_audit.run(path, budget, mode)
         with self.timing_audit("the order of keys"):

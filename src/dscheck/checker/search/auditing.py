@@ -34,21 +34,21 @@ if TYPE_CHECKING:
 
 AUDIT_SAMPLE_SIZE: Final = 200
 """Footprints that `audit="sample"` runs again. This takes a few milliseconds."""
-_audits_direct_runs: ContextVar[bool] = ContextVar("direct runs are always audited", default=False)
+_is_mutating: ContextVar[bool] = ContextVar("the search is one of `mutate`", default=False)
 
 
 def is_mutating() -> bool:
-    return _audits_direct_runs.get()
+    return _is_mutating.get()
 
 
 @contextmanager
-def audit_direct_runs() -> Iterator[None]:
-    """Within the block, run `_audit_identity` after direct runs even with `audit="none"`; for `mutate`."""
-    token = _audits_direct_runs.set(True)
+def mutating() -> Iterator[None]:
+    """Within the block, split nothing, and audit `is` after direct runs even with `audit="none"`."""
+    token = _is_mutating.set(True)
     try:
         yield
     finally:
-        _audits_direct_runs.reset(token)
+        _is_mutating.reset(token)
 
 
 class Auditor:
@@ -71,7 +71,8 @@ class Auditor:
         stored = None
         if search is not None and isinstance(report, Report):
             expanded = {"exhausted": sum(report.stored), "depth": sum(report.stored[:-1])}.get(report.stop)
-            scope = StoredStates(sum(report.stored), search.state, expanded)
+            depth = len(report.stored) - 1 if report.stop == "depth" else None
+            scope = StoredStates(sum(report.stored), search.state, expanded, depth)
             stored = StoredSearch(search, scope.size, has_successors=not self._request.cluster)
         mode = "strict" if self._request.strict and audit == "sample" else audit
         try:

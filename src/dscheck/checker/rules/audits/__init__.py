@@ -9,6 +9,7 @@ random number. That is *hidden state*.
     profile_hooks.py     shows it a method's calls, also while a profiler runs
     surroundings.py      during the search, watches for both
     hidden_state.py      afterwards, repeats a sample of the footprints
+    repetition.py        the loop of the following audits
     dict_order.py        repeats some runs with the keys of dicts in other orders, and with shared containers
     listings.py          finds the runs that iterate over a dict
     variations.py        compares the outcomes of one such run

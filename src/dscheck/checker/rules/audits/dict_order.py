@@ -16,19 +16,26 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Sequence
-from functools import partial
 from itertools import chain, starmap
 from math import inf
 from random import Random
-from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, cast
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from dscheck.checker.notation.key_order import IDENTITY, Identities, Variation
 from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.listings import probe_listings
-from dscheck.checker.rules.audits.variations import Comparison, Evaluation, evaluate_tree, interleave
+from dscheck.checker.rules.audits.repetition import (
+    SMALL_SEARCH,
+    Effort,
+    Repeater,
+    Subject,
+    interleave,
+)
+from dscheck.checker.rules.audits.variations import Comparison
 from dscheck.checker.rules.instances import PREDICATES, STEPS
-from dscheck.checker.rules.slot import State, number_at, trim_state
+from dscheck.checker.rules.runs.tracked_run import observe_state
+from dscheck.checker.rules.slot import State, pad_state, trim_state
 from dscheck.common.formatting import join_with_and
 
 if TYPE_CHECKING:
@@ -37,25 +44,18 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.common.limits import Budget
 
-SMALL_SEARCH: Final = 3_000
-
-
-class _Effort(NamedTuple):
-    probes: float
-    runs: float
-
-
-_FOR_SMALL_SEARCH: Final = _Effort(20_000, 6_000)
-_FOR_LARGE_SEARCH: Final = _Effort(1_000, 1_000)
-_FOR_EVIDENCE: Final = _Effort(60_000, 60_000)
+_FOR_SMALL_SEARCH: Final = Effort(20_000, 6_000)
+_FOR_LARGE_SEARCH: Final = Effort(1_000, 1_000)
+_FOR_EVIDENCE: Final = Effort(60_000, 60_000)
 """For a counterexample or a proof."""
 _BY_MODE: Final = {
-    "none": _Effort(1_000, 1_000),
-    "strict": _Effort(1_000_000, 200_000),
-    "all": _Effort(inf, inf),
+    "none": Effort(1_000, 1_000),
+    "strict": Effort(1_000_000, 200_000),
+    "all": Effort(inf, inf),
 }
 _MAX_EARNED_PROBES: Final = 60_000
 """Up to this limit, a search gets a further probe for each direct run that it has made in CPython."""
+_STATES_PER_EARNED_RUN: Final = 2_000
 _UNPROBED_SUBJECTS: Final = 32
 """These many runs that list nothing are varied anyway, since an extension in C may bypass a watched dict."""
 
@@ -87,17 +87,13 @@ class _Sample:
             self.kept, self.stride = self.kept[::2], 2 * self.stride
 
 
-class _Subject(NamedTuple):
-    comparison: Comparison
-    run: tuple[int, State] | None = None
-    """The tree and the state, unless it is a step property."""
-
-
 class StoredStates(NamedTuple):
     size: int
     load: Callable[[int], State]
     expanded: int | None = None
     """If the search has finished without a violation: the number of states below its limit on the depth."""
+    depth: int | None = None
+    """That limit, if it has ended the search."""
 
 
 Scope = StoredStates | Literal["reachable", "any"]
@@ -114,14 +110,12 @@ class DictOrderAudit:
         self._has_met_order = False
         self._labels: set[str] = set()
         """The variables and message classes for which a repeated run had alternatives."""
-        self._loose: list[tuple[int, State, set[int]]] = []
-        """The tree, the state and the loose slots of the audited runs that have any."""
-        self._audited: defaultdict[int, dict[tuple[int, ...], set[tuple[int, ...]]]] = defaultdict(dict)
-        """For each tree, and the slots that an audited run has used: their values in such runs."""
-        self._probes_left: float = 0
-        self._runs_left: float = 0
+        self._loose: list[tuple[Subject, set[int]]] = []
+        """The audited runs that have loose slots, with these."""
+        self._prober = self._repeater = Repeater(system, None)
         self.uncompiled_runs = 0
         self._state_count, self._has_all_runs = 0, True
+        self._depth: int | None = None
         self._is_complete = True
         self._is_cut_short = False
         """Whether Ctrl-C or a limit has ended the audit."""
@@ -182,26 +176,28 @@ class DictOrderAudit:
             return
         self._is_complete, self._is_cut_short = False, True
         self._state_count, self._has_all_runs = states, True
+        self._depth = scope.depth if isinstance(scope, StoredStates) else None
         self.check_path(path)
         probes, runs = _FOR_SMALL_SEARCH if states <= SMALL_SEARCH else _FOR_LARGE_SEARCH
-        usual = _Effort(probes + min(self.uncompiled_runs, _MAX_EARNED_PROBES), runs)
-        self._probes_left, self._runs_left = _BY_MODE.get(mode, _FOR_EVIDENCE if scope == "any" else usual)
+        probes += min(self.uncompiled_runs, _MAX_EARNED_PROBES)
+        usual = Effort(probes, runs + states // _STATES_PER_EARNED_RUN)
+        effort = _BY_MODE.get(mode, _FOR_EVIDENCE if scope == "any" else usual)
+        self._prober = Repeater(self._system, budget, effort.probes)
+        self._repeater = Repeater(self._system, budget, effort.runs)
         # A repeated run may store a dict in a new order, or share a container, which all runs must then try.
         known, is_complete = None, True
         while is_complete and known != self._alternatives:
             known = self._alternatives
-            self._audited.clear()
+            self._repeater.forget_covered()
             self._loose.clear()
-            subjects = self._list_subjects(self._list_runs(scope), budget)
-            is_complete = self._audit(subjects, budget) and self._audit_loose(scope, budget)
+            is_complete = self._audit(self._list_subjects(self._list_runs(scope))) and self._audit_loose(
+                scope
+            )
         self._is_cut_short = budget.is_expired
-        self._is_complete = is_complete and self._orders.is_complete and self._has_all_runs
+        self._is_complete = is_complete and self._has_all_runs
 
     def check_path(self, path: Sequence[EngineStep]) -> None:
-        if self._may_matter():
-            self._runs_left = _FOR_EVIDENCE.runs
-            for subject in self._list_along(path):  # in order, since a step may reveal an order for the next
-                self._audit([subject], None)
+        self.check(self._list_along(path))
 
     def finds_dependence(self, path: Sequence[EngineStep], budget: Budget) -> bool:
         """Audit a counterexample, or else a few runs, again, without a change of what the verdict assumes."""
@@ -216,12 +212,12 @@ class DictOrderAudit:
             return True
         return False
 
-    def check(self, runs: Iterable[tuple[int, State]]) -> None:
+    def check(self, runs: Iterable[Subject | tuple[int, State]]) -> None:
         if self._may_matter():
-            self._runs_left = _FOR_EVIDENCE.runs
-            self._audited.clear()
-            for tree, state in runs:
-                self._audit([self._create_subject(tree, state)], None)
+            self._repeater = Repeater(self._system, None, _FOR_EVIDENCE.runs)
+            for run in runs:  # in order, since a step may reveal an order for the next
+                self._repeater.forget_covered()
+                self._audit([Subject(*run)])
 
     @property
     def _varies_identity(self) -> bool:
@@ -261,12 +257,12 @@ class DictOrderAudit:
 
     # -- what is repeated
 
-    def _list_along(self, path: Sequence[EngineStep]) -> Iterator[_Subject]:
+    def _list_along(self, path: Sequence[EngineStep]) -> Iterator[Subject]:
         runs = self._system.list_runs_along(path)
         steps = [run for run in runs if self._system.instances[run[0]].kind in STEPS]
         for tree, state in [*steps, *(run for run in runs if run not in steps)]:
             if self._system.instances[tree].step_observations is None:
-                yield self._create_subject(tree, state)
+                yield Subject(tree, state)
         if len(path) > 1:
             (_, _, before), (_, _, after) = path[-2:]
             yield from self._list_step_properties(before, after)
@@ -279,7 +275,11 @@ class DictOrderAudit:
         samples, system = self._select_samples(), self._system
         if any(sample.stride > 1 for sample in samples):
             count = len(system.trees(*STEPS, *PREDICATES))
-            if isinstance(scope, StoredStates) and scope.expanded and scope.size * count <= self._probes_left:
+            if (
+                isinstance(scope, StoredStates)
+                and scope.expanded
+                and scope.size * count <= self._prober.runs_left
+            ):
                 return self._list_stored_runs(scope, scope.expanded)
             self._has_all_runs = False
         shuffled = [Random(0).sample(sample.kept, len(sample.kept)) for sample in samples]
@@ -297,152 +297,107 @@ class DictOrderAudit:
                 )
 
     def _is_within_bounds(self, state: State) -> bool:
-        return all(
-            evaluate_tree(self._system, tree, state).outcome == {1} for tree in self._system.trees("bound")
-        )
+        system = self._system
+        return all(system.run(tree, observe_state(state), ()).leaf == 1 for tree in system.trees("bound"))
 
-    def _list_subjects(self, runs: Iterable[tuple[int, State]], budget: Budget) -> Iterator[_Subject]:
+    def _list_subjects(self, runs: Iterable[tuple[int, State]]) -> Iterator[Subject]:
         """Return the runs that may depend on an order. The lines that list a dict take turns."""
-        system, varies_identity = self._system, self._varies_identity
-        groups: defaultdict[Hashable, list[tuple[int, State]]] = defaultdict(list)
-        unlisted: list[tuple[int, State]] = []
+        system, prober, varies_identity = self._system, self._prober, self._varies_identity
+        groups: defaultdict[Hashable, list[Subject]] = defaultdict(list)
+        unlisted: list[Subject] = []
         has_step_property = False
-        for tree, state in runs:
+        for subject in prober.select(starmap(Subject, runs)):
+            tree, state, variation = subject.tree, subject.state, Variation({})
             if system.instances[tree].step_observations is not None:
                 has_step_property = True
                 continue
-            if self._probes_left <= 0 or budget.is_expired:
-                self._has_all_runs = False
-                break
-            variation = Variation({})
-            self._probes_left -= 1 if varies_identity else probe_listings(system, tree, state, variation)
+            prober.runs_left -= 1 if varies_identity else probe_listings(system, tree, state, variation)
             if variation.decisions or not variation.has_all_decisions:
-                groups[system.instances[tree].name, frozenset(variation.lines)].append((tree, state))
+                groups[system.instances[tree].name, frozenset(variation.lines)].append(subject)
             elif len(unlisted) < _UNPROBED_SUBJECTS:
-                unlisted.append((tree, state))
-        for tree, state in unlisted:
-            comparison = self._create_comparison(tree, partial(self._evaluate, tree, state))
+                unlisted.append(subject)
+        self._has_all_runs &= not prober.has_left_out
+        for subject in unlisted:
+            comparison = Comparison(self._repeater, subject, self._find_identities(), probes=False)
             all(comparison.try_variations())  # it stops after the early ones
-        subjects: list[Iterable[_Subject]] = [
-            starmap(self._create_subject, group) for group in groups.values()
-        ]
         # A run of a step property has only one of its two states, so the transitions are computed again.
-        if has_step_property:
-            subjects.append(self._list_transition_subjects())
-        return interleave(subjects)
+        return interleave([*groups.values(), self._list_transition_subjects() if has_step_property else ()])
 
     def _list_transitions(self) -> Iterator[tuple[State | None, State]]:
         """Search as many states again. Yield the state before each step, or None, and the one after it."""
         system = self._system
-        pending = deque(map(trim_state, system.initial))
-        seen = set(pending)
-        yield from [(None, state) for state in pending]
+        pending = deque((trim_state(state), 0) for state in system.initial)
+        seen = {state for state, _ in pending}
+        yield from [(None, state) for state, _ in pending]
         for _ in range(self._state_count):
-            if not pending or self._runs_left <= 0:
+            if not pending or self._repeater.is_over:
                 break
-            before = pending.popleft()
-            if not self._is_within_bounds(before):
+            before, depth = pending.popleft()
+            if depth == self._depth or not self._is_within_bounds(before):
                 continue
             for tree in system.trees(*STEPS):
-                outcomes = cast("frozenset[Any]", self._evaluate(tree, before).outcome)
+                outcomes = self._repeater.evaluate(Subject(tree, before)).outcome
+                if not isinstance(outcomes, frozenset):
+                    self._has_all_runs = False
+                    continue
                 for after in sorted(outcome for outcome in outcomes if type(outcome) is tuple):
                     yield before, after
                     if after not in seen:
                         seen.add(after)
-                        pending.append(after)
+                        pending.append((after, depth + 1))
         self._has_all_runs &= not pending
 
-    def _list_transition_subjects(self) -> Iterator[_Subject]:
+    def _list_transition_subjects(self) -> Iterator[Subject]:
         for before, after in self._list_transitions():
             if before is not None:
                 yield from self._list_step_properties(before, after)
 
-    def _list_step_properties(self, before: State, after: State) -> Iterator[_Subject]:
-        for tree in self._system.trees("every_step"):
-            yield _Subject(self._create_comparison(tree, partial(self._check_step, tree, before, after)))
-
-    def _create_subject(self, tree: int, state: State) -> _Subject:
-        probe = partial(probe_listings, self._system, tree, state)
-        return _Subject(
-            self._create_comparison(tree, partial(self._evaluate, tree, state), probe), (tree, state)
-        )
-
-    def _create_comparison(
-        self, tree: int, evaluate: Callable[[], Evaluation], probe: Callable[[Variation], int] | None = None
-    ) -> Comparison:
-        name = self._system.instances[tree].name
-        return Comparison(self._system, name, evaluate, self._find_identities(), probe)
-
-    def _check_step(self, tree: int, before: State, after: State) -> Evaluation:
-        self._runs_left -= 1
-        holds, error = self._system.check_step(tree, before, after)
-        return Evaluation((holds, type(error)))
-
-    def _evaluate(self, tree: int, state: State) -> Evaluation:
-        evaluation = evaluate_tree(self._system, tree, state)
-        self._runs_left -= len(evaluation.branches)
-        return evaluation
+    def _list_step_properties(self, before: State, after: State) -> Iterator[Subject]:
+        return (Subject(tree, before, after) for tree in self._system.trees("every_step"))
 
     # -- the comparisons
 
-    def _audit(self, subjects: Iterable[_Subject], budget: Budget | None) -> bool:
+    def _audit(self, subjects: Iterable[Subject]) -> bool:
         """Try the early alternatives of each subject, and then all others. Return whether it has finished."""
-
-        def is_over() -> bool:
-            return self._runs_left <= 0 or (budget is not None and budget.is_expired)
-
-        postponed = []
-        for subject in subjects:
+        repeater, postponed = self._repeater, []
+        for subject in repeater.select(subjects):
             variations = self._try_variations(subject)
-            for is_early in variations:
-                if is_over():
-                    return False
-                if not is_early:
-                    postponed.append(variations)
-                    break
-        return not (any(is_over() for _ in chain.from_iterable(postponed)) or is_over())
+            if any(repeater.is_over or not is_early for is_early in variations):
+                postponed.append(variations)
+        return not (repeater.is_over or any(repeater.is_over for _ in chain.from_iterable(postponed)))
 
-    def _try_variations(self, subject: _Subject) -> Iterator[bool]:
-        comparison = subject.comparison
+    def _try_variations(self, subject: Subject) -> Iterator[bool]:
+        comparison = Comparison(self._repeater, subject, self._find_identities())
         for is_early in comparison.try_variations():
             self._labels |= comparison.labels
             yield is_early
-        if subject.run is not None:
-            tree, state = subject.run
-            slots = tuple(sorted(comparison.used_slots))
-            self._audited[tree].setdefault(slots, set()).add(_project(state, slots))
-            if comparison.loose_slots:
-                self._loose.append((tree, state, comparison.loose_slots))
+        self._has_all_runs &= comparison.has_all_orders
+        if comparison.loose_slots and subject.after is None:
+            self._loose.append((subject, comparison.loose_slots))
 
-    def _audit_loose(self, scope: Scope, budget: Budget) -> bool:
+    def _audit_loose(self, scope: Scope) -> bool:
         if not self._loose:
             return True
-        trees, is_complete = sorted({tree for tree, _, _ in self._loose}), True
-        runs: Iterable[tuple[int, State]]
+        trees, is_complete = sorted({subject.tree for subject, _ in self._loose}), True
+        subjects: Iterable[Subject]
         if scope == "any":
-            runs = self._vary_loose_slots()
+            subjects = self._vary_loose_slots()
         elif scope == "reachable":
-            runs = ((tree, state) for _, state in self._list_transitions() for tree in trees)
+            subjects = (Subject(tree, state) for _, state in self._list_transitions() for tree in trees)
         else:
-            size = int(min(scope.size, max(_MAX_STATES, self._probes_left)))
+            size = int(min(scope.size, max(_MAX_STATES, self._prober.runs_left)))
             indexes, is_complete = Random(0).sample(range(scope.size), size), size == scope.size
-            runs = ((tree, state) for state in map(scope.load, indexes) for tree in trees)
-        for tree, state in runs:
-            is_known = any(_project(state, slots) in known for slots, known in self._audited[tree].items())
-            if not (is_known or self._audit([self._create_subject(tree, state)], budget)):
-                return False
-        return is_complete and self._runs_left > 0
+            subjects = (Subject(tree, state) for state in map(scope.load, indexes) for tree in trees)
+        for subject in self._repeater.select(subjects):
+            self._audit([subject])
+        return is_complete and not self._repeater.is_over
 
-    def _vary_loose_slots(self) -> Iterator[tuple[int, State]]:
+    def _vary_loose_slots(self) -> Iterator[Subject]:
         """Yield the audited runs with each other value in a loose slot. Auditing these may add more."""
         while self._loose:
-            tree, state, loose_slots = self._loose.pop()
+            subject, loose_slots = self._loose.pop()
             slots = self._system.encoding.slots.all()
-            padded = _project(state, range(max(len(state), max(loose_slots) + 1)))
+            padded = pad_state(subject.state, max(loose_slots) + 1)
             for slot in sorted(loose_slots):
                 for number in range(len(slots[slot].values)):
-                    yield tree, (*padded[:slot], number, *padded[slot + 1 :])
-
-
-def _project(state: State, slots: Iterable[int]) -> tuple[int, ...]:
-    return tuple([number_at(state, slot) for slot in slots])
+                    yield Subject(subject.tree, (*padded[:slot], number, *padded[slot + 1 :]))

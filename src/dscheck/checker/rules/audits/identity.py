@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Hashable, Sequence
-from itertools import islice
+from itertools import islice, starmap
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._engine import Packed
@@ -24,6 +24,10 @@ from dscheck.checker.notation.object_graph import walk, walk_state
 from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.values import is_value, key
 from dscheck.checker.rules.audits.object_run import ObjectRun, is_same_outcome, perform
+from dscheck.checker.rules.audits.repetition import (
+    Repeater,
+    Subject,
+)
 from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.slot import State
 from dscheck.common.limits import Budget
@@ -71,10 +75,8 @@ class IdentityAudit:
                 value, lambda part: shared.setdefault(key(part), part) if is_rebuilt(part) else part
             )
 
-        on_path = system.list_runs_along(counterexample)
-        for tree, state in [*on_path, *self._samples, *self._direct.list_sampled_runs()]:
-            if budget.is_expired:
-                break
+        kept = [*system.list_runs_along(counterexample), *self._samples, *self._direct.list_sampled_runs()]
+        for tree, state, _, _ in Repeater(system, budget).select(starmap(Subject, kept)):
             for picks in self._list_picks(tree, state):
                 reads = (_read_fresh, read_shared, _read_stored)
                 runs = (ObjectRun(system, state, read, picks) for read in reads)

@@ -14,11 +14,15 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import chain, islice, pairwise
 from random import Random
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.stand_ins import compare_outcomes
-from dscheck.checker.rules.audits.variations import interleave
+from dscheck.checker.rules.audits.repetition import (
+    Repeater,
+    Subject,
+    interleave,
+)
 from dscheck.checker.rules.instances import CONTINUATION, PREDICATES, STEPS, SYMMETRY_CHECK
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.slot import State
@@ -43,19 +47,11 @@ _MAX_CHOICES: Final = 4
 """In a run that the search has not made, this many choices take a random option."""
 
 
-class _Subject(NamedTuple):
-    tree: int
-    before: State
-    """For a step property, the state before the step; otherwise it is unused."""
-    state: State
-    picks: Sequence[int] = ()
-
-
 class StandInAudit:
     def __init__(self, system: CompiledModel, direct: DirectRunner) -> None:
         self._system, self._direct = system, direct
         self._counts: Counter[str] = Counter()
-        self._samples: defaultdict[str, list[_Subject]] = defaultdict(list)
+        self._samples: defaultdict[str, list[Subject]] = defaultdict(list)
 
     def sample(self, tree: int, state: State, footprint: Footprint) -> None:
         """Keep the enabled runs number 1, 2, 4, 8, ... of each method."""
@@ -63,7 +59,7 @@ class StandInAudit:
             name = self._system.instances[tree].name
             self._counts[name] += 1
             if self._counts[name].bit_count() == 1:
-                self._samples[name].append(_Subject(tree, state, state, footprint.run.picks))
+                self._samples[name].append(Subject(tree, state, picks=footprint.run.picks))
 
     def run(self, path: Sequence[EngineStep], budget: Budget, mode: str) -> None:
         """Raise NeedsPrecision if an outcome differs. With the `mode` "none", only `path` is audited."""
@@ -78,31 +74,31 @@ class StandInAudit:
         repeated = interleave(reversed(samples) for samples in self._samples.values())
         states = self._list_expanded_states()
         crossed = interleave(self._cross(trees, states) for trees in methods)
-        for subject in chain(islice(repeated, count), islice(crossed, count)):
-            if budget.is_expired:
-                return
+        subjects = chain(islice(repeated, count), islice(crossed, count))
+        for subject in Repeater(self._system, budget).select(subjects):
             self._compare(subject)
 
     def check_step(self, tree: int, state: State, picks: Sequence[int]) -> None:
         """As `run`, for one step alone."""
-        self._compare(_Subject(tree, state, state, picks))
+        self._compare(Subject(tree, state, picks=picks))
 
-    def _compare(self, subject: _Subject) -> None:
-        tree, before, state, picks = subject
+    def _compare(self, subject: Subject) -> None:
+        tree, state, after, picks = subject
+        states = state, state if after is None else after
         if self._calls_model(tree):
-            compare_outcomes(partial(self._system.run_decoded, tree, (before, state), picks))
+            compare_outcomes(partial(self._system.run_decoded, tree, states, picks))
 
     def _calls_model(self, tree: int) -> bool:
         instance = self._system.instances[tree]
         return instance.kind not in (SYMMETRY_CHECK, CONTINUATION, "fault", *MONITORED)
 
-    def _list_along(self, path: Sequence[EngineStep]) -> Iterator[_Subject]:
+    def _list_along(self, path: Sequence[EngineStep]) -> Iterator[Subject]:
         for (_, _, before), (tree, picks, _) in pairwise(path):
-            yield _Subject(tree, before, before, picks)
+            yield Subject(tree, before, picks=picks)
         # A property may also fail earlier than the search has found, so go back from the last state.
         states = [state for _, _, state in (*path[:1], *path)]
         trees = self._system.trees(*PREDICATES, "every_step", "refines")
-        runs = (_Subject(tree, before, state) for state, before in pairwise(states[::-1]) for tree in trees)
+        runs = (Subject(tree, before, state) for state, before in pairwise(states[::-1]) for tree in trees)
         yield from islice(runs, len(trees) + _EARLIER_RUNS)
 
     def _group_trees(self) -> list[list[int]]:
@@ -122,16 +118,16 @@ class StandInAudit:
         states = {tuple(state): None for tree, state in runs if self._system.instances[tree].kind in STEPS}
         return sorted(states, key=sum, reverse=True)
 
-    def _cross(self, trees: list[int], states: list[State]) -> Iterator[_Subject]:
+    def _cross(self, trees: list[int], states: list[State]) -> Iterator[Subject]:
         """Yield runs of one method: in each state with a random instance, and then with the next ones."""
         random = Random(0)
         instances = self._system.instances
 
-        def list_in(state: State) -> Iterator[_Subject]:
+        def list_in(state: State) -> Iterator[Subject]:
             for tree in random.sample(trees, len(trees)):
                 delivery = instances[tree].delivery
                 if delivery is None or delivery.presence.evaluate(state):
                     picks = [random.randrange(1 << 16) for _ in range(_MAX_CHOICES)]
-                    yield _Subject(tree, state, state, picks)
+                    yield Subject(tree, state, picks=picks)
 
         return interleave(map(list_in, states))

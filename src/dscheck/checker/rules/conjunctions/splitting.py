@@ -6,8 +6,8 @@
     if not a: return False             one for each such statement, after the assignments that it needs
     self.helper(x)                     one for each conjunct of the helper
 
-These nest. What a loop runs over, and what a call refers to, is found by a *probe*: a run up to that point,
-which fails if it reads the state on the way.
+These nest. What a loop runs over, and what a call refers to, is found by a *trial run*, which stops at that
+point, and fails if it reads the state on the way.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ _ENTRIES: Final = {"keys": "KEY", "values": "ITEMS[KEY]", "items": "(KEY, ITEMS[
 
 
 class Found(BaseException):
-    """Ends a probe with its result."""
+    """Ends a trial run with its result."""
 
 
 class Context(NamedTuple):
@@ -61,15 +61,15 @@ class Conjunct(NamedTuple):
 
 
 class Splitter:
-    """Splits one function. `run_probe` calls a variant of the invariant, and returns what it has `Found`."""
+    """Splits one function. `run_trial` calls a variant of the invariant, and returns what it has `Found`."""
 
     def __init__(
-        self, function: FunctionType, run_probe: Callable[[FunctionType], Any], depth: int = 0
+        self, function: FunctionType, run_trial: Callable[[FunctionType], Any], depth: int = 0
     ) -> None:
         definition, self._class_name = find_definition(function.__code__) or (None, "")
         assert isinstance(definition, ast.FunctionDef), "a pure function has source"
         self._definition = definition
-        self._function, self._run_probe, self._depth = function, run_probe, depth
+        self._function, self._run_trial, self._depth = function, run_trial, depth
         self._locals = [*list_parameters(self._definition), *list_bound_names(self._definition.body)]
 
     def split(self, context: Context) -> Iterator[Conjunct]:
@@ -91,11 +91,11 @@ class Splitter:
         function.__defaults__, function.__kwdefaults__ = original.__defaults__, original.__kwdefaults__
         return function
 
-    def _probe(self, node: ast.expr, context: Context, examine: Callable[[Any], Any]) -> Any:
+    def _find_value(self, node: ast.expr, context: Context, examine: Callable[[Any], Any]) -> Any:
         def report(value: Any) -> None:
             raise Found(examine(value))
 
-        return self._run_probe(context.complete(_fill("REPORT(VALUE)", node, REPORT=report, VALUE=node)))
+        return self._run_trial(context.complete(_fill("REPORT(VALUE)", node, REPORT=report, VALUE=node)))
 
     # -- statements. `bound` has the locals that may have a value before them.
 
@@ -201,7 +201,7 @@ class Splitter:
         yield from rest
 
     def _split_call(self, call: ast.Call, context: Context) -> Iterator[Conjunct]:
-        callee = self._probe(
+        callee = self._find_value(
             call.func, context.enter(lambda value: _replace(call, func=value)), lambda one: one
         )
         arguments = call.args
@@ -224,7 +224,7 @@ class Splitter:
         inner = context.enter(
             lambda part: _replace(call, func=_fill("PART", call, PART=part), args=arguments)
         )
-        yield from Splitter(callee, self._run_probe, self._depth + 1).split(inner)
+        yield from Splitter(callee, self._run_trial, self._depth + 1).split(inner)
 
     def _select_elements(
         self, node: ast.expr, context: Context
@@ -234,7 +234,7 @@ class Splitter:
         match node:
             case ast.Call(ast.Attribute(mapping, "keys" | "values" | "items" as view), [], []):
                 container = mapping
-        kind, elements = self._probe(container, context, _list_elements) or ("", ())
+        kind, elements = self._find_value(container, context, _list_elements) or ("", ())
         if not 0 < len(elements) <= MAX_CONJUNCTS or (container is not node and "dict" not in kind):
             return [], [Conjunct(context, node)]
         template = {
@@ -267,9 +267,8 @@ def _list_elements(container: Any) -> tuple[str, Sequence[Any]]:
     if isinstance(container, TrackedList):
         return "list", range(len(container))
     if is_value(elements := tuple(islice(container, MAX_CONJUNCTS + 1))):
-        return "values", [*{key(one): one for one in elements}.values()] if len(
-            elements
-        ) <= MAX_CONJUNCTS else ()
+        distinct = {key(one): one for one in elements}
+        return "values", list(distinct.values()) if len(elements) <= MAX_CONJUNCTS else ()
     return "other", () if isinstance(container, set | frozenset) else range(len(elements))
 
 

@@ -9,7 +9,7 @@ from itertools import islice
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, cast
 
-from dscheck.checker.notation.precision import NeedsPrecision
+from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision
 from dscheck.checker.notation.run import running
 from dscheck.checker.rules.conjunctions.purity import Purity
 from dscheck.checker.rules.conjunctions.splitting import MAX_CONJUNCTS, Context, Found, Splitter
@@ -33,7 +33,7 @@ def list_conjuncts(system: CompiledModel, trees: Sequence[int], state: State) ->
     read_before = read_by_largest = 0
     for tree in trees:
         whole = system.instances[tree]
-        splitter = Splitter(function, partial(_run_probe, system, whole, state))
+        splitter = Splitter(function, partial(_run_trial, system, whole, state))
         parts = list(islice(splitter.split(Context(lambda one: cast(FunctionType, one))), MAX_CONJUNCTS + 1))
         if len(conjuncts) + len(parts) > MAX_CONJUNCTS:
             return []
@@ -65,7 +65,11 @@ def _join(part: FunctionType, whole: FunctionType) -> Callable[..., Any]:
 
 
 def _evaluate(part: FunctionType, whole: Instance, run: TrackedRun) -> Any:
-    return _try_call(part, run.model, *whole.args) is True or whole.perform(run)
+    result = _try_call(part, run.model, *whole.args)
+    run.bindings.report_changes(run)
+    if run.bindings.changes:  # as by reading a defaultdict, which the next conjunct would not see
+        raise CannotSplit([whole.name])
+    return result is True or whole.perform(run)
 
 
 def _try_call(function: FunctionType, *arguments: Any) -> Any:
@@ -92,7 +96,7 @@ def _count_reads(system: CompiledModel, whole: Instance, state: State, function:
     return len(_run(system, whole, observe_state(state), function).path)
 
 
-def _run_probe(system: CompiledModel, whole: Instance, state: State, function: FunctionType) -> Any:
+def _run_trial(system: CompiledModel, whole: Instance, state: State, function: FunctionType) -> Any:
     def observe_markers(observation: Observation) -> int:
         slot = observation.subject.slot if isinstance(observation.subject, View) else observation.subject
         if getattr(slot, "place", None) not in system.encoding.slots.splits:

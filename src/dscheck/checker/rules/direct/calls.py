@@ -28,7 +28,6 @@ _NOT_BOOLEAN: Final = frozenset((*STEPS, "refines", "leads_to", "view"))
 
 
 def prepare_call(system: CompiledModel, run: DirectRun, tree: int) -> DirectCall:
-    """Return (function, arguments, whether it is a step, the leaf of True if it returns a bool)."""
     instance = system.instances[tree]
     # If nodes can be down, `perform` has to test those among an action's arguments.
     if (instance.kind == "action" and not system.model.layout.up) or returns_bool(instance):
@@ -40,8 +39,9 @@ def prepare_call(system: CompiledModel, run: DirectRun, tree: int) -> DirectCall
     if instance.kind in STEPS:
         if system.surroundings is not None and system.surroundings.wants_step(instance):
             function = partial(_step_and_check, system.surroundings, instance, function)
-        return wrap_step(system.model, partial(function, *arguments)), (), True, None
-    return function, arguments, False, system.encode_result(instance, 1) if returns_bool(instance) else None
+        return wrap_step(system.model, partial(function, *arguments)), (), True, None, True
+    if_true = system.encode_result(instance, 1) if returns_bool(instance) else None
+    return function, arguments, False, if_true, instance.conjunct is None
 
 
 def _call_and_check(singletons: SingletonWatch, function: Callable[..., Any], *arguments: Any) -> Any:

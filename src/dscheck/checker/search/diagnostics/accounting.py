@@ -138,7 +138,7 @@ def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
 
 def find_unaudited(system: System) -> Iterator[Doubt]:
     """Yield what `--strict` does not accept of the audit of keys."""
-    remedy = f"explore it with {format_option('audit', 'all')}, or use an OrderedDict or a smaller model"
+    remedy = f"use an OrderedDict or a smaller model; or {format_option('audit', 'all')} allows more runs"
     for audited in filter(None, (system, system.spec)):
         for assumption in audited.dict_order_audit.describe_assumption():
             yield Doubt(f"it is only assumed that {assumption}", remedy)
