@@ -914,6 +914,7 @@ class Reader:
         jepsen: bool = False,
         exact: bool = False,
         truncated: bool = False,
+        fractional_times: bool = False,
         vocabulary: tuple[list[tuple[str, str]], list[tuple[str, str]], _FunctionTable] | None = None,
     ) -> Self:
         """Create a reader.
@@ -926,6 +927,7 @@ class Reader:
             jepsen: Interpret functions and values by the conventions of Jepsen's workloads.
             exact: Keep results as recorded: do not drop echoed arguments or convert lists to sets.
             truncated: Ignore an incomplete last line of json-lines input.
+            fractional_times: Read all times as seconds, or as Unix times in the unit that their size shows.
             vocabulary: (recorded function, new name) pairs; (recorded type or error, meaning) pairs, where
                 a meaning is ok, fail, unknown or absent; both in lower case; and the declared functions.
         """

@@ -11,9 +11,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from decimal import Decimal
+from typing import Any, Final
 
 import numpy as np
 
@@ -24,6 +25,11 @@ from dscheck.histories.values import Values
 
 Micro = tuple[str, Any, Any]
 """A micro-operation as (kind, key, value), such as `("w", "x", 1)`."""
+CHANGED_STEP: Final = "the transaction is ok, but differs from its invocation at step"
+CHANGED_STEP_FIX: Final = (
+    "if the system replied so, that is its bug; if the steps are not known in advance, list them only in the "
+    "completion"
+)
 
 
 @dataclass(slots=True)
@@ -33,13 +39,13 @@ class _Row:
     key: int
     argument: int
     line: int
-    start: int
+    start: float
     """The time of the invocation, or its sequence number if there are no times."""
     micro: tuple[Micro, ...]
     result: int
     final: bool
     outcome: int = INFO
-    end: int = NEVER
+    end: float = NEVER
     stamps: tuple[int, int] = (NEVER, NEVER)
     """The database's start and commit timestamps. NEVER means that they were not recorded."""
 
@@ -49,7 +55,7 @@ class Builder:
     """Collects invocations and completions, and builds a `History` from them.
 
     Pass a time (`at`, in nanoseconds) either to every call or to none. Without times, events are ordered
-    as the calls are.
+    as the calls are. Floats that cannot be nanoseconds, such as those of `time.time()`, are seconds.
 
     Attributes:
         name: the name of the history in messages.
@@ -77,7 +83,7 @@ class Builder:
         argument: Any = None,
         *,
         key: Any = None,
-        at: int | None = None,
+        at: float | None = None,
         line: int | None = None,
         micro: Iterable[Micro] = (),
         final: bool = False,
@@ -89,7 +95,7 @@ class Builder:
             function: the name of the operation, such as "write".
             argument: its argument.
             key: the object that it applies to, if there are several.
-            at: the time in nanoseconds.
+            at: the time.
             line: the line to show in messages (default: the operation's number, from 1).
             micro: the micro-operations of a transaction.
             final: whether it is a final read, taken at the end of a test, after all faults have ended.
@@ -122,7 +128,7 @@ class Builder:
         result: Any = None,
         *,
         outcome: int = OK,
-        at: int | None = None,
+        at: float | None = None,
         micro: Iterable[Micro] | None = None,
         stamps: tuple[int, int] | None = None,
     ) -> None:
@@ -132,12 +138,12 @@ class Builder:
             operation: the handle that `invoke` returned.
             result: the return value.
             outcome: OK, FAIL or INFO.
-            at: the time in nanoseconds.
-            micro: replaces the invocation's micro-operations, to fill in the values that were read.
+            at: the time.
+            micro: the invocation's micro-operations again, with the values that were read.
             stamps: the database's start and commit timestamps of a transaction.
 
         Raises:
-            HistoryError: the completion is earlier than the invocation.
+            HistoryError: the completion is earlier than the invocation, or is OK and has other steps.
         """
         row = self._rows[operation]
         time = self._next_time(at)
@@ -148,10 +154,13 @@ class Builder:
                 line=row.line,
                 fix="check the times, and pass `at` either to every call or to none",
             )
+        steps = row.micro if micro is None else tuple(micro)
+        if outcome == OK and micro is not None and (step := find_changed_step(row.micro, steps)):
+            raise HistoryError(f"{CHANGED_STEP} {step}", file=self.name, line=row.line, fix=CHANGED_STEP_FIX)
         row.outcome = outcome
         row.end = NEVER if outcome == INFO else time
         row.result = self.values.code(result)
-        row.micro = row.micro if micro is None else tuple(micro)
+        row.micro = steps
         row.stamps = stamps or row.stamps
 
     def build(self) -> History:
@@ -159,8 +168,8 @@ class Builder:
 
         An invocation counts as earlier than a completion at the same time, so the two operations overlap.
         """
-        starts = np.array([row.start for row in self._rows], np.int64)
-        ends = np.array([row.end for row in self._rows], np.int64)
+        times = _to_nanoseconds([time for row in self._rows for time in (row.start, row.end)])
+        starts, ends = times[::2], times[1::2]
         # Equal starts keep their order, unless two calls of a process would then overlap. In that case, a
         # call from time 5 to 5 is put before one from 5 to 9.
         order = sort_calls(np.array([row.process for row in self._rows], np.int64), starts, ends)
@@ -196,7 +205,7 @@ class Builder:
             final=final if final.any() else None,
         )
 
-    def _next_time(self, at: int | None) -> int:
+    def _next_time(self, at: float | None) -> float:
         self._ticks += 1
         if at is not None:
             self._timed = True
@@ -212,6 +221,31 @@ class Builder:
             key=np.array([code(key) for _, key, _ in steps], np.int64),
             value=np.array([code(value) for _, _, value in steps], np.int64),
         )
+
+
+def find_changed_step(invoked: Sequence[Micro], completed: Sequence[Micro]) -> int | None:
+    """Return the number of the first step in which a completion differs from an invocation that has steps.
+
+    A completion may fill in what was read, and any None.
+
+    >>> find_changed_step([("r", "x", None), ("w", "x", 2)], [("r", "x", 1)])
+    2
+    """
+    code = Values().code
+    for number, ((kind, key, value), step) in enumerate(zip(invoked, completed, strict=False), 1):
+        given = (kind, key, None if kind in ("r", "scan") else value)
+        if any(old is not None and code(old) != code(new) for old, new in zip(given, step, strict=True)):
+            return number
+    return min(len(invoked), len(completed)) + 1 if invoked and len(invoked) != len(completed) else None
+
+
+def _to_nanoseconds(times: Sequence[float]) -> np.ndarray:
+    """Times with fractions are seconds if they look like Unix times, or some differ only by a fraction."""
+    known = set(times) - {NEVER}
+    may_be_seconds = any(time % 1 for time in known) and max(map(abs, known)) < NEVER / 10**9
+    if may_be_seconds and (min(known) > 10**9 or len(set(map(int, known))) < len(known)):
+        times = [time if time == NEVER else int(Decimal(str(time)) * 10**9) for time in times]
+    return np.array(times, np.int64)
 
 
 def positions(began: np.ndarray, ended: np.ndarray) -> tuple[np.ndarray, np.ndarray]:

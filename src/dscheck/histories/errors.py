@@ -62,6 +62,8 @@ class ErrorKind(Enum):
     """The times contradict the order of the lines."""
     PROCESS_TIME_ORDER = "process time order"
     """The times of one process decrease, which no order of the lines can fix."""
+    FRACTIONAL_TIME = "fractional time"
+    """A time has a fraction, so the times are not in nanoseconds."""
     OTHER = "other"
 
 

@@ -21,7 +21,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import count
+from itertools import chain, count
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -180,6 +180,7 @@ class PartitionedHistory:
             ) as vocabulary,
             open_streaming(source, folder / "beginning", format, options) as (read_with, self._chunks),
         ):
+            self._first_chunk, self._can_restart = next(self._chunks, b""), True
             sample = vocabulary.finish(read_with(self._parse))
         # A failed read may really have found nothing. Each partition considers that for its own reads, so
         # the sample drops this alternative.
@@ -213,11 +214,16 @@ class PartitionedHistory:
 
         This takes the place of `engine_columns.parse_file`, and has its signature.
         """
+        if not self._can_restart:  # the input may be a pipe, so only its first chunk can be parsed again
+            fix = "write the first time with a point too, as in 5.0, or omit {disk=}"
+            raise HistoryError("a time has a fraction, but the first times have none", file=path, fix=fix)
+        chunks = chain([self._first_chunk], self._chunks)
         self.watched = scanner or CallScanner()
         reader, jepsen = create_reader(shape, **format_options), format_options.get("jepsen", False)
         writer, chunk = Partitioner(next(self._file_prefixes), _MAX_BUCKETS, _HASH_RANGE, paired=jepsen), b""
         with as_history_errors(path):
-            for chunk in scanner.scan(self._chunks) if scanner else self._chunks:
+            for chunk in scanner.scan(chunks) if scanner else chunks:
+                self._can_restart = chunk is self._first_chunk
                 reader.feed(chunk)
                 writer.distribute(reader.drain())
             columns = reader.finish()

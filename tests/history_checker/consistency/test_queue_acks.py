@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import json
 import re
+from itertools import accumulate, product
 from pathlib import Path
+from random import Random
 from typing import Any
 
 import pytest
 
 from dscheck import Verdict, verify
 from dscheck.common.errors import DscheckError
+from dscheck.consistency.deliveries.settlements import _locate_tags
 from dscheck.histories.building import Builder
 from dscheck.histories.history import FAIL, INFO, OK, History
 
@@ -234,3 +237,33 @@ def test_tags_count_the_deliveries_of_initial_elements(again, verdict):
         f"dequeue:a dequeue:b nack:1 ack:2 dequeue:{again} ack:3 bob/dequeue:.", whole_final_reads=True
     )
     assert verify(history, consistency="at-least-once", initial=["a", "b"]).verdict is verdict
+
+
+@pytest.mark.parametrize(
+    ("first", "last", "verdict"),
+    [
+        ("2", "ack:1", UNDECIDED),
+        ("3", "ack:2", UNDECIDED),
+        ("3", "", UNDECIDED),
+        ("1", "ack:2", HOLDS),
+        ("2", "ack:3", HOLDS),
+        ("2", "", HOLDS),
+    ],
+)
+def test_tags_count_deliveries_after_a_timeout(first: str, last: str, verdict: Verdict) -> None:
+    calls = f"enqueue:a enqueue:b dequeue:? dequeue:a dequeue:b ack:{first} bob/dequeue:b bob/ack:1 {last}"
+    assert verify(build(calls), consistency="durable-acks").verdict is verdict
+
+
+def test_a_tag_is_located_exactly_if_all_choices_of_timeouts_agree() -> None:
+    random = Random(0)
+    for _ in range(300):
+        timeouts = [random.choice((0, 0, 1, 2)) for _ in range(5)]  # before each delivery
+        choices = [
+            list(accumulate(gaps, initial=0)) for gaps in product(*(range(1, n + 2) for n in timeouts))
+        ]
+        actual = random.choice(choices)
+        latest = {0: 0} | {actual[n]: random.randint(n, 5) for n in random.sample(range(1, 6), 3)}
+        possible = [tags for tags in choices if all(tag in tags[: n + 1] for tag, n in latest.items())]
+        certain = [tag for tag in latest if len({tags.index(tag) for tags in possible}) == 1]
+        assert _locate_tags(choices[-1], latest) == {tag: actual.index(tag) for tag in certain}

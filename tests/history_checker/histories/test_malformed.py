@@ -42,7 +42,6 @@ JSONL = [
     (INVOKE + OK.replace('"ok",', '"ok","argument":2,'), "line 2: a return with argument 2"),
     (INVOKE + OK.replace(',"time":6', ""), "line 2: the event has no time"),
     (INVOKE.replace('"time"', '"index":3,"time"') * 2, "line 2: duplicate index 3"),
-    (INVOKE.replace("5", "5.5"), "time must be a 64-bit integer"),
     (INVOKE.replace("5", '"5"'), "time must be a 64-bit integer"),
     (INVOKE.replace("5", "9" * 30), "time must be a 64-bit integer"),
     (INVOKE.replace("5", "1e400"), "time must be a 64-bit integer|64-bit float"),

@@ -85,7 +85,8 @@ pub struct Reader {
 #[pymethods]
 impl Reader {
     #[new]
-    #[pyo3(signature = (shape, *, order = "line", strict = false, jepsen = false, exact = false, truncated = false, vocabulary = None))]
+    #[pyo3(signature = (shape, *, order = "line", strict = false, jepsen = false, exact = false, truncated = false, fractional_times = false, vocabulary = None))]
+    #[allow(clippy::too_many_arguments)]
     fn new(
         shape: &str,
         order: &str,
@@ -93,6 +94,7 @@ impl Reader {
         jepsen: bool,
         exact: bool,
         truncated: bool,
+        fractional_times: bool,
         vocabulary: Option<VocabularyTuple>,
     ) -> PyResult<Self> {
         let shape = match shape {
@@ -109,7 +111,7 @@ impl Reader {
             _ => return Err(PyValueError::new_err("order: checked, line or time")),
         };
         let vocabulary = vocabulary.map(to_vocabulary).transpose()?.unwrap_or_default();
-        let options = FormatOptions { strict, jepsen, exact, vocabulary };
+        let options = FormatOptions { strict, jepsen, exact, fractional_times, vocabulary };
         let mut stream = StreamReader::new(shape, options, order);
         stream.truncated = truncated;
         Ok(Self { stream: Some(stream), drain: None })
@@ -203,6 +205,7 @@ pub fn to_python_error(error: ReadError) -> PyErr {
         ErrorKind::NoTimes => "no times",
         ErrorKind::TimeOrder => "time order",
         ErrorKind::ProcessTimeOrder => "process time order",
+        ErrorKind::FractionalTime => "fractional time",
         ErrorKind::Other => "other",
     };
     ParseError::new_err((error.line, error.message.clone(), error.fix.clone(), kind))

@@ -36,6 +36,8 @@ pub enum ErrorKind {
     TimeOrder,
     /// The times of one process decrease, which no order of the lines can fix.
     ProcessTimeOrder,
+    /// A time has a fraction, so the history must be read again with `FormatOptions::fractional_times`.
+    FractionalTime,
     Other,
 }
 

@@ -18,6 +18,8 @@ pub struct FormatOptions {
     /// Whether results are taken literally, so that echoes stay. Also, only the field `txn` then holds
     /// micro-operations.
     pub exact: bool,
+    /// Whether times may have fractions. Whole numbers then have the same unit, instead of nanoseconds.
+    pub fractional_times: bool,
     pub vocabulary: Vocabulary,
 }
 

@@ -1,6 +1,12 @@
-//! The kinds of micro-operations of a transaction, such as `["append", "x", 1]`.
+//! The micro-operations of a transaction, such as `["append", "x", 1]`.
 //!
 //! The numbers must match `dscheck.histories.history`, which says what each kind does.
+
+use super::error::ReadError;
+use super::pool::NIL;
+
+/// The kind, the key and the value.
+pub type MicroOp = (u8, i64, i64);
 
 pub const READ: u8 = 0;
 pub const WRITE: u8 = 1;
@@ -22,4 +28,26 @@ pub fn kind(name: &[u8]) -> Option<u8> {
         b"scan" | b"rp" => Some(SCAN),
         _ => None,
     }
+}
+
+/// Checks that the completion in `line` repeats the micro-operations of its invocation, if that has any. It
+/// may fill in what was read, and any nil. `dscheck.histories.building` has the same rule.
+pub fn check_completion(
+    invoked: impl ExactSizeIterator<Item = MicroOp>,
+    completed: &[MicroOp],
+    line: u64,
+) -> Result<(), ReadError> {
+    let count = invoked.len();
+    let repeats = |&((kind, key, value), &(new_kind, new_key, new_value)): &(MicroOp, &MicroOp)| {
+        let is_open = value == NIL || kind == READ || kind == SCAN;
+        kind == new_kind && (key == NIL || key == new_key) && (is_open || value == new_value)
+    };
+    let repeated = invoked.zip(completed).take_while(repeats).count();
+    if count == 0 || repeated == count.max(completed.len()) {
+        return Ok(());
+    }
+    let message = format!("the transaction is ok, but differs from its invocation at step {}", repeated + 1);
+    let fix = "if the system replied so, that is its bug; if the steps are not known in advance, \
+               list them only in the completion";
+    Err(ReadError::line(line, message).fix(fix))
 }

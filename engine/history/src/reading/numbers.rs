@@ -83,6 +83,21 @@ pub fn decimal(pool: &mut Pool, text: &str) -> Option<i64> {
     Decimal::parse(text).map(|decimal_value| pool.decimal(&decimal_value.text()))
 }
 
+/// Converts a time to nanoseconds, and also returns its unit, as a power of ten of nanoseconds.
+///
+/// A time is in seconds, unless it has as many digits as a Unix time in ms, µs or ns. Digits beyond
+/// nanoseconds are dropped, which can make two times equal, but cannot reverse them.
+pub fn nanoseconds(text: &str) -> Option<(i64, i64)> {
+    let Decimal { is_negative, mut digits, power } = Decimal::parse(text.strip_suffix('M').unwrap_or(text))?;
+    let whole_digits = digits.len() as i64 + power;
+    let unit = if matches!(whole_digits, 13 | 16 | 19) { 19 - whole_digits } else { 9 };
+    digits.resize((whole_digits + unit).max(0) as usize, b'0');
+    let time = digits
+        .iter()
+        .try_fold(0i64, |time, digit| time.checked_mul(10)?.checked_add((digit - b'0').into()))?;
+    Some((if is_negative { -time } else { time }, unit))
+}
+
 pub fn float(pool: &mut Pool, text: &str, begin: usize) -> Result<i64, ReadError> {
     finite(text, begin).map(|value| pool.float(value))
 }

@@ -122,7 +122,8 @@ class QueueCalls:
         rows = np.flatnonzero(history.calls(*select_settlements(history.functions)) & (history.outcome == OK))
         rows = rows[history.argument[rows] != NIL]
         processes, tags = history.process[rows], history.argument[rows]
-        receivers = np.sort(history.process[self.deliveries])
+        timeouts = self.takes[history.outcome[self.takes] == INFO]  # each may have used up a tag
+        receivers = np.sort(history.process[np.union1d(self.deliveries, timeouts)])
         counts = np.searchsorted(receivers, processes, side="right") - np.searchsorted(receivers, processes)
         counts[counts == 0] = len(receivers)  # a process that settles the deliveries of others
         is_counted = len(rows) > 0 and ((tags >= 1) & (tags <= counts)).all()

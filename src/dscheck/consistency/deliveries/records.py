@@ -15,11 +15,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cache, partial
+from itertools import zip_longest
 from typing import Any, Final, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.histories.building import CHANGED_STEP, CHANGED_STEP_FIX
 from dscheck.histories.history import OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, Values
 from dscheck.specifications.log import NO_OFFSET
@@ -146,7 +148,12 @@ class _Parser:
                 "a transaction on a log has a step other than send and poll",
                 fix='the valid steps are ["send", key, value] and ["poll"]',
             )
-        if steps := (is_ok and COMPOUND <= result < ATOM and self.list_steps(result)) or steps:
+        completed = self.list_steps(result) if is_ok and COMPOUND <= result < ATOM else None
+        if steps and completed:
+            for number, (invoked, step) in enumerate(zip_longest(steps, completed), 1):
+                if not self._repeats(invoked, step):
+                    raise _MalformedStepError(f"{CHANGED_STEP} {number}", CHANGED_STEP_FIX)
+        if steps := completed or steps:
             for step in steps:
                 self._add_step(step, is_ok, key)
         elif function == "send":
@@ -157,6 +164,17 @@ class _Parser:
                 self._add_send(key, None, record[1] if record and record[0] is None else argument)
         elif function == "poll" and is_ok:
             self._add_poll(key, result)
+
+    def _repeats(self, invoked: Sequence[int] | None, step: Sequence[int] | None) -> bool:
+        """Whether a completion's step only adds records, an offset or what was nil; or is a further poll."""
+        if invoked is None or step is None:
+            return step is not None and self.is_poll(step)
+        if invoked[0] != step[0] or len(invoked) != 3 or len(step) != 3:  # not two well-formed sends
+            return invoked[0] == step[0]
+        _, old = self._parse_record(invoked[2]) or (None, invoked[2])
+        _, new = self._parse_record(step[2]) or (None, step[2])
+        has_key = self._name_partition(invoked[1]) in ("", self._name_partition(step[1]))
+        return has_key and (old == NIL or new in (old, invoked[2]))
 
     def _add_step(self, step: Sequence[int], is_ok: bool, key: int) -> None:
         operands = step[1:]

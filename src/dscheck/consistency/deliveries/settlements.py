@@ -13,7 +13,9 @@ So a is acknowledged. Either b or c is returned, and one of b, c and d is still 
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections import defaultdict
+from itertools import pairwise
 from typing import NamedTuple
 
 import numpy as np
@@ -99,22 +101,56 @@ def find_windows(calls: QueueCalls, *, reads_tags: bool = False) -> Windows:
 def replace_tags(calls: QueueCalls) -> Codes:
     """Return the recorded arguments, with the tag n replaced by the element of its session's nth delivery.
 
-    A take that timed out may have used up a tag, so the later deliveries of its session are not counted.
+    A take that timed out may have used up a tag. A later tag is replaced if only one delivery can have it.
     """
     history = calls.history
-    sessions, argument = calls.session.tolist(), history.argument[: calls.recorded_rows].copy()
-    delivered, uncounted = defaultdict[int, list[int]](list), set[int]()
+    argument = history.argument[: calls.recorded_rows].copy()
     is_settlement = history.calls(*select_settlements(history.functions))
+    sessions = defaultdict[int, list[int]](list)
     for row in np.union1d(calls.takes, np.flatnonzero(is_settlement)).tolist():
-        elements = delivered[sessions[row]]
-        if is_settlement[row]:
-            if 1 <= argument[row] <= len(elements):
-                argument[row] = elements[argument[row] - 1]
-        elif history.outcome[row] == INFO:
-            uncounted.add(sessions[row])
-        elif history.result[row] != NIL and sessions[row] not in uncounted:
-            elements.append(int(history.result[row]))
+        sessions[int(calls.session[row])].append(row)
+    for rows in sessions.values():
+        elements, greatest_tags, latest, settlements, timeouts = [NIL], [0], {0: 0}, [], 0
+        for row in rows:
+            if is_settlement[row]:
+                if 1 <= argument[row] <= greatest_tags[-1]:
+                    latest.setdefault(int(argument[row]), len(elements) - 1)
+                    settlements.append(row)
+            elif history.outcome[row] == INFO:
+                timeouts += 1
+            elif history.result[row] != NIL:
+                greatest_tags.append(len(elements) + timeouts)
+                elements.append(int(history.result[row]))
+        deliveries = _locate_tags(greatest_tags, latest)
+        for row in settlements:
+            if delivery := deliveries.get(int(argument[row])):
+                argument[row] = elements[delivery]
     return argument
+
+
+def _locate_tags(greatest_tags: list[int], latest: dict[int, int]) -> dict[int, int]:
+    """Return the delivery of each tag that can have only one. Both count from 1, and 0 is the start.
+
+    `greatest_tags` has the tag of each delivery if all timeouts used one up, and `latest` the last delivery
+    before each tag was settled. Between two tags, there are at most as many deliveries as their difference,
+    and at least as many deliveries and timeouts. So with a timeout and then two deliveries:
+
+    >>> _locate_tags([0, 2, 3], {0: 0, 2: 2}), _locate_tags([0, 2, 3], {0: 0, 2: 2, 3: 2})
+    ({0: 0}, {0: 0, 2: 1, 3: 2})
+    """
+    first, last, neighbours = {0: 0}, dict(latest), []
+    for tag, later in pairwise(sorted(latest)):
+        first[later] = bisect_left(greatest_tags, greatest_tags[first[tag]] + later - tag)
+        last[later] = min(last[later], last[tag] + later - tag)
+        if first[later] > last[later]:  # from here on, the tags do not count these deliveries
+            break
+        neighbours.append((tag, later))
+    for tag, later in reversed(neighbours):
+        first[tag] = max(first[tag], first[later] - (later - tag))
+        last[tag] = min(
+            last[tag], bisect_right(greatest_tags, greatest_tags[last[later]] - (later - tag)) - 1
+        )
+    return {tag: first[tag] for tag in first if first[tag] == last[tag]}
 
 
 def find_unreadable(calls: QueueCalls) -> int | None:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from array import array
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +19,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck._engine import ParseError, Reader
+from dscheck.common.account import Guess
 from dscheck.histories.accounting import count_omission, name_omission, with_account
 from dscheck.histories.capture.watched_calls import CallScanner
 from dscheck.histories.errors import ErrorKind, HistoryError
@@ -82,6 +84,18 @@ def parse_files(paths: Sequence[Path], folder: Path, shape: str, **format_option
             for chunk in read_chunks(path):
                 reader.feed(chunk)
         return reader.finish()
+
+
+def read_in_any_unit(read: Callable[[Parse], History], parse: Parse) -> History:
+    """Return `read(parse)`. If a time has a fraction, read again: the earlier times have its unit too."""
+    try:
+        return read(parse)
+    except HistoryError as error:
+        if error.kind is not ErrorKind.FRACTIONAL_TIME:
+            raise
+    history = read(partial(parse, fractional_times=True))
+    history.hints.pop("looks_like", None)
+    return with_account(history, guesses=[Guess("unit of times", "s, or by size since 1970")])
 
 
 def extract_notes(columns: Columns, values: Values) -> list[Note]:

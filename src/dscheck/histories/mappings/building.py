@@ -27,9 +27,10 @@ from dscheck.common.mappings import (
     MappingOptions,
 )
 from dscheck.common.option_names import OptionFormatter, current_formatter, use_formatter
+from dscheck.histories.building import CHANGED_STEP, CHANGED_STEP_FIX
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.reading import read_mapped_table
-from dscheck.histories.history import History
+from dscheck.histories.history import OK, History
 from dscheck.histories.mappings.events import pair_events
 from dscheck.histories.mappings.running import MappingRun
 from dscheck.histories.sources.column import MISSING, Column
@@ -57,8 +58,9 @@ def build_from_items(run: MappingRun, options: MappingOptions, name: str) -> tup
     """
     units = {"invoked": options.time_unit, "returned": options.time_unit, "duration": options.duration_unit}
     lines, item_lines, is_timed = run.lines, np.array(run.lines), True
+    changed_steps: dict[int, int] = {}
     if run.items.has_events:
-        operations, first, last, is_timed = pair_events(run.items.to_objects(), run.lines)
+        operations, first, last, is_timed, changed_steps = pair_events(run.items.to_objects(), run.lines)
         run.items.replace(operations)
         lines = array("q", [run.lines[index] for index in first])
         item_lines[last] = lines
@@ -87,8 +89,12 @@ def build_from_items(run: MappingRun, options: MappingOptions, name: str) -> tup
     known_units = {role: unit for role, unit in units.items() if unit and role in columns}
     with _advise_on_mapping():
         history = read_mapped_table(name, FORMAT, columns, lines, known_units, datatype)
+    is_changed = np.isin(history.line, list(changed_steps)) & (history.outcome == OK)
+    if is_changed.any():
+        line = int(history.line[is_changed][0])
+        raise HistoryError(f"{CHANGED_STEP} {changed_steps[line]}", line=line, fix=CHANGED_STEP_FIX)
     if not is_timed:
-        history = _without_times(history)
+        history = replace(history, invoke_time=None, return_time=None)
     hints = {**history.hints, **options.hints, **({"datatype": datatype} if datatype else {})}
     return replace(history, hints=hints), item_lines
 
@@ -195,7 +201,3 @@ def _find_first_steps(columns: Mapping[str, Column], lines: Sequence[int], item_
         if transaction is not None
     }
     return np.array([starts.get(line, line) for line in item_lines.tolist()], np.int64)
-
-
-def _without_times(history: History) -> History:
-    return replace(history, invoke_time=None, return_time=None)

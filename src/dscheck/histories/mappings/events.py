@@ -13,11 +13,15 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Hashable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
+from dscheck.common.errors import DscheckError
 from dscheck.common.mappings import Invoke, Op, Return
+from dscheck.histories.building import find_changed_step
 from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.parsing.typed_cells import list_steps
 
 Item = Op | Invoke | Return
 
@@ -30,6 +34,8 @@ class Pairing(NamedTuple):
     """For each operation, the index of its return; the same as `first` if there is none."""
     is_timed: bool
     """Whether the items have times. If not, the times of the operations are the indices of their items."""
+    changed_steps: dict[int, int]
+    """By the line of an invocation, the number of the first micro-operation that its return has changed."""
 
 
 def pair_events(items: Sequence[Item], lines: Sequence[int]) -> Pairing:
@@ -39,12 +45,16 @@ def pair_events(items: Sequence[Item], lines: Sequence[int]) -> Pairing:
     """
     is_timed = _check_times(items, lines)
     returns = _match_returns(items, lines)
-    pairing = Pairing([], [], [], is_timed)
+    pairing = Pairing([], [], [], is_timed, {})
     for index, item in enumerate(items):
         if isinstance(item, Return):
             continue
         last = returns.get(index, index)
         operation = item if isinstance(item, Op) else _join(item, items[last])
+        if item.micro and operation.micro is not item.micro:
+            with suppress(ValueError, DscheckError):  # the table reader reports malformed steps
+                if step := find_changed_step(list_steps(item.micro), list_steps(operation.micro)):
+                    pairing.changed_steps[lines[index]] = step
         if not is_timed:
             has_returned = last != index or isinstance(item, Op)
             operation = replace(

@@ -7,8 +7,9 @@ use std::borrow::Cow;
 
 use crate::reading::Pool;
 use crate::reading::columns::NEVER;
-use crate::reading::error::ReadError;
+use crate::reading::error::{ErrorKind, ReadError};
 use crate::reading::format_options::FormatOptions;
+use crate::reading::numbers::nanoseconds;
 use crate::reading::pool::{NIL, TEXT};
 use crate::reading::recorder::Recorder;
 use crate::reading::text::{Syntax, Text, validate};
@@ -162,10 +163,10 @@ fn parse_field<'a, S: Syntax>(
         "result" => parse_field_value::<S>(text, pool, &mut fields.result)?,
         "txn" => fields.txn.replace(text.at).is_some() | skip::<S>(text, pool)?,
         "key" => fields.key.replace(S::value(text, pool, 1)?).is_some(),
-        "time" => parse_integer_field::<S>(text, pool, name, &mut fields.time)?,
+        "time" => parse_time::<S>(text, recorder, options, name, &mut fields.time)?,
         "index" => parse_integer_field::<S>(text, pool, name, &mut fields.index)?,
-        "call" => parse_integer_field::<S>(text, pool, name, &mut fields.call)?,
-        "return" => parse_integer_field::<S>(text, pool, name, &mut fields.end)?,
+        "call" => parse_time::<S>(text, recorder, options, name, &mut fields.call)?,
+        "return" => parse_time::<S>(text, recorder, options, name, &mut fields.end)?,
         "begin_stamp" => parse_integer_field::<S>(text, pool, name, &mut fields.begin_stamp)?,
         "commit_stamp" => parse_integer_field::<S>(text, pool, name, &mut fields.commit_stamp)?,
         "event" => match parse_name::<S>(text, pool)? {
@@ -305,6 +306,39 @@ fn parse_or_skip<S: Syntax>(text: &mut Text, pool: &mut Pool) -> Result<FieldVal
             _ => Err(error),
         }
     })
+}
+
+/// Parses a time into nanoseconds, or nil. Returns whether the field is a duplicate.
+#[inline]
+fn parse_time<S: Syntax>(
+    text: &mut Text,
+    recorder: &mut Recorder,
+    options: &FormatOptions,
+    name: &str,
+    into: &mut Option<i64>,
+) -> Result<bool, ReadError> {
+    let (begin, pool) = (text.at, &mut recorder.columns.pool);
+    if !options.fractional_times {
+        return parse_integer_field::<S>(text, pool, name, into).map_err(|error| {
+            text.at = begin;
+            let is_number = source_text::<S>(text, pool).is_ok_and(|source| nanoseconds(source).is_some());
+            if is_number { error.kind(ErrorKind::FractionalTime) } else { error }
+        });
+    }
+    let source = source_text::<S>(text, pool)?;
+    // A number at the end of a chunk may be incomplete. Its map is then parsed again.
+    if matches!(source, "null" | "nil") || text.peek().is_none() {
+        return Ok(into.is_some());
+    }
+    let problem = match nanoseconds(source) {
+        None | Some((NEVER, _)) => "must be a number of seconds, since some time has a fraction, not",
+        Some((time, unit)) if *recorder.time_unit.get_or_insert(unit) == unit => {
+            return Ok(into.replace(time).is_some());
+        }
+        Some(_) => "seems to have another unit than the earlier times:",
+    };
+    let fix = "write all times in whole nanoseconds, or all in seconds";
+    Err(ReadError::at(begin, format!("{name} {problem} {source:.40}")).fix(fix))
 }
 
 /// Parses a 64-bit integer or nil. Returns whether the field is a duplicate.

@@ -35,7 +35,13 @@ pub fn parse_payloads<S: Syntax>(
     let Some(begin) = fields.txn else {
         let expected = expect_micro_ops(recorder, options, fields, name, argument);
         let argument = parse_payload::<S>(text, recorder, options, argument, expected)?;
-        return Ok((argument, parse_payload::<S>(text, recorder, options, result, expected)?));
+        let has_two_lists = argument == Payload::Micros && !matches!(result, FieldValue::Nothing);
+        let invoked = if has_two_lists { recorder.micro_ops.clone() } else { Vec::new() };
+        let result = parse_payload::<S>(text, recorder, options, result, expected)?;
+        if result == Payload::Micros && !matches!(fields.kind, Some("fail" | "info")) {
+            micro_operations::check_completion(invoked.into_iter(), &recorder.micro_ops, line)?;
+        }
+        return Ok((argument, result));
     };
     if !matches!((argument, result), (FieldValue::Nothing, FieldValue::Nothing)) {
         let fix = "leave out value, argument and result";

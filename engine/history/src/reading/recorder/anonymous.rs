@@ -6,7 +6,7 @@
 
 use super::{Payload, RawEvent, Recorder, missing_process_error};
 use crate::reading::error::ReadError;
-use crate::reading::micro_operations::{READ, SCAN};
+use crate::reading::micro_operations::check_completion;
 
 /// A completion without a process is compared with each pending call of its function that has none either.
 /// With this many such calls, the completion is an error instead.
@@ -32,28 +32,19 @@ impl Recorder {
             None if event.result == Payload::Micros => self.function("txn")?,
             function => function.ok_or_else(|| missing_process_error(event.line))?,
         };
-        let (columns, spans, micro_ops) = (&self.columns, &self.spans, &self.micro_ops);
-        let has_same_steps = |&row: &u32| {
-            let (first, count) = spans.get(row as usize).copied().unwrap_or((0, 0));
-            let invoked_ops = (first as usize..)
-                .map(|at| (columns.micro_kind[at], columns.micro_key[at], columns.micro_value[at]));
-            count as usize == micro_ops.len()
-                && micro_ops.iter().zip(invoked_ops).all(|(&(kind, key, value), invoked)| {
-                    let (invoked_kind, invoked_key, invoked_value) = invoked;
-                    // The invocation of a read has no value yet.
-                    let is_read = kind == READ || kind == SCAN;
-                    kind == invoked_kind && key == invoked_key && (is_read || value == invoked_value)
-                })
-        };
-        let pending = self.anonymous.entry(function).or_default();
+        let pending = self.anonymous.get(&function).map_or(&[][..], Vec::as_slice);
         let at = match (pending.len(), event.result) {
             (MAX_ANONYMOUS_PENDING.., _) => return Err(missing_process_error(event.line)),
             (0, _) => return Err(ReadError::line(event.line, "a return without invoke")),
             (1, _) => 0,
             (_, result) => {
                 let is_match = |row: &u32| match result {
-                    Payload::Code(value) => columns.argument[*row as usize] == value,
-                    Payload::Micros => has_same_steps(row),
+                    Payload::Code(value) => self.columns.argument[*row as usize] == value,
+                    Payload::Micros => {
+                        let invoked = self.invoked_micro_ops(*row as usize);
+                        invoked.len() == self.micro_ops.len()
+                            && check_completion(invoked, &self.micro_ops, event.line).is_ok()
+                    }
                     Payload::Nothing => false,
                 };
                 match pending.iter().filter(|row| is_match(row)).count() {
@@ -62,7 +53,7 @@ impl Recorder {
                 }
             }
         };
-        let row = pending.remove(at);
+        let row = self.anonymous.entry(function).or_default().remove(at);
         Ok(self.columns.process[row as usize])
     }
 }

@@ -45,6 +45,24 @@ impl Recorder {
         Ok(())
     }
 
+    /// Makes `event` the last one of its process, with this `pending` row. Its time must not be earlier.
+    pub(super) fn advance_process(
+        &mut self,
+        process: i64,
+        pending: u32,
+        event: &RawEvent,
+    ) -> Result<(), ReadError> {
+        let (state, time) = (self.processes.state_mut(process), event.time.unwrap_or(i64::MIN));
+        if time < state.time {
+            let (name, line, last) = (show(&self.columns.pool, process), state.line, state.time);
+            let message =
+                format!("time runs backwards in process {name}: {time}, but its line {line} has {last}");
+            return Err(ReadError::line(event.line, message).kind(ErrorKind::ProcessTimeOrder));
+        }
+        (state.pending, state.line, state.time) = (pending, event.line, time);
+        Ok(())
+    }
+
     /// Checks that a completion has the same function, key and argument as the invocation in `row`.
     ///
     /// The completion may omit any of them. If only the completion has a key, the row gets that key.
@@ -79,17 +97,4 @@ impl Recorder {
         }
         Ok(())
     }
-}
-
-pub fn backwards_time_error(
-    line: u64,
-    time: i64,
-    last_line: u64,
-    last_time: i64,
-    process_name: &str,
-) -> ReadError {
-    let message = format!(
-        "time runs backwards in process {process_name}: {time}, but its line {last_line} has {last_time}"
-    );
-    ReadError::line(line, message).kind(ErrorKind::ProcessTimeOrder)
 }

@@ -21,10 +21,9 @@ mod checks;
 
 use std::collections::HashMap;
 
-use self::checks::backwards_time_error;
 use super::columns::{Columns, FAIL, INFO, NEVER, Note, OK};
 use super::error::{ReadError, show};
-use super::micro_operations::{READ, SCAN};
+use super::micro_operations::{MicroOp, READ, SCAN, check_completion};
 use super::pool::NIL;
 use super::processes::{Indices, NONE, Processes};
 
@@ -73,8 +72,8 @@ pub enum Order {
 pub struct Recorder {
     pub columns: Columns,
     pub order: Order,
-    /// The micro-operations of the next event to be recorded: (kind, key, value).
-    pub micro_ops: Vec<(u8, i64, i64)>,
+    /// The micro-operations of the next event to be recorded.
+    pub micro_ops: Vec<MicroOp>,
     /// Whether micro-operations are called `read` and `write`, rather than `r` and `w`.
     pub long_names: bool,
     /// The (start, count) of each row's entries in the `micro_` columns; empty if there are no transactions.
@@ -92,6 +91,8 @@ pub struct Recorder {
     has_times: Option<bool>,
     /// The greatest time of any event so far.
     last_time: i64,
+    /// With `FormatOptions::fractional_times`: the unit of the times so far, as in `numbers::nanoseconds`.
+    pub(super) time_unit: Option<i64>,
     pub(super) event_indices: Indices,
     pub(super) has_header: bool,
 }
@@ -112,6 +113,7 @@ impl Recorder {
             next_position: 0,
             has_times: None,
             last_time: i64::MIN,
+            time_unit: None,
             event_indices: Indices::default(),
             has_header: false,
         }
@@ -268,17 +270,7 @@ impl Recorder {
             let fix = "end it with ok, fail or info, or give each thread a process of its own";
             return Err(ReadError::line(event.line, message).fix(fix));
         }
-        let time = event.time.unwrap_or(i64::MIN);
-        if time < state.time {
-            return Err(backwards_time_error(
-                event.line,
-                time,
-                state.line,
-                state.time,
-                &show(&self.columns.pool, process),
-            ));
-        }
-        (state.pending, state.line, state.time) = (row as u32, event.line, time);
+        self.advance_process(process, row as u32, event)?;
         self.push(process, event)?;
         self.columns.invoked.push(self.next_position);
         self.columns.returned.push(NEVER);
@@ -294,17 +286,7 @@ impl Recorder {
             return Err(ReadError::line(event.line, message));
         }
         let row = state.pending as usize;
-        let time = event.time.unwrap_or(i64::MIN);
-        if time < state.time {
-            return Err(backwards_time_error(
-                event.line,
-                time,
-                state.line,
-                state.time,
-                &show(&self.columns.pool, process),
-            ));
-        }
-        (state.pending, state.line, state.time) = (NONE, event.line, time);
+        self.advance_process(process, NONE, event)?;
         self.check_matches_invocation(row, event)?;
         self.columns.outcome[row] = outcome;
         // An indeterminate operation may still take effect later, so its `returned` stays NEVER.
@@ -326,8 +308,8 @@ impl Recorder {
     ///
     /// ```text
     /// completion has   outcome   invocation has   effect
-    /// a list           OK        anything         the list is stored, since it has the values read
-    /// a list           not OK    no list          the same, since no other list is known
+    /// a list           OK        anything         the list is stored; an error if its steps are others
+    /// a list           not OK    no list          the list is stored, since no other is known
     /// a value          OK        no list          the value is the result
     /// no list          OK        a list           that list stays; an error if it has a read or a scan
     /// anything else    not OK    anything         the error text is the result
@@ -335,19 +317,19 @@ impl Recorder {
     ///
     /// If an OK completion has nothing and its invocation has no list, the result stays NIL.
     fn store_result(&mut self, row: usize, outcome: u8, event: &RawEvent) -> Result<(), ReadError> {
-        let (first, count) = self.spans.get(row).copied().unwrap_or((0, 0));
+        let count = self.invoked_micro_ops(row).len();
         match event.result {
             Payload::Micros if outcome == OK || count == 0 => {
                 if self.columns.argument[row] != NIL {
                     let message = "the completion is a transaction, but its invocation is not";
                     return Err(ReadError::line(event.line, message));
                 }
+                check_completion(self.invoked_micro_ops(row), &self.micro_ops, event.line)?;
                 self.store_micro_ops(row);
             }
             Payload::Code(value) if outcome == OK && count == 0 => self.columns.result[row] = value,
             Payload::Code(_) | Payload::Nothing if outcome == OK => {
-                let kinds = &self.columns.micro_kind[first as usize..][..count as usize];
-                if kinds.iter().any(|&kind| kind == READ || kind == SCAN) {
+                if self.invoked_micro_ops(row).any(|(kind, _, _)| kind == READ || kind == SCAN) {
                     let message = "the transaction is ok, but the values that it read are missing";
                     let fix = "give its micro-operations with their values";
                     return Err(ReadError::line(event.line, message).fix(fix));
@@ -359,13 +341,19 @@ impl Recorder {
         Ok(())
     }
 
-    /// Stores `micro_ops` for a row. If the row has equally many from its invocation, they are overwritten.
-    /// Otherwise the new ones are appended to the columns, and the old ones become unused.
+    fn invoked_micro_ops(&self, row: usize) -> impl ExactSizeIterator<Item = MicroOp> {
+        let (first, count) = self.spans.get(row).copied().unwrap_or((0, 0));
+        let Columns { micro_kind, micro_key, micro_value, .. } = &self.columns;
+        (first as usize..first as usize + count as usize)
+            .map(|at| (micro_kind[at], micro_key[at], micro_value[at]))
+    }
+
+    /// Stores `micro_ops` for a row. They overwrite those of its invocation, which are equally many or none.
     fn store_micro_ops(&mut self, row: usize) {
         self.spans.resize(self.columns.process.len(), (0, 0));
         let columns = &mut self.columns;
         let (first, count) = self.spans[row];
-        let first = if count as usize == self.micro_ops.len() && count > 0 {
+        let first = if count > 0 {
             first as usize
         } else {
             let end = columns.micro_kind.len();

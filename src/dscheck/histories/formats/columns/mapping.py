@@ -54,8 +54,6 @@ _DUPLICATES_FIX: Final = "in a mapping, all but the last are called NAME#POSITIO
 """`--columns` cannot choose between equal headers. The fix refers to a Python mapping, which can."""
 _TIME_SUFFIX: Final = re.compile("(at|time|timestamp)$")
 """As in `started_at`."""
-_NATIVE_TIME_FIELDS: Final = {"call": "invoked", "return": "returned"}
-"""The time fields of dscheck's own format. In a table that has both, `call` is a time, not a function."""
 _SUFFICIENT_ROLES: Final = (
     {"function", "process"},
     {"function", "invoked"},
@@ -199,8 +197,8 @@ def assign_roles(headers: Sequence[str], mapping: Mapping[str, str]) -> Roles:
     names = strip_units(mapping, headers)
     columns = {role: _find_column(name, headers) for role, name in names.items() if name}
     meanings = {name: role for role, synonyms in ROLES.items() for name in synonyms}
-    if _NATIVE_TIME_FIELDS.keys() <= set(map(_normalise_header, headers)):
-        meanings |= _NATIVE_TIME_FIELDS
+    if _is_call_a_time(headers, columns, meanings):
+        meanings["call"] = "invoked"
     unmapped = [
         (_infer_role(name, meanings), index)
         for index, name in enumerate(headers)
@@ -230,6 +228,21 @@ def assign_roles(headers: Sequence[str], mapping: Mapping[str, str]) -> Roles:
     }
     units |= {role: mapping[role].rpartition(":")[2] for role in mapping if names[role] != mapping[role]}
     return Roles(headers, columns, units, conflicts, mapping)
+
+
+def _is_call_a_time(headers: Sequence[str], mapped: Collection[str], meanings: Mapping[str, str]) -> bool:
+    """Whether `call` is the start, as in dscheck's and Porcupine's formats, and not the function.
+
+    It is beside `return`, and if the other columns have a function and an end, but no other time.
+    """
+    names = set(map(_normalise_header, headers))
+    if "call" not in names or "return" in names:
+        return "call" in names
+    others = (header for header in headers if _normalise_header(header) != "call")
+    roles = {*mapped, *(_infer_role(header, meanings) for header in others)}
+    roles |= {meanings.get(_TIME_SUFFIX.sub("", name)) for name in names} & {"invoked", "returned"}
+    has_function = not roles.isdisjoint(("function", "event", "micro"))
+    return has_function and roles & {"time", "invoked", "returned", "duration"} == {"returned"}
 
 
 def _find_column(name: str, headers: Sequence[str]) -> int:

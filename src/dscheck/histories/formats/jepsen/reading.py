@@ -38,6 +38,7 @@ from dscheck.histories.formats.engine_columns import (
     extract_notes,
     extract_values,
     parse_files,
+    read_in_any_unit,
 )
 from dscheck.histories.formats.jepsen import final_marks
 from dscheck.histories.formats.jepsen.draining import DRAIN, expand_drains
@@ -58,6 +59,10 @@ def read_jepsen(path: Path, shape: str, parse: Parse, *, format: str, parts: Seq
     Args:
         parts: the files that `parse` reads, if there are several.
     """
+    return read_in_any_unit(partial(_read, path, shape, format, parts), parse)
+
+
+def _read(path: Path, shape: str, format: str, parts: Sequence[Path], parse: Parse) -> History:
     columns = _with_final_marks(parse(path, shape, jepsen=True), path, parts)
     history = _build(columns, path, format)
     # The engine has dropped the arguments of the reads, which then are the only record of some keys.

@@ -42,6 +42,7 @@ from dscheck.histories.formats.engine_columns import (
     extract_notes,
     extract_values,
     parse_file,
+    read_in_any_unit,
 )
 from dscheck.histories.formats.native.header import (
     list_header_warnings,
@@ -78,6 +79,10 @@ def read(
     Raises:
         HistoryError: the file is malformed.
     """
+    return read_in_any_unit(partial(_read_file, path, order, truncated), parse)
+
+
+def _read_file(path: Path, order: str | None, truncated: bool | None, parse: Parse) -> History:
     header = read_header(path)
     order = order or header.get("order") or "checked"
     if order not in ("checked", "line", "time"):
@@ -92,9 +97,7 @@ def read(
         partial(parse, scanner=scanner),
         order,
         strict=True,  # refuse unknown fields
-        exact=bool(
-            header.get("exact")
-        ),  # take values literally, without guesses such as that a list is a set
+        exact=bool(header.get("exact")),  # take values literally, and never a list as a set
         truncated=truncated,
     )
     if scanner:  # the scanner has used FIELD, so it must not be reported among the skipped fields
@@ -152,8 +155,12 @@ def read_many(paths: Sequence[Path], *, order: str | None = None, truncated: boo
     clocks = {header.get("clock") for header in headers}
     is_assumed = order is None and not any(headers)
     one_clock = order == "time" or is_assumed or (len(clocks) == 1 and None not in clocks)
-    parts = [read(path, order=order, truncated=truncated) for path in paths]
-    history = merge_histories(parts, one_clock=one_clock, paths=paths)
+
+    def merge(parse: Parse) -> History:
+        parts = [_read_file(path, order, truncated, parse) for path in paths]
+        return merge_histories(parts, one_clock=one_clock, paths=paths)
+
+    history = read_in_any_unit(merge, parse_file)
     if is_assumed:
         history = with_account(history, guesses=[Guess("clock", "the same in all files", "--order")])
     if any(header.get("truncated") or header.get("incomplete") for header in headers):

@@ -19,6 +19,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.lexicon.cells import FLAG_CELLS
+from dscheck.histories.building import Micro
 from dscheck.histories.formats.columns.cells import parse_value
 from dscheck.histories.formats.columns.functions import Functions, parse_micro_kind
 from dscheck.histories.formats.columns.inference.row_kinds import RowKind
@@ -28,6 +29,7 @@ from dscheck.histories.formats.columns.parsing.times import Times, parse_stamps
 from dscheck.histories.formats.columns.status.evidence import gather_evidence
 from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.history import MICRO_KINDS
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.values import NIL, Codes, Values
 
@@ -125,17 +127,19 @@ def _parse_boolean(word: str) -> bool:
 
 
 def _parse_steps(values: Values, is_from_mapping: bool, cell: Any) -> list[Step]:
-    """Encode micro-operations, given as [kind, key, value] lists or as maps with such fields."""
-    listed = (cell or None) if is_from_mapping else parse_value(cell)
+    steps = list_steps((cell or None) if is_from_mapping else parse_value(cell))
+    return [(MICRO_KINDS.index(kind), values.code(key), values.code(item)) for kind, key, item in steps]
+
+
+def list_steps(listed: Any) -> list[Micro]:
+    """Parse micro-operations, given as [kind, key, value] lists or as maps with such fields."""
     if listed is None:
         return []
     if isinstance(listed, tuple | list):
         parts = [_unpack_map(part) if isinstance(part, Mapping) else part for part in listed]
         if all(isinstance(part, tuple | list) and len(part) == 3 for part in parts):
-            return [
-                (parse_micro_kind(name), values.code(key), values.code(item)) for name, key, item in parts
-            ]
-    raise ValueError(f"expected a list of [kind, key, value]: {str(cell)[:60]}")
+            return [(MICRO_KINDS[parse_micro_kind(name)], key, item) for name, key, item in parts]
+    raise ValueError(f"expected a list of [kind, key, value]: {str(listed)[:60]}")
 
 
 def _unpack_map(step: Mapping[str, Any]) -> tuple[Any, ...]:

@@ -1,0 +1,88 @@
+"""The completion of a transaction must repeat the steps of its invocation, wherever the two are paired."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from dscheck import Builder, Invoke, Return, Verdict, read, verify
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.encoding import format_edn
+from dscheck.histories.history import OUTCOMES, History
+from dscheck.histories.python_objects import to_history
+
+READ, WRITE = ("r", "x", 1), ("w", "x", 2)
+INVOKED = [("r", "x", None), WRITE]
+SOURCES = ("events", "operation", "edn", "anonymous", "log", "builder", "mapping")
+
+
+def pair(source: str, folder: Path, invoked: Any, completed: Any, outcome: str = "ok") -> History:
+    events = [("invoke", invoked), (outcome, completed)]
+    if source == "events":
+        return to_history([{"type": kind, "process": 0, "txn": steps} for kind, steps in events])
+    if source == "operation":
+        fields = {"process": 0, "f": "txn", "call": 1, "return": 2}
+        return to_history([{**fields, "type": outcome, "argument": invoked, "result": completed}])
+    if source == "builder":
+        builder = Builder()
+        builder.respond(
+            builder.invoke(0, "txn", micro=invoked), micro=completed, outcome=OUTCOMES.index(outcome)
+        )
+        return builder.build()
+    if source == "mapping":
+        items = [Invoke("txn", process=0, micro=invoked), Return(process=0, micro=completed, outcome=outcome)]
+        return to_history([{"n": 0}, {"n": 1}], mapping=lambda record: items[record["n"]])
+    line = {
+        "edn": "{:type :%s, :f :txn, :process 0, :value %s}\n",
+        "anonymous": "{:type :%s, :f :txn, :value %s}\n",
+        "log": "0\t:%s\t:txn\t%s\n",
+    }[source]
+    (folder / "run").write_text("".join(line % (kind, format_edn(steps)) for kind, steps in events))
+    return read(folder / "run")
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_other_steps_are_refused(source: str, tmp_path: Path) -> None:
+    for completed, step in [
+        ([], 1),
+        ([READ], 2),
+        ([WRITE, READ], 1),
+        ([("r", "y", 1), WRITE], 1),
+        ([READ, ("w", "x", 3)], 2),
+        ([READ, ("w", "x", None)], 2),
+        ([READ, ("append", "x", 2)], 2),
+        ([READ, WRITE, WRITE], 3),
+    ]:
+        with pytest.raises(HistoryError, match=f"invocation at step {step}|values that it read are missing"):
+            pair(source, tmp_path, INVOKED, completed)
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_a_completion_fills_in_what_was_unknown(source: str, tmp_path: Path) -> None:
+    for invoked in (INVOKED, [("r", "x", 0), WRITE], [("r", "x", None), ("w", None, None)]):
+        assert pair(source, tmp_path, invoked, [READ, WRITE]).operation(0).micro == (READ, WRITE)
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_an_aborted_transaction_may_stop_early(source: str, tmp_path: Path) -> None:
+    assert pair(source, tmp_path, INVOKED, [READ], "fail").operation(0).outcome == "fail"
+
+
+def test_a_transaction_on_a_log_only_gains_offsets_and_records() -> None:
+    def check(*completed: Any) -> Verdict:
+        operations = [(0, "txn", [["send", "k", "a"], ["send", "k", "b"], ["poll"]], completed)]
+        return verify(
+            [*operations, (1, "txn", [["poll"]], [poll])], model="log", consistency="at-least-once"
+        ).verdict
+
+    first, second, poll = (
+        ["send", "k", [0, "a"]],
+        ["send", "k", [1, "b"]],
+        ["poll", {"k": [[0, "a"], [1, "b"]]}],
+    )
+    assert check(first, second, ["poll", {}]) is Verdict.HOLDS
+    for rest in ([], [poll], [["send", "k", [1, "c"]], poll], [["send", "j", [1, "b"]], poll]):
+        with pytest.raises(HistoryError, match="invocation at step 2"):
+            check(first, *rest)
