@@ -1175,13 +1175,11 @@ class Dependencies:
 
 # -- formats of other tools
 
-class MalformedFile(Exception):  # noqa: N818
-    """A file is malformed. `args` is (message, 1-based line or 0, byte offset, file index)."""
-
 def read_foreign(format: str, files: list[bytes]) -> dict[str, Any]:
-    """Read a history in another tool's format and return its columns by name.
+    """Read a history in another tool's format, and return columns as `Reader.finish` does.
 
-    See `History` in engine/history/src/reading/foreign.
+    `datatype` is the one that the file declares, and `counts` has pairs of an irregularity and its number.
+    In a binary format, the line of a ParseError is a byte offset, plus 2**40 for each earlier file.
     """
 
 # -- linearizability by data type

@@ -259,6 +259,8 @@ pub fn columns_to_dict(py: Python<'_>, mut columns: Columns) -> PyResult<Bound<'
         .collect();
     dict.set_item("notes", notes)?;
     dict.set_item("unordered", columns.unordered)?;
+    dict.set_item("datatype", columns.datatype)?;
+    dict.set_item("counts", columns.counts)?;
     dict.set_item("doubts", &columns.warnings)?;
     Ok(dict)
 }

@@ -122,23 +122,7 @@ impl Recorder {
 
     /// Keeps only the rows listed in `order`, in that order.
     pub(super) fn select(&mut self, order: &[u32]) {
-        let columns = &mut self.columns;
-        let i64_columns = [
-            &mut columns.invoked,
-            &mut columns.returned,
-            &mut columns.process,
-            &mut columns.key,
-            &mut columns.argument,
-            &mut columns.result,
-            &mut columns.line,
-            &mut columns.invoke_time,
-            &mut columns.return_time,
-            &mut columns.begin_stamp,
-            &mut columns.commit_stamp,
-        ];
-        i64_columns.into_iter().for_each(|column| permute(column, order));
-        permute(&mut columns.function, order);
-        permute(&mut columns.outcome, order);
+        self.columns.select(order);
         // `spans` may lack the last rows, if they have no micro-operations. It stays empty if there are no
         // transactions.
         self.spans.resize(if self.spans.is_empty() { 0 } else { order.len() }, (0, 0));
@@ -195,8 +179,30 @@ impl Recorder {
     }
 }
 
+impl Columns {
+    /// Like `Recorder::select`, but leaves the micro-operations as they are.
+    pub(super) fn select(&mut self, order: &[u32]) {
+        let i64_columns = [
+            &mut self.invoked,
+            &mut self.returned,
+            &mut self.process,
+            &mut self.key,
+            &mut self.argument,
+            &mut self.result,
+            &mut self.line,
+            &mut self.invoke_time,
+            &mut self.return_time,
+            &mut self.begin_stamp,
+            &mut self.commit_stamp,
+        ];
+        i64_columns.into_iter().for_each(|column| permute(column, order));
+        permute(&mut self.function, order);
+        permute(&mut self.outcome, order);
+    }
+}
+
 /// Replaces a column by its rows in `order`. A column that the history does not use is empty, and stays so.
-fn permute<T: Copy>(column: &mut Vec<T>, order: &[u32]) {
+pub fn permute<T: Copy>(column: &mut Vec<T>, order: &[u32]) {
     if !column.is_empty() {
         *column = order.iter().map(|&row| column[row as usize]).collect();
     }

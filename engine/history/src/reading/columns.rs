@@ -59,6 +59,9 @@ pub struct Columns {
     pub warnings: Vec<String>,
     pub skipped: Skipped,
     pub pool: Pool,
+    /// Only in the formats of `foreign`: the data type that the file declares, and counts of irregularities.
+    pub datatype: String,
+    pub counts: Vec<(&'static str, u64)>,
 }
 
 /// The parts of a file that became neither an operation nor a note.
@@ -83,6 +86,26 @@ impl Skipped {
 }
 
 impl Columns {
+    /// Appends a row with an indeterminate outcome, but no positions or times, and returns its index.
+    #[inline]
+    pub(crate) fn push_row(
+        &mut self,
+        process: i64,
+        function: u16,
+        key: i64,
+        argument: i64,
+        line: u64,
+    ) -> usize {
+        self.process.push(process);
+        self.function.push(function);
+        self.outcome.push(INFO);
+        self.key.push(key);
+        self.argument.push(argument);
+        self.result.push(NIL);
+        self.line.push(line as i64);
+        self.line.len() - 1
+    }
+
     /// Removes the errors from the results, and returns their rows and their codes.
     pub fn take_errors(&mut self) -> (Vec<i64>, Vec<i64>) {
         let rows = self.outcome.iter().zip(&mut self.result).enumerate();

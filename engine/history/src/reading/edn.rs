@@ -11,11 +11,12 @@
 //! regex, a var or a `#<object>`. Vectors and lists both become lists. Tags and metadata are ignored.
 
 use super::Pool;
-use super::clojure::{skip_blank, skip_form, skip_string, wrong_bracket_error};
+use super::clojure::{skip_blank, skip_form, skip_string};
+use super::compounds::{items, list, map, set};
 use super::error::ReadError;
-use super::json::map;
+use super::json::parse_escaped_string;
 use super::numbers::{decimal, float, parse_radix, ratio};
-use super::pool::{Kind, NIL, TEXT};
+use super::pool::{NIL, TEXT};
 use super::text::{MAX_DEPTH, Syntax, Text, integer};
 
 pub struct Edn;
@@ -45,13 +46,11 @@ impl Syntax for Edn {
             Some(b'0'..=b'9') => number(text, pool),
             Some(b'-' | b'+') if next.is_some_and(|byte| byte.is_ascii_digit()) => number(text, pool),
             Some(b':') => Ok(pool.text(keyword(text)?)),
-            Some(b'"') => string(text, pool),
-            Some(b'[' | b'(') => {
-                let base = items(text, pool, depth)?;
-                let code = pool.compound(Kind::List, &text.stack[base..]);
-                text.stack.truncate(base);
-                Ok(code)
-            }
+            Some(b'"') => match Self::word(text)? {
+                Some(plain) => Ok(pool.text(plain)),
+                None => Ok(pool.text(&parse_escaped_string(text, true)?)),
+            },
+            Some(b'[' | b'(') => list::<Self>(text, pool, depth),
             Some(b'{') => parse_map(text, pool, depth, None),
             Some(b'#') => parse_tagged(text, pool, depth),
             Some(b'\\') => parse_character(text, pool),
@@ -175,7 +174,7 @@ fn parse_map(
     namespace: Option<&str>,
 ) -> Result<i64, ReadError> {
     let begin = text.at;
-    let base = items(text, pool, depth)?;
+    let base = items::<Edn>(text, pool, depth)?;
     if (text.stack.len() - base) % 2 == 1 {
         return Err(ReadError::at(begin, "a map has a key without a value"));
     }
@@ -198,29 +197,6 @@ fn qualify(pool: &mut Pool, key: i64, namespace: &str) -> i64 {
     }
 }
 
-/// Pushes the items onto the stack, and returns the index of the first.
-fn items(text: &mut Text, pool: &mut Pool, depth: u32) -> Result<usize, ReadError> {
-    if depth >= MAX_DEPTH {
-        return Err(ReadError::at(text.at, format!("values are nested more than {MAX_DEPTH} deep")));
-    }
-    let base = text.stack.len();
-    let close = match text.peek() {
-        Some(b'[') => b']',
-        Some(b'(') => b')',
-        _ => b'}',
-    };
-    text.at += 1;
-    while Edn::next_item(text, false)? {
-        let item = Edn::value(text, pool, depth + 1)?;
-        text.stack.push(item);
-    }
-    if text.bytes[text.at - 1] != close {
-        text.at -= 1;
-        return Err(wrong_bracket_error(text));
-    }
-    Ok(base)
-}
-
 /// Parses a form that starts with `#`:
 ///
 /// ```text
@@ -241,16 +217,7 @@ fn parse_tagged(text: &mut Text, pool: &mut Pool, depth: u32) -> Result<i64, Rea
     }
     text.at += 1;
     if text.peek() == Some(b'{') {
-        let base = items(text, pool, depth)?;
-        let mut inside = text.stack.split_off(base);
-        let count = inside.len();
-        let code = pool.set(&mut inside);
-        // `pool.set` removes duplicates from `inside`. With `discard_values`, the input is only validated and
-        // different items may all have the code NIL, so duplicates mean nothing.
-        if inside.len() != count && !pool.discard_values {
-            return Err(ReadError::at(begin, "duplicate element in a set"));
-        }
-        return Ok(code);
+        return set::<Edn>(text, pool, depth);
     }
     let name = symbol(text)?;
     match name {
@@ -345,49 +312,4 @@ fn parse_character(text: &mut Text, pool: &mut Pool) -> Result<i64, ReadError> {
     };
     text.at = end;
     Ok(pool.text(parsed.encode_utf8(&mut [0; 4])))
-}
-
-fn string(text: &mut Text, pool: &mut Pool) -> Result<i64, ReadError> {
-    let begin = text.at + 1;
-    let end = skip_string(text)?;
-    let inside = text.part(begin, end);
-    if !inside.contains('\\') {
-        return Ok(pool.text(inside));
-    }
-    let mut parsed = String::with_capacity(inside.len());
-    let mut letters = inside.chars();
-    while let Some(letter) = letters.next() {
-        if letter != '\\' {
-            parsed.push(letter);
-            continue;
-        }
-        parsed.push(match letters.next() {
-            Some('n') => '\n',
-            Some('t') => '\t',
-            Some('r') => '\r',
-            Some('b') => '\u{8}',
-            Some('f') => '\u{c}',
-            Some(same @ ('\\' | '"')) => same,
-            Some('u') => unicode(&mut letters).ok_or_else(|| {
-                ReadError::at(begin, "an escape \\u in a string that is not a valid character")
-            })?,
-            other => return Err(ReadError::at(begin, format!("an unknown escape in a string: \\{other:?}"))),
-        });
-    }
-    Ok(pool.text(&parsed))
-}
-
-/// Decodes the digits after `\u`. For a surrogate pair, also consumes the second escape.
-fn unicode(letters: &mut std::str::Chars) -> Option<char> {
-    let first = hex(letters)?;
-    if !(0xd800..0xdc00).contains(&first) {
-        return char::from_u32(first);
-    }
-    let second = (letters.next()? == '\\' && letters.next()? == 'u').then(|| hex(letters))??;
-    let low = second.checked_sub(0xdc00).filter(|&low| low < 0x400)?;
-    char::from_u32(0x10000 + ((first - 0xd800) << 10) + low)
-}
-
-fn hex(letters: &mut std::str::Chars) -> Option<u32> {
-    (0..4).try_fold(0, |code, _| Some(code * 16 + letters.next()?.to_digit(16)?))
 }

@@ -9,10 +9,11 @@
 //! ```
 
 use super::Pool;
+use super::compounds::{items, list, map, set};
 use super::error::ReadError;
 use super::numbers::{decimal, float_or_decimal, ratio};
-use super::pool::{Kind, NIL};
-use super::text::{MAX_DEPTH, Syntax, Text, integer, validate};
+use super::pool::NIL;
+use super::text::{Syntax, Text, integer, validate};
 use std::borrow::Cow;
 
 /// An object whose only key starts with `$` encodes a type that JSON lacks.
@@ -37,8 +38,8 @@ impl Syntax for Json {
     fn value(text: &mut Text, pool: &mut Pool, depth: u32) -> Result<i64, ReadError> {
         match text.peek() {
             Some(b'0'..=b'9' | b'-') => number(text, pool),
-            Some(b'"') => string(text, pool),
-            Some(b'[') => list(text, pool, depth),
+            Some(b'"') => Ok(pool.text(&parse_string(text)?)),
+            Some(b'[') => list::<Self>(text, pool, depth),
             Some(b'{') => object(text, pool, depth),
             _ => literal(text, pool),
         }
@@ -156,26 +157,18 @@ fn find_special_byte(bytes: &[u8]) -> Option<usize> {
     bytes[begin..].iter().position(|&byte| is_special(byte)).map(|at| begin + at)
 }
 
-#[inline]
-fn string(text: &mut Text, pool: &mut Pool) -> Result<i64, ReadError> {
-    let begin = text.at + 1;
-    Ok(match scan_plain_string(text)? {
-        Some(end) => pool.text(text.part(begin, end)),
-        None => pool.text(&parse_escaped_string(text)?),
-    })
-}
-
 /// Parses the string at the cursor, without interning it.
 #[inline]
 pub fn parse_string<'a>(text: &mut Text<'a>) -> Result<Cow<'a, str>, ReadError> {
     let begin = text.at + 1;
     Ok(match scan_plain_string(text)? {
         Some(end) => text.part(begin, end).into(),
-        None => parse_escaped_string(text)?.into(),
+        None => parse_escaped_string(text, false)?.into(),
     })
 }
 
-fn parse_escaped_string(text: &mut Text) -> Result<String, ReadError> {
+/// EDN has the same escapes, but `allows_controls`, such as a line break, without one.
+pub fn parse_escaped_string(text: &mut Text, allows_controls: bool) -> Result<String, ReadError> {
     let mut decoded = Vec::new();
     text.at += 1;
     loop {
@@ -186,7 +179,7 @@ fn parse_escaped_string(text: &mut Text) -> Result<String, ReadError> {
                 let letter = escape(text)?;
                 decoded.extend_from_slice(letter.encode_utf8(&mut [0; 4]).as_bytes());
             }
-            Some(byte) if byte >= 0x20 => {
+            Some(byte) if byte >= 0x20 || allows_controls => {
                 decoded.push(byte);
                 text.at += 1;
             }
@@ -304,45 +297,6 @@ fn literal(text: &mut Text, pool: &mut Pool) -> Result<i64, ReadError> {
     Err(text.error(format!("{} is not a JSON value", text.excerpt())).fix(fix))
 }
 
-fn list(text: &mut Text, pool: &mut Pool, depth: u32) -> Result<i64, ReadError> {
-    let base = items(text, pool, depth)?;
-    let code = pool.compound(Kind::List, &text.stack[base..]);
-    text.stack.truncate(base);
-    Ok(code)
-}
-
-/// Pushes the items of a list, or the alternating names and values of an object, onto the stack. Returns the
-/// index of the first. `depth` is the number of lists and objects around it.
-fn items(text: &mut Text, pool: &mut Pool, depth: u32) -> Result<usize, ReadError> {
-    if depth >= MAX_DEPTH {
-        return Err(ReadError::at(text.at, format!("values are nested more than {MAX_DEPTH} deep")));
-    }
-    let base = text.stack.len();
-    let close = if text.peek() == Some(b'[') { b']' } else { b'}' };
-    text.at += 1;
-    let mut first = true;
-    while Json::next_item(text, first)? {
-        if close == b'}' {
-            if text.peek() != Some(b'"') {
-                return Err(
-                    text.error(format!("a name in an object must be a string, not {}", text.excerpt()))
-                );
-            }
-            let name = string(text, pool)?;
-            text.stack.push(name);
-            Json::skip_colon(text)?;
-        }
-        let item = Json::value(text, pool, depth + 1)?;
-        text.stack.push(item);
-        first = false;
-    }
-    if text.bytes[text.at - 1] != close {
-        text.at -= 1;
-        return Err(text.error(format!("a closing bracket of the wrong kind: {}", text.excerpt())));
-    }
-    Ok(base)
-}
-
 fn object(text: &mut Text, pool: &mut Pool, depth: u32) -> Result<i64, ReadError> {
     let begin = text.at;
     let rest = &text.bytes[begin + 1..];
@@ -350,17 +304,8 @@ fn object(text: &mut Text, pool: &mut Pool, depth: u32) -> Result<i64, ReadError
     if rest[name_start..].starts_with(b"\"$") {
         return parse_tagged(text, pool, depth);
     }
-    let base = items(text, pool, depth)?;
+    let base = items::<Json>(text, pool, depth)?;
     map(text, pool, base, begin)
-}
-
-/// Pops the keys and values from `base` onwards off the stack and interns them as a map. `begin` is
-/// the map's offset in the text, for errors.
-pub fn map(text: &mut Text, pool: &mut Pool, base: usize, begin: usize) -> Result<i64, ReadError> {
-    let mut pairs: Vec<(i64, i64)> =
-        text.stack[base..].chunks_exact(2).map(|pair| (pair[0], pair[1])).collect();
-    text.stack.truncate(base);
-    pool.map(&mut pairs).ok_or_else(|| ReadError::at(begin, "duplicate key in a map"))
 }
 
 /// Parses a type that JSON lacks: `{"$set": [...]}`, `{"$map": [[key, value], ...]}`, `{"$bytes": "00ff"}`,
@@ -374,18 +319,7 @@ fn parse_tagged(text: &mut Text, pool: &mut Pool, depth: u32) -> Result<i64, Rea
     Json::skip_colon(text)?;
     let is_list = text.peek() == Some(b'[');
     let code = match name {
-        "$set" if is_list => {
-            let base = items(text, pool, depth)?;
-            let mut inside = text.stack.split_off(base);
-            let count = inside.len();
-            let code = pool.set(&mut inside);
-            // `pool.set` removes duplicates. With `discard_values`, different values can share a code, so a
-            // duplicate then proves nothing.
-            if inside.len() != count && !pool.discard_values {
-                return Err(ReadError::at(begin, "duplicate element in a set"));
-            }
-            code
-        }
+        "$set" if is_list => set::<Json>(text, pool, depth)?,
         "$map" if is_list => pairs(text, pool, depth, begin)?,
         "$bytes" => bytes(text, pool)?,
         "$float" => match Json::word(text)? {
@@ -416,7 +350,7 @@ fn pairs(text: &mut Text, pool: &mut Pool, depth: u32, begin: usize) -> Result<i
             return Err(text.error("a $map is a list of pairs"));
         }
         // A pair must push exactly two items, which stay on the stack for `map`.
-        if items(text, pool, depth + 1)? + 2 != text.stack.len() {
+        if items::<Json>(text, pool, depth + 1)? + 2 != text.stack.len() {
             return Err(text.error("a $map is a list of pairs"));
         }
         first = false;

@@ -4,7 +4,7 @@
 //!
 //! * `stream`: takes the file chunk by chunk, and finds the start of each event.
 //! * `operation`, `log`: parse an event that is a map, or a line of text.
-//! * `text`, `json`, `edn`: the cursor and the syntaxes of values, with `numbers` and `clojure`.
+//! * `text`, `json`, `edn`: the cursor and the syntaxes of values, with `compounds`, `numbers` and `clojure`.
 //! * `vocabulary`, `format_options`: translate the user's words, and apply them.
 //! * `unknown_fields`: catches misspellings.
 //! * `pool`: gives each value its code, and finds known values through a `table`.
@@ -35,6 +35,7 @@
 mod arrange;
 mod clojure;
 mod columns;
+mod compounds;
 mod conventions;
 mod edn;
 mod error;
@@ -63,7 +64,7 @@ pub use error::{ErrorKind, ReadError};
 pub use format_options::FormatOptions;
 pub use lines::count_object_lines;
 pub use micro_operations::{APPEND, READ, WRITE};
-pub use pool::{ATOM_BASE, Atom, COMPOUND_BASE, NIL, Pool};
+pub use pool::{ATOM_BASE, COMPOUND_BASE, NIL, Pool};
 pub use recorder::Order;
 pub use stream::{Layout, StreamReader};
 pub use vocabulary::{DeclaredFunctions, Meaning, Names, Vocabulary};

@@ -27,15 +27,6 @@ pub enum Kind {
     Map = 2,
 }
 
-/// An atom that a reader has parsed, but not interned yet. Only some kinds of atom have a variant.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub enum Atom {
-    Text(Box<str>),
-    Bool(bool),
-    /// A large integer, as decimal digits with an optional minus sign.
-    Integer(Box<str>),
-}
-
 /// Atom kinds; must match `dscheck.histories.values`.
 pub const TEXT: u8 = 0;
 pub const BYTES: u8 = 1;
@@ -110,14 +101,6 @@ impl Pool {
 
     pub fn bytes(&mut self, bytes: &[u8]) -> i64 {
         self.intern(BYTES, bytes)
-    }
-
-    pub(crate) fn atom(&mut self, atom: Atom) -> i64 {
-        match atom {
-            Atom::Text(text) => self.text(&text),
-            Atom::Bool(value) => self.boolean(value),
-            Atom::Integer(digits) => self.digits(&digits),
-        }
     }
 
     /// Set items and map pairs must be sorted by code and free of duplicates.

@@ -25,7 +25,7 @@ use super::recorder::{Order, Recorder};
 use super::text::{Syntax, Text};
 
 /// In a history of several files, the bits of a line number from this one upward identify the file.
-const FILE_SHIFT: u32 = 40;
+pub const FILE_SHIFT: u32 = 40;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Layout {

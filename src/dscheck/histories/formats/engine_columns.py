@@ -142,7 +142,7 @@ def build_history(
         invoke_time=_as_int64(columns["invoke_time"]) if columns["invoke_time"] else None,
         return_time=_as_int64(columns["return_time"]) if columns["return_time"] else None,
         ordered_in_time=ordered_in_time and not columns["unordered"],
-        micro=extract_micro(columns),
+        micro=_extract_micro(columns),
         begin_stamp=_as_int64(columns["begin_stamp"]) if columns["begin_stamp"] else None,
         commit_stamp=_as_int64(columns["commit_stamp"]) if columns["commit_stamp"] else None,
         final=mark_lines(_as_int64(columns["line"]), _as_int64(columns["final_lines"])),
@@ -185,15 +185,11 @@ def extract_values(columns: Columns) -> Values:
     kinds.frombytes(columns["compound_kinds"])
     offsets.frombytes(columns["compound_ends"])
     items.frombytes(columns["items"])
-    return Values(extract_atoms(columns), kinds, offsets, items)
-
-
-def extract_atoms(columns: Columns) -> LazyAtoms:
     ends = memoryview(columns["atom_ends"]).cast("q")
-    return LazyAtoms(columns["atom_kinds"], ends, columns["atom_bytes"])
+    return Values(LazyAtoms(columns["atom_kinds"], ends, columns["atom_bytes"]), kinds, offsets, items)
 
 
-def extract_micro(columns: Columns) -> MicroOperations | None:
+def _extract_micro(columns: Columns) -> MicroOperations | None:
     """Return None if there are no transactions. The engine returns only the ends of the offsets."""
     if not columns["micro_ends"]:
         return None

@@ -12,25 +12,23 @@
 //!
 //! A line of `-` ends a transaction, and a line of `=` ends a session. All transactions are committed.
 
-use super::history::{FormatError, History, InterruptPoller};
+use super::InterruptPoller;
 use super::text::{Lines, excerpt, integer};
-use crate::reading::{OK, READ, WRITE};
+use crate::reading::{Columns, OK, READ, ReadError, WRITE};
 
-pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatError> {
-    let mut history = History::default();
+pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<Columns, ReadError> {
+    let mut history = Columns::default();
     let mut session = 0;
-    let mut is_in_transaction = false;
+    let mut first_line = None; // of the current transaction
     let mut lines = Lines::new(file);
-    history.offsets.push(0);
     while let Some(line) = lines.next() {
         poller.tick()?;
         let separator =
             line.first().filter(|first| b"-=".contains(first) && line.iter().all(|b| b == *first));
         if let Some(separator) = separator {
-            if is_in_transaction {
-                history.end_steps();
+            if let Some(line) = first_line.take() {
+                history.add_transaction(session, OK, line);
             }
-            is_in_transaction = false;
             session += i64::from(*separator == b'=');
             continue;
         }
@@ -52,14 +50,11 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
                 lines.error_here(format!("an event has a key and a value, two numbers: {}", excerpt(line)))
             );
         };
-        if !is_in_transaction {
-            history.add_transaction(session, OK, lines.number);
-            is_in_transaction = true;
-        }
+        first_line.get_or_insert(lines.number);
         history.add_step(kind, key, value);
     }
-    if is_in_transaction {
-        history.end_steps();
+    if let Some(line) = first_line.take() {
+        history.add_transaction(session, OK, line);
     }
-    Ok(history.finish_transactions())
+    Ok(history)
 }

@@ -17,8 +17,9 @@
 
 use dscheck_util::hashing::FastSet;
 
-use super::history::{FormatError, History, InterruptPoller};
-use crate::reading::{FAIL, INFO, NIL, OK, READ, WRITE};
+use super::InterruptPoller;
+use crate::reading::stream::FILE_SHIFT;
+use crate::reading::{Columns, FAIL, INFO, NIL, OK, READ, ReadError, WRITE};
 
 /// The IDs that a read names if it found the initial state, or no such key.
 const INITIAL: i64 = 0xbebe_ebee;
@@ -38,19 +39,17 @@ struct UnresolvedRead {
 
 #[derive(Default)]
 struct Log {
-    history: History,
+    history: Columns,
     known: FastSet<i64>,
     unresolved: Vec<UnresolvedRead>,
     /// The number of reads of fences, which are skipped.
     fences: u64,
 }
 
-pub fn read(files: &[&[u8]], poller: &InterruptPoller) -> Result<History, FormatError> {
+pub fn read(files: &[&[u8]], poller: &InterruptPoller) -> Result<Columns, ReadError> {
     let mut log = Log::default();
-    log.history.offsets.push(0);
     for (number, file) in files.iter().enumerate() {
-        parse_session(&mut log, file, number, poller)
-            .map_err(|error| FormatError { file: number, ..error })?;
+        parse_session(&mut log, file, number, poller)?;
     }
     // Count the reads for which no file has either the writing transaction or the write. They show that files
     // are missing, so Python does not treat them as violations. UNNUMBERED identifies no transaction.
@@ -58,14 +57,14 @@ pub fn read(files: &[&[u8]], poller: &InterruptPoller) -> Result<History, Format
     log.unresolved.retain(|read| !known(read.transaction));
     let mut written = FastSet::default();
     if !log.unresolved.is_empty() {
-        let writes = (0..log.history.kind.len()).filter(|&at| log.history.kind[at] == WRITE);
-        written.extend(writes.map(|at| (log.history.key[at], log.history.value[at])));
+        let writes = (0..log.history.micro_kind.len()).filter(|&at| log.history.micro_kind[at] == WRITE);
+        written.extend(writes.map(|at| (log.history.micro_key[at], log.history.micro_value[at])));
     }
     let is_elsewhere = |read: &&UnresolvedRead| !written.contains(&(read.key, read.value));
     let elsewhere = log.unresolved.iter().filter(is_elsewhere).count() as u64;
-    log.history.note("reads of other files", elsewhere);
-    log.history.note("fence reads", log.fences);
-    Ok(log.history.finish_transactions())
+    log.history.count("reads of other files", elsewhere);
+    log.history.count("fence reads", log.fences);
+    Ok(log.history)
 }
 
 fn parse_session(
@@ -73,12 +72,13 @@ fn parse_session(
     file: &[u8],
     session: usize,
     poller: &InterruptPoller,
-) -> Result<(), FormatError> {
-    let mut at = 0;
+) -> Result<(), ReadError> {
+    let (mut at, mut begin) = (0, 0); // the offsets of the record and of its transaction
     let mut open: Option<i64> = None; // the transaction that has begun, but not ended
     while at < file.len() {
         poller.tick()?;
-        let error_here = |message: String| FormatError { message, line: 0, byte: at as u64, file: 0 };
+        let error_here =
+            |message: String| ReadError::line(((session as u64) << FILE_SHIFT) + at as u64, message);
         let letter = file[at];
         let words = match letter {
             b'S' | b'C' | b'A' => 1,
@@ -96,8 +96,7 @@ fn parse_session(
         };
         match (letter, open) {
             (b'S', None) => {
-                // The outcome is INFO (indeterminate) until a commit or an abort replaces it.
-                log.history.add_transaction(session as i64, INFO, at as u64);
+                begin = at as u64;
                 if !log.known.insert(word(0)) {
                     return Err(error_here(format!("transaction {} begins twice", word(0))));
                 }
@@ -111,17 +110,15 @@ fn parse_session(
                 return Err(error_here(format!("transaction {} ends inside of {id}", word(0))));
             }
             (end, _) => {
-                let row = log.history.outcome.len() - 1;
-                log.history.outcome[row] = if end == b'C' { OK } else { FAIL };
-                log.history.end_steps();
+                log.history.add_transaction(session as i64, if end == b'C' { OK } else { FAIL }, begin);
                 open = None;
             }
         }
         at += 1 + 8 * words;
     }
     if open.is_some() {
-        log.history.end_steps();
-        log.history.note("transactions without an end", 1);
+        log.history.add_transaction(session as i64, INFO, begin);
+        log.history.count("transactions without an end", 1);
     }
     Ok(())
 }

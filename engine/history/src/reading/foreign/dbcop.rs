@@ -14,8 +14,8 @@
 //! An unsuccessful event of a successful transaction had no effect. If it is a write, it becomes a separate
 //! aborted transaction, so that reading it is reported as an aborted read.
 
-use super::history::{FormatError, History, InterruptPoller};
-use crate::reading::{FAIL, OK, READ, WRITE};
+use super::InterruptPoller;
+use crate::reading::{Columns, FAIL, OK, READ, ReadError, WRITE};
 
 /// Sizes in bytes: exact for an event, minimum for a transaction and a session.
 const EVENT: u64 = 18;
@@ -28,7 +28,7 @@ struct Bytes<'a> {
 }
 
 impl<'a> Bytes<'a> {
-    fn take(&mut self, count: usize) -> Result<&'a [u8], FormatError> {
+    fn take(&mut self, count: usize) -> Result<&'a [u8], ReadError> {
         let from = self.at;
         let end = from.checked_add(count).filter(|&end| end <= self.all.len());
         let end = end.ok_or_else(|| self.error_here("the file ends in the middle of a value"))?;
@@ -36,13 +36,13 @@ impl<'a> Bytes<'a> {
         Ok(&self.all[from..end])
     }
 
-    fn u64(&mut self) -> Result<u64, FormatError> {
+    fn u64(&mut self) -> Result<u64, ReadError> {
         let mut word = [0; 8];
         word.copy_from_slice(self.take(8)?);
         Ok(u64::from_le_bytes(word))
     }
 
-    fn bool(&mut self) -> Result<bool, FormatError> {
+    fn bool(&mut self) -> Result<bool, ReadError> {
         match self.take(1)?[0] {
             0 => Ok(false),
             1 => Ok(true),
@@ -55,7 +55,7 @@ impl<'a> Bytes<'a> {
 
     /// Reads a length prefix and checks that the items, of at least `min_bytes` bytes each, fit in the rest
     /// of the file.
-    fn length(&mut self, min_bytes: u64, kind: &str) -> Result<u64, FormatError> {
+    fn length(&mut self, min_bytes: u64, kind: &str) -> Result<u64, ReadError> {
         let length = self.u64()?;
         let rest = (self.all.len() - self.at) as u64;
         if length > rest / min_bytes {
@@ -67,7 +67,7 @@ impl<'a> Bytes<'a> {
         Ok(length)
     }
 
-    fn text(&mut self) -> Result<(), FormatError> {
+    fn text(&mut self) -> Result<(), ReadError> {
         let length = self.length(1, "bytes of a string")?;
         let from = self.at;
         let text = self.take(length as usize)?;
@@ -78,14 +78,14 @@ impl<'a> Bytes<'a> {
         Ok(())
     }
 
-    fn error_here(&self, message: &str) -> FormatError {
-        FormatError { message: message.into(), line: 0, byte: self.at as u64, file: 0 }
+    fn error_here(&self, message: &str) -> ReadError {
+        ReadError::line(self.at as u64, message)
     }
 }
 
-pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatError> {
+pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<Columns, ReadError> {
     let mut bytes = Bytes { all: file, at: 0 };
-    let mut history = History::default();
+    let mut history = Columns::default();
     for _ in 0..5 {
         bytes.u64()?;
     }
@@ -93,7 +93,6 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
         bytes.text()?;
     }
     let mut failed_writes = Vec::new();
-    history.offsets.push(0);
     let mut number = 0;
     for session in 0..bytes.length(SESSION, "sessions")? {
         for _ in 0..bytes.length(TRANSACTION, "transactions")? {
@@ -106,7 +105,7 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
         let rest = file.len() - bytes.at;
         return Err(bytes.error_here(&format!("{rest} bytes follow the last session")));
     }
-    Ok(history.finish_transactions())
+    Ok(history)
 }
 
 /// Parses a transaction, whose `number` serves as its line in reports. `failed_writes` is scratch space for
@@ -123,13 +122,13 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
 /// ```
 fn parse_transaction(
     bytes: &mut Bytes,
-    history: &mut History,
+    history: &mut Columns,
     session: i64,
     number: u64,
     failed_writes: &mut Vec<(i64, i64)>,
-) -> Result<(), FormatError> {
+) -> Result<(), ReadError> {
     failed_writes.clear();
-    let first = history.kind.len(); // the number of micro-operations before this transaction
+    let first = history.micro_kind.len(); // the number of micro-operations before this transaction
     for _ in 0..bytes.length(EVENT, "events")? {
         let write = bytes.bool()?;
         let (variable, value) = (bytes.u64()?, bytes.u64()?);
@@ -140,20 +139,18 @@ fn parse_transaction(
         } else if write {
             failed_writes.push((key, value));
         } else {
-            history.note("reads that were aborted", 1);
+            history.count("reads that were aborted", 1);
         }
     }
     let success = bytes.bool()?;
-    if success && (history.kind.len() > first || failed_writes.is_empty()) {
+    if success && (history.micro_kind.len() > first || failed_writes.is_empty()) {
         history.add_transaction(session, OK, number);
-        history.end_steps();
     }
     if !success || !failed_writes.is_empty() {
         for &(key, value) in failed_writes.iter() {
             history.add_step(WRITE, key, value);
         }
         history.add_transaction(session, FAIL, number);
-        history.end_steps();
     }
     Ok(())
 }

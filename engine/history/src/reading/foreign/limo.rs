@@ -13,9 +13,9 @@
 
 use std::collections::HashMap;
 
-use super::history::{FormatError, History, InterruptPoller};
+use super::InterruptPoller;
 use super::text::{Lines, excerpt, integer, number};
-use crate::reading::{Atom, INFO, NEVER, NIL, OK};
+use crate::reading::{Columns, NEVER, NIL, OK, ReadError};
 
 /// Data types: (name in the log, canonical name).
 const OBJECTS: [(&str, &str); 6] = [
@@ -61,8 +61,8 @@ struct Pending {
     logged_result: Option<i64>,
 }
 
-pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatError> {
-    let mut history = History::default();
+pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<Columns, ReadError> {
+    let mut history = Columns::default();
     let mut pending: HashMap<i64, Pending> = HashMap::new();
     let mut position = 0; // the number of calls and returns so far
     let mut abandoned_calls = 0;
@@ -88,9 +88,8 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
             || lines.error_here(format!("expected an event such as `[1] call push(2)`: {}", excerpt(line)));
         let (thread, event, rest) = split_line(line).ok_or_else(syntax_error)?;
         if event == b"call" {
-            let pending_call =
-                parse_call(&mut history, thread, rest).map_err(|message| lines.error_here(message))?;
-            history.line.push(lines.number as i64);
+            let pending_call = parse_call(&mut history, thread, rest, lines.number)
+                .map_err(|message| lines.error_here(message))?;
             history.invoked.push(position);
             // A new call replaces the thread's pending one, which then never returns.
             abandoned_calls += u64::from(pending.insert(thread, pending_call).is_some());
@@ -103,7 +102,7 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
             history.outcome[pending_call.row] = OK;
             history.returned[pending_call.row] = position;
             // Of the calls with an argument, only those of a set have a result.
-            let function = history.names[history.function[pending_call.row] as usize];
+            let function = history.functions[history.function[pending_call.row] as usize].as_str();
             if !pending_call.takes_argument || matches!(function, "contains" | "add" | "remove") {
                 history.result[pending_call.row] =
                     logged_result.or(pending_call.logged_result).unwrap_or(NIL);
@@ -113,9 +112,7 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
         }
         position += 1;
     }
-    history.note("calls given up", abandoned_calls);
-    // No row has micro-operations.
-    history.offsets = vec![0; history.process.len() + 1];
+    history.count("calls given up", abandoned_calls);
     Ok(history)
 }
 
@@ -138,7 +135,7 @@ fn split_line(line: &[u8]) -> Option<(i64, &[u8], &[u8])> {
 }
 
 /// Parses a call such as `enq(a)`, and appends its row, which is indeterminate until it returns.
-fn parse_call(history: &mut History, thread: i64, text: &[u8]) -> Result<Pending, String> {
+fn parse_call(history: &mut Columns, thread: i64, text: &[u8], line: u64) -> Result<Pending, String> {
     let end = text.iter().position(|b| !b.is_ascii_alphabetic() && *b != b'_').unwrap_or(text.len());
     let name = String::from_utf8_lossy(&text[..end]).to_ascii_lowercase();
     let type_specific: &[_] = match history.datatype.as_str() {
@@ -155,22 +152,15 @@ fn parse_call(history: &mut History, thread: i64, text: &[u8]) -> Result<Pending
         return Err(format!("{name} needs a value"));
     }
     let function = history.intern_function(canonical_name);
-    history.process.push(thread);
-    history.function.push(function);
-    history.outcome.push(INFO);
-    history.argument.push(if takes_argument { argument.unwrap_or(NIL) } else { NIL });
-    history.result.push(NIL);
+    let row =
+        history.push_row(thread, function, NIL, argument.filter(|_| takes_argument).unwrap_or(NIL), line);
     history.returned.push(NEVER);
-    Ok(Pending {
-        row: history.process.len() - 1,
-        takes_argument,
-        logged_result: if takes_argument { None } else { argument },
-    })
+    Ok(Pending { row, takes_argument, logged_result: if takes_argument { None } else { argument } })
 }
 
 /// Parses a value, ignoring enclosing parentheses, and returns its code; `None` for a missing value or
 /// `empty`.
-fn parse_value(history: &mut History, text: &[u8]) -> Result<Option<i64>, String> {
+fn parse_value(history: &mut Columns, text: &[u8]) -> Result<Option<i64>, String> {
     let mut token = text.trim_ascii();
     while let Some(inside) = token.strip_prefix(b"(") {
         let Some(inside) = inside.strip_suffix(b")") else {
@@ -180,8 +170,8 @@ fn parse_value(history: &mut History, text: &[u8]) -> Result<Option<i64>, String
     }
     match token {
         b"" | b"empty" | b"Empty" => return Ok(None),
-        b"true" => return Ok(Some(history.pool.atom(Atom::Bool(true)))),
-        b"false" => return Ok(Some(history.pool.atom(Atom::Bool(false)))),
+        b"true" => return Ok(Some(history.pool.boolean(true))),
+        b"false" => return Ok(Some(history.pool.boolean(false))),
         _ => {}
     }
     if let Some(code) = integer(&mut history.pool, token) {
@@ -191,5 +181,5 @@ fn parse_value(history: &mut History, text: &[u8]) -> Result<Option<i64>, String
         return Err(format!("expected one value: {}", excerpt(text)));
     }
     let text = std::str::from_utf8(token).map_err(|_| "a value that is not UTF-8".to_owned())?;
-    Ok(Some(history.pool.atom(Atom::Text(text.into()))))
+    Ok(Some(history.pool.text(text)))
 }

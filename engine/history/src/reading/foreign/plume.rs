@@ -18,15 +18,16 @@ use std::collections::HashMap;
 
 use dscheck_util::csr::RowOffsets;
 
-use super::history::{FormatError, History, InterruptPoller};
+use super::InterruptPoller;
 use super::text::{Lines, excerpt, integer, number};
-use crate::reading::{FAIL, OK, READ, WRITE};
+use crate::reading::arrange::permute;
+use crate::reading::{Columns, FAIL, OK, READ, ReadError, WRITE};
 
 /// The transaction ID shared by all aborted events.
 const ABORTED: i64 = -1;
 
-pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatError> {
-    let mut history = History::default();
+pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<Columns, ReadError> {
+    let mut history = Columns::default();
     let mut row_by_id: HashMap<i64, u32> = HashMap::new();
     let mut owner: Vec<u32> = Vec::new(); // the history row of each event
     let mut last: Option<(i64, i64, u32)> = None; // the session, transaction and row of the last event
@@ -50,7 +51,7 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
             return Err(lines.error_here(format!("invalid session or transaction number: {}", excerpt(line))));
         }
         if id == ABORTED && !write {
-            history.note("reads that were aborted", 1);
+            history.count("reads that were aborted", 1);
             continue; // reads of aborted transactions are not checked
         }
         // An event continues the previous event's row if session and transaction are the same. Otherwise a
@@ -78,7 +79,7 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
         history.add_step(if write { WRITE } else { READ }, key, value);
     }
     group_by_transaction(&mut history, &owner);
-    Ok(history.finish_transactions())
+    Ok(history)
 }
 
 /// Parses a line into a write flag and its four fields.
@@ -95,15 +96,15 @@ fn parse_event(line: &[u8]) -> Option<(bool, [&[u8]; 4])> {
 }
 
 /// Groups the micro-operations by transaction, preserving file order (counting sort). `owner` has the history
-/// row of each. For the owners `[0, 1, 0]`, they get the order `[0, 2, 1]` and the offsets `[0, 2, 3]`.
-fn group_by_transaction(history: &mut History, owner: &[u32]) {
+/// row of each. For the owners `[0, 1, 0]`, they get the order `[0, 2, 1]` and the ends `[2, 3]`.
+fn group_by_transaction(history: &mut Columns, owner: &[u32]) {
     let offsets = RowOffsets::count(history.process.len(), owner.iter().copied());
-    history.offsets = offsets.as_slice().iter().map(|&offset| i64::from(offset)).collect();
+    history.micro_ends = offsets.as_slice()[1..].iter().map(|&offset| i64::from(offset)).collect();
     if !owner.is_sorted() {
         let mut order = vec![0; owner.len()];
-        offsets.scatter(owner.iter().copied().zip(0_usize..), |index, at| order[index] = at);
-        history.kind = order.iter().map(|&at| history.kind[at]).collect();
-        history.key = order.iter().map(|&at| history.key[at]).collect();
-        history.value = order.iter().map(|&at| history.value[at]).collect();
+        offsets.scatter(owner.iter().copied().zip(0_u32..), |index, at| order[index] = at);
+        permute(&mut history.micro_kind, &order);
+        permute(&mut history.micro_key, &order);
+        permute(&mut history.micro_value, &order);
     }
 }

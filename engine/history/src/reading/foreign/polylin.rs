@@ -11,9 +11,9 @@
 //! operation gets its own. As in PolyLin, an operation that ends at the instant another starts precedes it,
 //! except for sets, where the two overlap.
 
-use super::history::{FormatError, History, InterruptPoller};
+use super::InterruptPoller;
 use super::text::{Lines, excerpt, integer, number};
-use crate::reading::{Atom, NIL, OK};
+use crate::reading::{Columns, NIL, OK, ReadError};
 
 /// The methods of a data type: (PolyLin's name, canonical name, whether it takes an argument).
 type Methods = &'static [(&'static str, &'static str, bool)];
@@ -41,8 +41,8 @@ const OBJECTS: [(&str, &str, Methods); 5] = [
     ),
 ];
 
-pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatError> {
-    let mut history = History::default();
+pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<Columns, ReadError> {
+    let mut history = Columns::default();
     let mut methods: Methods = &[];
     let mut lines = Lines::new(file);
     while let Some(line) = lines.next() {
@@ -61,21 +61,20 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
             if methods.is_empty() {
                 return Err(lines.error_here("an operation before the data type, such as `# queue`"));
             }
-            parse_row(&mut history, methods, line).map_err(|message| lines.error_here(message))?;
-            history.line.push(lines.number as i64);
+            parse_row(&mut history, methods, line, lines.number)
+                .map_err(|message| lines.error_here(message))?;
         }
     }
     if methods.is_empty() {
         return Err(lines.error_here("no data type, such as `# queue`"));
     }
     let order = assign_positions(&mut history);
-    sort(&mut history, &order);
-    // No row has micro-operations.
-    history.offsets = vec![0; history.process.len() + 1];
+    history.select(&order);
+    history.process = (0..order.len() as i64).collect();
     Ok(history)
 }
 
-fn parse_row(history: &mut History, methods: Methods, line: &[u8]) -> Result<(), String> {
+fn parse_row(history: &mut Columns, methods: Methods, line: &[u8], line_number: u64) -> Result<(), String> {
     let mut parts = line.split(u8::is_ascii_whitespace).filter(|part| !part.is_empty());
     let name = parts.next().unwrap_or_default();
     let found = methods.iter().find(|(foreign_name, _, _)| foreign_name.as_bytes() == name);
@@ -96,19 +95,16 @@ fn parse_row(history: &mut History, methods: Methods, line: &[u8]) -> Result<(),
     let result = match logged_result {
         None if takes_argument || value == -1 => NIL,
         None => value,
-        Some(Some(truth)) => history.pool.atom(Atom::Bool(truth)),
+        Some(Some(truth)) => history.pool.boolean(truth),
         Some(None) => {
             return Err(format!("expected method, value, result (0 or 1), start and end: {}", excerpt(line)));
         }
     };
     let function = history.intern_function(canonical_name);
-    history.process.push(history.process.len() as i64);
-    history.function.push(function);
-    history.outcome.push(OK);
-    history.argument.push(if takes_argument { value } else { NIL });
-    history.result.push(result);
-    history.began.push(began);
-    history.ended.push(ended);
+    let row = history.push_row(NIL, function, NIL, if takes_argument { value } else { NIL }, line_number);
+    (history.outcome[row], history.result[row]) = (OK, result);
+    history.invoke_time.push(began);
+    history.return_time.push(ended);
     Ok(())
 }
 
@@ -121,8 +117,8 @@ fn parse_boolean(token: &[u8]) -> Option<bool> {
 }
 
 /// Numbers all invocations and completions in time order. Returns the rows in invocation order.
-fn assign_positions(history: &mut History) -> Vec<u32> {
-    let count = history.began.len();
+fn assign_positions(history: &mut Columns) -> Vec<u32> {
+    let count = history.invoke_time.len();
     let is_set = history.datatype == "set";
     // An event is its time, and a word that packs, from the high bits down: its rank among the events at that
     // time, its row, and 1 if it is a completion.
@@ -132,7 +128,7 @@ fn assign_positions(history: &mut History) -> Vec<u32> {
         // At equal times, completions (rank 0) come before invocations (3), so that operations which touch
         // are ordered. An operation that takes no time must still be invoked before it completes, so it lies
         // between them (1 and 2). For sets, invocations come first, so that operations which touch overlap.
-        let takes_no_time = history.began[row] == history.ended[row];
+        let takes_no_time = history.invoke_time[row] == history.return_time[row];
         let (invoke_rank, return_rank) = if is_set {
             (0, 1)
         } else if takes_no_time {
@@ -140,8 +136,8 @@ fn assign_positions(history: &mut History) -> Vec<u32> {
         } else {
             (3, 0)
         };
-        events.push((history.began[row], invoke_rank << RANK_SHIFT | (row as u64) << 1));
-        events.push((history.ended[row], return_rank << RANK_SHIFT | (row as u64) << 1 | 1));
+        events.push((history.invoke_time[row], invoke_rank << RANK_SHIFT | (row as u64) << 1));
+        events.push((history.return_time[row], return_rank << RANK_SHIFT | (row as u64) << 1 | 1));
     }
     events.sort_unstable();
     history.invoked = vec![0; count];
@@ -157,25 +153,4 @@ fn assign_positions(history: &mut History) -> Vec<u32> {
         }
     }
     order
-}
-
-/// Puts the rows in this order. Processes and outcomes can stay: the former are all distinct, the latter all
-/// OK.
-fn sort(history: &mut History, order: &[u32]) {
-    if order.is_sorted() {
-        return;
-    }
-    let columns = [
-        &mut history.argument,
-        &mut history.result,
-        &mut history.invoked,
-        &mut history.returned,
-        &mut history.began,
-        &mut history.ended,
-        &mut history.line,
-    ];
-    for column in columns {
-        *column = order.iter().map(|&row| column[row as usize]).collect();
-    }
-    history.function = order.iter().map(|&row| history.function[row as usize]).collect();
 }

@@ -237,13 +237,7 @@ impl Recorder {
             _ => return Err(ReadError::line(event.line, "the function is missing: the event has no f")),
         };
         let columns = &mut self.columns;
-        columns.process.push(process);
-        columns.function.push(function);
-        columns.outcome.push(INFO);
-        columns.key.push(event.key.unwrap_or(NIL));
-        columns.argument.push(code(event.argument));
-        columns.result.push(NIL);
-        columns.line.push(event.line as i64);
+        columns.push_row(process, function, event.key.unwrap_or(NIL), code(event.argument), event.line);
         if let Some(time) = event.time {
             columns.invoke_time.push(time);
             columns.return_time.push(NEVER);

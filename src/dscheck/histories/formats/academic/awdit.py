@@ -19,7 +19,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import IO, Final
 
-from dscheck.histories.formats.academic.reading import read_transactions
+from dscheck.histories.formats.academic.reading import read_academic
 from dscheck.histories.formats.academic.writing import group_by_session, iter_steps, unsupported_error
 from dscheck.histories.history import OK, History
 
@@ -29,7 +29,7 @@ CHECKED: Final = True
 
 
 def read(path: Path) -> History:
-    return read_transactions(NAME, [path], hints={})
+    return read_academic(NAME, [path])
 
 
 def write(history: History, file: IO[str]) -> None:

@@ -37,7 +37,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.histories.accounting import count_omission, with_account
-from dscheck.histories.formats.academic.reading import read_transactions
+from dscheck.histories.formats.academic.reading import read_academic
 from dscheck.histories.history import READ, WRITE, History, MicroOperations
 from dscheck.histories.sources.files import read_all
 from dscheck.histories.values import NIL
@@ -57,7 +57,7 @@ def read(path: Path) -> History:
 def read_many(paths: Sequence[Path]) -> History:
     """Read several sessions. The number in a file's name is its session number."""
     title = paths[0].name if len(paths) == 1 else paths[0].parent.name
-    history = read_transactions(NAME, paths, binary=True, hints={"initial": None}, title=title)
+    history = replace(read_academic(NAME, paths, binary=True), name=title).with_initial(None)
     if history.hints.get("notes", {}).get("reads of other files"):
         history.hints["partial"] = True
         if any(_HASHED_WRITE_PREFIX in read_all(path) for path in paths):

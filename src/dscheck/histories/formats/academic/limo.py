@@ -23,7 +23,7 @@ import re
 from pathlib import Path
 from typing import IO, Any, Final
 
-from dscheck.histories.formats.academic.reading import read_operations
+from dscheck.histories.formats.academic.reading import read_academic
 from dscheck.histories.formats.academic.writing import unsupported_error
 from dscheck.histories.history import FAIL, NEVER, History, Operation
 
@@ -42,7 +42,7 @@ _TOKEN: Final = re.compile(r"(?!-?\d+$)[^\s()]+")
 
 
 def read(path: Path) -> History:
-    return read_operations(NAME, path)
+    return read_academic(NAME, [path])
 
 
 def write(history: History, file: IO[str]) -> None:

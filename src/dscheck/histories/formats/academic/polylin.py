@@ -22,7 +22,7 @@ from typing import IO, Final
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.histories.formats.academic.reading import read_operations
+from dscheck.histories.formats.academic.reading import read_academic
 from dscheck.histories.formats.academic.writing import unsupported_error
 from dscheck.histories.history import OK, History
 
@@ -44,7 +44,7 @@ _METHODS: Final = {
 
 
 def read(path: Path) -> History:
-    return read_operations(NAME, path)
+    return read_academic(NAME, [path])
 
 
 def write(history: History, file: IO[str]) -> None:
