@@ -26,6 +26,7 @@ In reading order:
     calling_conventions   finds out which arguments a user's specification expects
     checked_results       finds out whether it expects the results of updates
     operation_formatting  puts operations and values into words
+    subset_sums           which indeterminate updates can make up a final read's total
     groups                GROUP BY for numpy columns
 
 The terms for histories are defined in `dscheck.histories`, and the account in `dscheck.common`. A row is

@@ -13,9 +13,9 @@ import pytest
 from dscheck import Verdict, read, verify
 from dscheck.consistency.durability import lost_updates, sum_losses
 from dscheck.consistency.durability.check import Durability, check_durability, include_durability
-from dscheck.consistency.durability.subset_sums import Sums
 from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.request import Request
+from dscheck.consistency.subset_sums import Sums, SumSearch, TooManyChoicesError
 from history_checker.consistency.simulated_store import DATA_TYPES, compare
 from support.sampling import scale_count
 
@@ -428,6 +428,17 @@ def test_subset_sums_are_exact(seed: int) -> None:
         for amount in amounts:
             totals, sums = totals | {total + amount for total in totals}, sums.add(amount)
         assert set(filter(sums.has, range(-150, 150))) == totals, amounts
+
+
+def test_the_search_for_sums_of_large_amounts_is_exact_or_gives_up() -> None:
+    random = Random(0)
+    for _ in range(10):
+        amounts, totals = random.choices([1, -3, *random.sample(range(-(10**9), 10**9), 4)], k=7), {0}
+        for amount in amounts:
+            totals |= {total + amount for total in totals}
+        assert set(filter(SumSearch(amounts).has, totals | {total + 1 for total in totals})) == totals
+    with pytest.raises(TooManyChoicesError):
+        SumSearch(random.sample(range(10**15), 30), max_steps=100).has(7 * 10**15)
 
 
 def test_the_bounds_for_long_histories_allow_every_total_that_lost_updates_leave(monkeypatch) -> None:

@@ -12,7 +12,6 @@ this.
     last_values       which values a register may end with
     sum_losses        its rule for sums
     string_losses     its rule for strings that are appended to
-    subset_sums       which indeterminate updates can make up a total
     lost_updates      the totals that updates can leave if they overwrite each other
     check             decides whether such a write is lost or only late; the entry points
 

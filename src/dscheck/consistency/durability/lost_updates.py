@@ -17,7 +17,7 @@ from functools import cache
 from itertools import accumulate
 from typing import Final, NamedTuple
 
-from dscheck.consistency.durability.subset_sums import add_up
+from dscheck.consistency.subset_sums import add_up
 
 _MAX_UPDATES: Final = 200
 _MAX_OVERLAPPING: Final = 7

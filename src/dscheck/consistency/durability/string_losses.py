@@ -13,10 +13,10 @@ from contextlib import suppress
 from typing import Final
 
 from dscheck.consistency.durability.cells import Access, Cell
-from dscheck.consistency.durability.subset_sums import TooManyChoicesError
 from dscheck.consistency.durability.sum_losses import LOST_OR_EXTRA, list_shown
 from dscheck.consistency.durability.timeline import Cause, Loss, Timeline, format_key
 from dscheck.consistency.operation_formatting import format_transaction
+from dscheck.consistency.subset_sums import TooManyChoicesError
 
 _MAX_BACKTRACKS: Final = 10_000
 

@@ -23,10 +23,10 @@ from dscheck.common.option_names import format_option
 from dscheck.consistency.durability.cells import Access, Cell
 from dscheck.consistency.durability.lost_updates import Update, build_total_test
 from dscheck.consistency.durability.promise import Promise
-from dscheck.consistency.durability.subset_sums import Sums, TooManyChoicesError, add_up, iter_choices
 from dscheck.consistency.durability.timeline import Cause, Loss, Timeline, format_key
 from dscheck.consistency.interpretation import counter_results
 from dscheck.consistency.operation_formatting import format_transaction, format_value
+from dscheck.consistency.subset_sums import Sums, SumSearch, TooManyChoicesError, add_up, iter_choices
 
 _MAX_WITNESS_UPDATES: Final = 6
 _MAX_UPDATES_REPLAYED: Final = 20_000
@@ -85,7 +85,7 @@ class SumCheck:
     def _explain(self, value: int) -> tuple[Cause, str] | None:
         """Return why a final read of `value` is wrong; None if it is not."""
         try:
-            is_explained = self._has_choice(value - self.expected)
+            is_explained = self._optional_sums.has(value - self.expected)
         except TooManyChoicesError:
             return Cause.PERMITTED, "too many updates are indeterminate to decide whether it lacks one"
         if is_explained:
@@ -114,13 +114,6 @@ class SumCheck:
             return None
         return Cause.UNKNOWN, f"{reason}; {_NO_LOSS}" + (_describe_start() if may_start_elsewhere else "")
 
-    def _has_choice(self, total: int) -> bool:
-        """Whether some of the optional updates add up to `total`."""
-        if self._optional_sums.is_exact or total == 0:
-            return self._optional_sums.has(total)
-        changes = (((0, write.value),) for write in self.optional)
-        return next(iter_choices(changes, {0: total}), None) is not None
-
     @property
     def _may_advise(self) -> bool:
         """Whether to find out if a weak level, had the run named one, would explain a loss."""
@@ -135,8 +128,8 @@ class SumCheck:
         return text
 
     @cached_property
-    def _optional_sums(self) -> Sums:
-        return add_up(write.value for write in self.optional)
+    def _optional_sums(self) -> SumSearch:
+        return SumSearch(write.value for write in self.optional)
 
     @cached_property
     def _is_left_by_lost_updates(self) -> Callable[[int], bool]:

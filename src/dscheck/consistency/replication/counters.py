@@ -8,8 +8,7 @@ return 3 or 7.
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from typing import Any, Final
@@ -22,11 +21,11 @@ from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.operation_formatting import format_location, format_transaction, format_value
 from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.replication.final_reads import NO_FINAL_READ, list_final_reads, name_final_reads
+from dscheck.consistency.subset_sums import SumSearch, TooManyChoicesError
 from dscheck.histories.history import FAIL, History
 from dscheck.specifications.numbers import is_number
 
-_MAX_SUMS: Final = 1 << 21
-"""Subset sum is NP-hard: beyond this many distinct sums, only the least and the greatest are used."""
+_MAX_STEPS: Final = 1 << 21
 _MAX_WITNESS_UPDATES: Final = 19
 
 
@@ -42,22 +41,7 @@ class _Totals:
     """The amounts of the updates that may or may not count: those that are indeterminate, or overlap the
     read.
     """
-
-    @property
-    def bounds(self) -> tuple[int, int]:
-        return (
-            self.acknowledged + sum(amount for amount in self.optional if amount < 0),
-            self.acknowledged + sum(amount for amount in self.optional if amount > 0),
-        )
-
-    def list_values(self) -> set[int] | None:
-        """Return every possible value; None if there are too many."""
-        sums = {self.acknowledged}
-        for amount in _bundle(self.optional):
-            sums |= {total + amount for total in sums}
-            if len(sums) > _MAX_SUMS:
-                return None
-        return sums
+    sums: SumSearch
 
 
 def check_convergence(history: History, objects: Iterable[list[int]]) -> Finding:
@@ -71,7 +55,7 @@ def check_convergence(history: History, objects: Iterable[list[int]]) -> Finding
         updates = np.array(
             [row for row in rows if not is_read[row] and history.outcome[row] != FAIL], np.int64
         )
-        known: dict[tuple[int, int], tuple[_Totals, set[int] | None]] = {}
+        known: dict[tuple[int, int], _Totals] = {}
         for row in final:
             # A read that is marked as final may overlap or precede some updates. It must include those that
             # completed before it began, and may include the others that began before it returned. Both sets
@@ -79,16 +63,15 @@ def check_convergence(history: History, objects: Iterable[list[int]]) -> Finding
             begun = updates[history.invoked[updates] < history.returned[row]]
             progress = len(begun), int((history.returned[begun] < history.invoked[row]).sum())
             if progress not in known:
-                totals = _add_up(history, begun.tolist(), row)
-                known[progress] = totals, totals.list_values()
-            totals, possible = known[progress]
-            least, greatest = totals.bounds
+                known[progress] = _add_up(history, begun.tolist(), row)
+            totals = known[progress]
             result = history.values.value(int(history.result[row]))
             # A read of nil means that the counter does not exist yet, which counts as 0.
             value = _to_integer(0 if result is None else result)
-            if value is None or not least <= value <= greatest or (possible and value not in possible):
-                wrong.append((row, totals, final))
-            elif possible is None:
+            try:
+                if value is None or not totals.sums.has(value - totals.acknowledged):
+                    wrong.append((row, totals, final))
+            except TooManyChoicesError:
                 inconclusive = Reason(
                     "the indeterminate updates have too many different sums", Remedy.SMALLER_RUN
                 )
@@ -122,21 +105,7 @@ def _add_up(history: History, updates: Sequence[int], read: int) -> _Totals:
             acknowledged += amount
         else:
             optional.append(amount)
-    return _Totals(updates, acknowledged, optional)
-
-
-def _bundle(amounts: Iterable[int]) -> Iterator[int]:
-    """Yield fewer amounts with the same subset sums: n equal ones become bundles of 1, 2, 4, ... of them.
-
-    >>> list(_bundle([5] * 10))
-    [5, 10, 20, 15]
-    """
-    for amount, count in Counter(amounts).items():
-        size, left = 1, count
-        while left:
-            yield amount * size
-            left -= size
-            size = min(2 * size, left)
+    return _Totals(updates, acknowledged, optional, SumSearch(optional, _MAX_STEPS))
 
 
 def _report(history: History, row: int, totals: _Totals, final: Sequence[int], *, count: int) -> Anomaly:

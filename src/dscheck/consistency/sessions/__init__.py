@@ -6,6 +6,7 @@
     session_order        divides those into sessions
     explanations         puts them into words
     intervals            computes the times by which staleness is measured
+    eventual             says when the last reads can decide convergence
     untested             finds the levels that no client could have violated
     by_linearizability   is the last attempt to prove a level that is still undecided
 

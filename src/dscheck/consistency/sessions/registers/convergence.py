@@ -24,6 +24,7 @@ Of the reads after the last write of a key, these must agree:
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 import numpy as np
@@ -31,12 +32,13 @@ import numpy.typing as npt
 
 from dscheck import _engine
 from dscheck.common.limits import Limits
-from dscheck.consistency.definitions.bounds import BoundedLevel, format_span
+from dscheck.consistency.definitions.bounds import BoundedLevel
+from dscheck.consistency.groups import number_groups, reduce_groups
 from dscheck.consistency.level_result import Anomaly, Finding
 from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.sessions.accesses import INITIAL_SOURCE, NOT_A_READ, PENDING, IntArray, Sources
+from dscheck.consistency.sessions.eventual import explain_missing_times, format_after, report_divergence
 from dscheck.consistency.sessions.explanations import AccessExplainer
-from dscheck.histories.history import NEVER
 
 ALGORITHM: Final = (
     "the reads of each key after its last write, O(n log n) (Vogels 2009; Burckhardt 2014, section 5.1)"
@@ -47,14 +49,9 @@ def check_level(
     engine_accesses: _engine.Accesses, explainer: AccessExplainer, level: BoundedLevel, limits: Limits
 ) -> Finding:
     history = explainer.accesses.history
-    if not history.ordered_in_time:
-        return Finding(
-            inconclusive=Reason(
-                "the history has no real-time order, so the last write is unknown", Remedy.RECORD_TIMES
-            )
-        )
-    if level.time is not None and history.invoke_time is None:
-        return Finding(inconclusive=Reason("the history has no timestamps", Remedy.RECORD_TIMES))
+    if reason := explain_missing_times(history, level, "write"):
+        return Finding(inconclusive=reason)
+    after = format_after(level)
     columns = explainer.accesses.columns
     # The arrays from here to `is_late` are parallel to `access`.
     access, source = Sources.of(engine_accesses)
@@ -71,7 +68,6 @@ def check_level(
     if history.final is not None and level.time is None:
         late_reads = late_reads[history.final[row[late_reads]]]
     if not len(late_reads):
-        after = f"more than {format_span(level.time)} after" if level.time else "after"
         return Finding(
             inconclusive=Reason(f"no key was read {after} its last write", Remedy.READ_WHEN_SETTLED)
         )
@@ -85,12 +81,17 @@ def check_level(
         session = columns["session"][access[late_reads]].astype(np.int64)
         disagrees &= _mark_last_reads(key[late_reads], session, begin[late_reads])
     measures = {"keys_read_in_the_end": len(np.unique(key[late_reads]))}
+
+    def report(shown: list[int], sentence: str, everyday: str) -> Finding:
+        witness, key = explainer.build_witness(shown, sentence), explainer.get_key(shown[0])
+        anomaly = Anomaly(name="not converged", everyday=everyday, witness=witness, key=key)
+        return replace(report_divergence(history, level, anomaly), measures=measures)
+
     if disagrees.any():
         index = disagrees.argmax()
         read, final_read = int(access[late_reads[index]]), int(access[final[index]])
-        sentence = f"after the last write, {explainer.describe(read)}, but {explainer.describe(final_read)}"
-        everyday = "replicas did not converge"
-        return _report_not_converged(level, explainer, [read, final_read], sentence, everyday, measures)
+        sentence = f"{after} the last write, {explainer.describe(read)}, but {explainer.describe(final_read)}"
+        return report([read, final_read], sentence, "replicas did not converge")
     # The reads agree. It remains to check that their version can be the final one.
     keys_read_initial = key[final[source[final] == INITIAL_SOURCE]]
     superseded = _find_superseded_version(
@@ -100,8 +101,8 @@ def check_level(
         old, new = superseded
         reads_of_old = final[(source[final] == old) & (key[final] == columns["key"][new])]
         read = int(access[reads_of_old[0]])
-        sentence = f"after the last write, {explainer.describe(read)}, although {explainer.describe(new)}"
-        return _report_not_converged(level, explainer, [read, new], sentence, "a write was lost", measures)
+        sentence = f"{after} the last write, {explainer.describe(read)}, although {explainer.describe(new)}"
+        return report([read, new], sentence, "a write was lost")
     # For a contradictory key, it is unknown which version is the last.
     contradictory = dict(engine_accesses.counts())["contradictory"] > 0
     inconclusive = (
@@ -135,20 +136,13 @@ def _compute_quiescence_times(
     its x. Then the time of that write of x is 9, and so is that of its write of y, if that is in the arrays.
     """
     is_write = source == NOT_A_READ
-    effective_by = np.where(is_write, end, 0)
     index_of = np.full(int(access.max(initial=0)) + 1, -1, np.int64)
     index_of[access] = np.arange(len(access))
     reads = np.flatnonzero(source >= 0)
-    # For each write, the end of the first read that saw it; then the least of these in each transaction.
-    first_seen = np.full(len(key), NEVER, np.int64)
-    np.minimum.at(first_seen, index_of[source[reads]], end[reads])
-    first_seen_by_row = np.full(int(row.max(initial=0)) + 1, NEVER, np.int64)
-    np.minimum.at(first_seen_by_row, row, first_seen)
-    effective_by = np.where(pending & is_write, first_seen_by_row[row], effective_by)
-    keys, key_number = np.unique(key, return_inverse=True)
-    last_by_key = np.full(len(keys), -1, np.int64)
-    np.maximum.at(last_by_key, key_number[is_write], effective_by[is_write])
-    return last_by_key[key_number]
+    first_seen = reduce_groups(np.minimum, end[reads], row[index_of[source[reads]]], at=row)
+    effective_by = np.where(pending, first_seen, end)
+    keys = number_groups(key)
+    return np.maximum(reduce_groups(np.maximum, effective_by[is_write], keys[is_write], at=keys), -1)
 
 
 def _find_superseded_version(
@@ -171,26 +165,3 @@ def _find_superseded_version(
     if len(lost):
         return INITIAL_SOURCE, int(lost[0])
     return next(iter(engine_accesses.find_later_writes(sources[sources >= 0].tolist())), None)
-
-
-def _report_not_converged(
-    level: BoundedLevel,
-    explainer: AccessExplainer,
-    shown: list[int],
-    sentence: str,
-    everyday: str,
-    measures: dict[str, int],
-) -> Finding:
-    if level.time is None and explainer.accesses.history.final is None:
-        return Finding(
-            inconclusive=Reason(
-                f"the history ends before the reads converge: {sentence}", Remedy.READ_WHEN_SETTLED
-            ),
-            measures=measures,
-        )
-    delay = f"more than {format_span(level.time)} " if level.time else ""
-    witness = explainer.build_witness(shown, delay + sentence)
-    anomaly = Anomaly(
-        name="not converged", everyday=everyday, witness=witness, key=explainer.get_key(shown[0])
-    )
-    return Finding((anomaly,), measures=measures)

@@ -18,10 +18,11 @@ import numpy as np
 
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget
-from dscheck.consistency.definitions.bounds import BoundedLevel, format_span
+from dscheck.consistency.definitions.bounds import BoundedLevel
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.linearizability import positions
 from dscheck.consistency.reasons import Reason, Remedy
+from dscheck.consistency.sessions.eventual import explain_missing_times, format_after, report_divergence
 from dscheck.consistency.sessions.explanations import describe_cycle_of_rows
 from dscheck.consistency.sessions.intervals import AccessTimes
 from dscheck.consistency.sessions.sets import convergence
@@ -233,16 +234,10 @@ def _find_worst_inversion(sets: SetHistory, history: History) -> Inversion | Non
 
 def _check_convergence(sets: SetHistory, level: BoundedLevel, _budget: Budget) -> Finding:
     history = sets.changes.history
-    if not history.ordered_in_time:
-        return Finding(
-            inconclusive=Reason(
-                "the history has no real-time order, so the last addition is unknown", Remedy.RECORD_TIMES
-            )
-        )
-    if level.time is not None and history.invoke_time is None:
-        return Finding(inconclusive=Reason("the history has no timestamps", Remedy.RECORD_TIMES))
+    if reason := explain_missing_times(history, level, "addition"):
+        return Finding(inconclusive=reason)
     final = convergence.find_final_reads(sets.changes, sets.reads, level.time)
-    after = f"more than {format_span(level.time)} after" if level.time else "after"
+    after = format_after(level)
     if not final.count:
         return Finding(
             inconclusive=Reason(f"no set was read {after} its last change", Remedy.READ_WHEN_SETTLED)
@@ -251,15 +246,9 @@ def _check_convergence(sets: SetHistory, level: BoundedLevel, _budget: Budget) -
         return Finding()
     read, missing = final.incomplete[0]
     witness = sets.formatter.explain_lost(read, missing, after)
-    # Without a deadline or marked final reads, the element might still have appeared after the history.
-    if level.time is None and history.final is None:
-        return Finding(
-            inconclusive=Reason(
-                f"the history ends before the reads converge: {witness.sentence}", Remedy.READ_WHEN_SETTLED
-            )
-        )
     everyday = "replicas did not converge"
-    return Finding((sets.build_anomaly("not converged", everyday, read.row, witness, len(final.incomplete)),))
+    anomaly = sets.build_anomaly("not converged", everyday, read.row, witness, len(final.incomplete))
+    return report_divergence(history, level, anomaly)
 
 
 _Checker = Callable[[SetHistory, BoundedLevel, Budget], Finding]

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cache
+from itertools import accumulate
 from math import gcd
 from typing import Final, NamedTuple
 
@@ -73,6 +75,45 @@ def add_up(amounts: Iterable[int]) -> Sums:
     for amount in sorted(amounts, key=abs):  # small amounts fill the gaps, so that few bits are needed
         sums = sums.add(amount)
     return sums
+
+
+class SumSearch:
+    """Decides exactly whether some of the amounts add up to a total, within `max_steps` for all totals."""
+
+    def __init__(self, amounts: Iterable[int], max_steps: int = 10 * _MAX_STEPS) -> None:
+        self._amounts, self._steps_left = sorted(_bundle(amounts), key=abs), max_steps
+        self._sums = list(accumulate(self._amounts, Sums.add, initial=Sums()))
+        self.has = cache(self._search)
+
+    def _search(self, total: int) -> bool:
+        """Choose among the largest amounts until the rest has exact sums. Raises TooManyChoicesError."""
+        stack, visited = [(len(self._amounts), total)], defaultdict[int, set[int]](set)
+        while stack:
+            count, missing = stack.pop()
+            if missing in visited[count] or not self._sums[count].has(missing):
+                continue
+            if missing == 0 or self._sums[count].is_exact:
+                return True
+            if not self._steps_left:
+                raise TooManyChoicesError
+            self._steps_left -= 1
+            visited[count].add(missing)
+            stack += [(count - 1, missing), (count - 1, missing - self._amounts[count - 1])]
+        return False
+
+
+def _bundle(amounts: Iterable[int]) -> Iterator[int]:
+    """Yield fewer amounts with the same subset sums: n equal ones become bundles of 1, 2, 4, ... of them.
+
+    >>> list(_bundle([5] * 10))
+    [5, 10, 20, 15]
+    """
+    for amount, count in Counter(amounts).items():
+        size, left = 1, count
+        while left:
+            yield amount * size
+            left -= size
+            size = min(2 * size, left)
 
 
 def iter_choices(changes: Iterable[Change], totals: Mapping[int, int]) -> Iterator[dict[Change, int]]:
