@@ -22,14 +22,20 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.option_names import format_option
-from dscheck.histories.accesses import SAMPLE_ROWS, Accesses, get_stored, iter_scalars, list_accesses
+from dscheck.histories.accesses import (
+    SAMPLE_ROWS,
+    Accesses,
+    get_stored,
+    iter_scalars,
+    list_accesses,
+    mark_calls,
+)
 from dscheck.histories.alternatives import with_alternative_on_keys
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import NEVER, OK, Alternative, History
 from dscheck.histories.placeholders import with_placeholders
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.functions import ArgumentKind, Effect
-from dscheck.specifications.meanings import meanings
 
 _SAMPLE_RESULTS: Final = 200
 """The most distinct results that are decoded and examined."""
@@ -95,22 +101,17 @@ def _with_other_form(history: History, accesses: Accesses) -> History:
 
 
 def _expects_unwritten_values(history: History, written: Codes) -> bool:
-    declared = meanings(history.functions)
-    names = (name for name, function in declared.items() if function.argument is ArgumentKind.OLD_AND_NEW)
-    pairs = map(history.values.value, history.argument[history.calls(*names)][:SAMPLE_ROWS].tolist())
+    compares = mark_calls(history, lambda function: function.argument is ArgumentKind.OLD_AND_NEW)
+    pairs = map(history.values.value, history.argument[compares][:SAMPLE_ROWS].tolist())
     expected = {history.values.code(pair[0]) for pair in pairs if isinstance(pair, tuple) and pair} - {NIL}
     return len(expected) >= _SEVERAL and not np.isin(written, list(expected)).any()
 
 
 def _count_late_reads(history: History) -> int:
     """Count the successful reads that are invoked after a successful write of their key."""
-    declared, is_ok = meanings(history.functions), history.outcome == OK
-    is_write = is_ok & history.calls(
-        *(name for name, function in declared.items() if function.effect is Effect.WRITE)
-    )
-    is_read = is_ok & history.calls(
-        *(name for name, function in declared.items() if function.may_find_nothing)
-    )
+    is_ok = history.outcome == OK
+    is_write = is_ok & mark_calls(history, lambda function: function.effect is Effect.WRITE)
+    is_read = is_ok & mark_calls(history, lambda function: function.may_find_nothing)
     # For each key, find the earliest invocation of a write.
     keys = np.unique(history.key, return_inverse=True)[1]
     first_writes = np.full(len(history), NEVER)

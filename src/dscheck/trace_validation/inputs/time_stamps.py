@@ -23,6 +23,7 @@ from typing import Any, Final
 
 from dscheck.common.lexicon.times import MONTHS, UTC_NAMES
 from dscheck.histories.formats.columns.cells import parse_time
+from dscheck.histories.formats.columns.parsing.dates import LEAP_YEAR, DateParts, parse_day
 
 Time = int | float | Decimal
 
@@ -37,10 +38,11 @@ _DAYS: Final = (
 _PLAIN_CHARACTERS: Final = str.maketrans("\N{NO-BREAK SPACE}\N{NARROW NO-BREAK SPACE}\N{MINUS SIGN}", "  -")
 _HALF_OF_DAY: Final = r"(?: ?(?P<half>[APap])\.?[Mm]\b\.?)?+"
 _TIME_OF_DAY: Final = re.compile(
-    r"(?<!\d)(?P<hour>\d\d?)(?P<rest>:\d\d:\d\d)(?:(?:[.,]|:(?=\d{3}\b))(?P<fraction>\d{1,9}))?"
+    r"(?<!\d)(?P<hour>\d\d?):(?P<minute>\d\d):(?P<second>\d\d)"
+    r"(?:(?:[.,]|:(?=\d{3}\b))(?P<digits>\d{1,9}))?"
     rf"{_HALF_OF_DAY}(?: \d{{4}}(?= ))?"  # git has the year between the time and the offset
     r"(?:(?: ?\(?(?:UTC|GMT)| (?=[-+]\d\d:?\d\d\b)|(?=[-+]\d\d))"
-    r"(?P<sign>[-+])(?P<zone_hours>[01]?\d)(?::?(?P<zone_minutes>[0-5]\d))?\b(?![:.]\d))?"
+    r"(?P<sign>[-+])(?P<hours>[01]?\d)(?::?(?P<minutes>[0-5]\d))?\b(?![:.]\d))?"
 )
 """A time such as `14:03:07`, optionally with a fraction, AM or PM, and an offset such as `GMT+2`."""
 _NUMBER: Final = re.compile(r"[\d.\s]++")
@@ -62,8 +64,6 @@ _POSSIBLE_ZONE_NAME: Final = re.compile(
 """Words that have the form of a zone's name, except for HTTP methods and commands."""
 _TEXT_FIELDS: Final = ("text", "prefix")
 """The fields that hold free text of a line. In them, a time may be followed by any word."""
-_LEAP_YEAR: Final = 1972
-"""The year of a date that has none. It is a leap year, so that 29 February is valid."""
 _DAY_NS: Final = 86_400 * 10**9
 _DATE_PREFIX: Final = 48
 """A date in a text must begin and end within this many characters."""
@@ -83,7 +83,10 @@ def read_time(value: Any) -> Time | None:
         return parse_time(value, None)
     with suppress(ValueError, TypeError, ArithmeticError):
         if isinstance(value, str):
-            return _read_time_in_text(value)
+            if date := _rewrite_date(value):
+                return parse_time(date, None)
+            match = LEADING_SECONDS.match(value)
+            return Decimal(match[1] or match[2]) if match else None
         if is_protobuf_time(value):
             return Decimal(value["seconds"]) + Decimal(value.get("nanos", 0)) / 10**9
     return None
@@ -112,24 +115,18 @@ def _find_date(text: str) -> dict[str, Any]:
     return time.groupdict() | (day.groupdict() if day else {})
 
 
-def _read_time_in_text(text: str) -> Time | None:
-    """Rewrite the date at the start of a text in ISO format, and parse that.
+def _rewrite_date(text: str) -> str:
+    """Return the date near the start of a text in ISO format, or "". A missing day is 1 January.
 
-    A missing day is 1 January. A text without a time of day may begin with a number, as `[ 12.5] ...` does.
-    That number is returned as it is.
+    Raises ValueError if there is no such day or time.
     """
-    if not (parts := _find_date(text)):
-        match = LEADING_SECONDS.match(text)
-        return Decimal(match[1] or match[2]) if match else None
-    month, hour = parts.get("month", 1), int(parts["hour"])
-    month = MONTHS.index(month) + 1 if month in MONTHS else int(month)
-    if parts["half"]:
-        hour = hour % 12 + (12 if parts["half"] in "Pp" else 0)
-    day = f"{parts.get('year') or _LEAP_YEAR}-{month:02}-{int(parts.get('day', 1)):02}"
-    offset = ""
-    if parts["sign"]:
-        offset = f"{parts['sign']}{parts['zone_hours']:0>2}:{parts['zone_minutes'] or '00'}"
-    return parse_time(f"{day}T{hour:02}{parts['rest']}.{parts['fraction'] or 0}{offset}", None)
+    if not (found := _find_date(text)):
+        return ""
+    written = f"{found.get('year') or LEAP_YEAR}-{found.get('month', 1)}-{found.get('day', 1)}"
+    parts, day = DateParts.from_groups(written, found), parse_day(written, is_day_first=False)
+    if not (parts and day):
+        raise ValueError(text)
+    return f"{parts.on(day).isoformat()}{parts.fraction}{parts.offset}"
 
 
 def find_period(value: Any) -> int | None:
@@ -159,7 +156,7 @@ def find_offset(value: Any) -> int | None:
     if not isinstance(value, str) or not (parts := _find_date(value)):
         return 0
     if parts["sign"]:
-        minutes = 60 * int(parts["zone_hours"]) + int(parts["zone_minutes"] or 0)
+        minutes = 60 * int(parts["hours"]) + int(parts["minutes"] or 0)
         return -60 * minutes if parts["sign"] == "-" else 60 * minutes
     match = _find_word_after_time(value)
     return 0 if match and match["word"] in UTC_NAMES else None

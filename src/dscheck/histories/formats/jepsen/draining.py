@@ -11,11 +11,12 @@ drain, and has a process of its own.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
 
-from dscheck.histories.history import NEVER, OK, History, list_columns, select_rows
+from dscheck.histories.building import positions
+from dscheck.histories.history import OK, History, renumber_positions, select_rows
 from dscheck.histories.not_found import mark_not_found, move_not_found
 from dscheck.histories.values import ATOM, NIL
 
@@ -46,43 +47,16 @@ def expand_drains(history: History) -> History:
     counts = np.ones(len(history), np.int64)
     counts[is_drain] = [len(items) for items in drained]
     rows = np.repeat(np.arange(len(history)), counts)
-    expanded = list_columns(select_rows(history, rows))
-    del expanded["invoked"], expanded["returned"]
+    expanded = renumber_positions(select_rows(history, rows))
     names = dict.fromkeys([*history.functions, _DEQUEUE])
     dequeue_rows = np.flatnonzero(is_drain[rows])
-    expanded["result"][dequeue_rows] = [item for items in drained for item in items]
-    expanded["function"][dequeue_rows] = list(names).index(_DEQUEUE)
+    expanded.result[dequeue_rows] = [item for items in drained for item in items]
+    expanded.function[dequeue_rows] = list(names).index(_DEQUEUE)
     for row in dequeue_rows:
-        process = values.value(int(expanded["process"][row]))
-        expanded["process"][row] = values.code(f"{process} drains {row}")
-    drained_history = _renumber_positions(history, rows, expanded, tuple(names))
+        process = values.value(int(expanded.process[row]))
+        expanded.process[row] = values.code(f"{process} drains {row}")
+    # The copies of a drain still share its positions.
+    invoked, returned = positions(expanded.invoked, expanded.returned)
+    drained_history = replace(expanded, invoked=invoked, returned=returned, functions=tuple(names))
     # The alternative reading for "not found" refers to rows, so it must be given their new numbers.
     return move_not_found([history], drained_history, mark_not_found(history)[rows])
-
-
-def _renumber_positions(
-    history: History, rows: np.ndarray, columns: dict[str, Any], names: tuple[str, ...]
-) -> History:
-    """Build the expanded history, whose row i is a copy of the old row `rows[i]`.
-
-    The copies of a drain share its positions in the order of events, so all events are numbered again.
-    """
-    invoked, returned = history.invoked[rows], history.returned[rows]
-    completed = np.flatnonzero(returned != NEVER)
-    positions = np.concatenate([invoked, returned[completed]])
-    order = np.argsort(positions, kind="stable")
-    rank = np.empty(len(positions), np.int64)
-    rank[order] = np.arange(len(positions))
-    ends = np.full(len(rows), NEVER, np.int64)
-    ends[completed] = rank[len(rows) :]
-    sorted_positions = np.sort(positions)
-
-    def renumber(position: int) -> int:
-        return NEVER if position == NEVER else int(np.searchsorted(sorted_positions, position))
-
-    events = tuple(
-        replace(event, begin=renumber(event.begin), end=renumber(event.end)) for event in history.events
-    )
-    return replace(
-        history, **columns, invoked=rank[: len(rows)], returned=ends, functions=names, events=events
-    )

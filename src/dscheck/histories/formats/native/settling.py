@@ -17,6 +17,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 
 from dscheck.common.account import Omission
+from dscheck.histories.building import positions
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.encoding import format_json
 from dscheck.histories.history import INFO, NEVER, OUTCOMES, Alternative, History
@@ -155,9 +156,6 @@ def _apply(operations: Sequence[_Operation], history: History) -> History:
     ranks, completed = np.argsort(np.argsort(history.invoked)), invocations != NEVER
     if ((invocations <= ranks) | (invocations > len(history)))[completed].any():
         raise HistoryError("the stored reading does not fit the operations")
-    keys = np.concatenate([2 * ranks + 1, 2 * invocations[completed]])
-    positions = np.argsort(np.argsort(keys, kind="stable"))
-    returned = np.full(len(history), NEVER)
-    returned[completed] = positions[len(history) :]
-    columns |= {"invoked": positions[: len(history)], "returned": returned, "return_time": times}
+    invoked, returned = positions(2 * ranks + 1, np.where(completed, 2 * invocations, NEVER))
+    columns |= {"invoked": invoked, "returned": returned, "return_time": times}
     return replace(history, functions=functions, **columns)

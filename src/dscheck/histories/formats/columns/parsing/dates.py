@@ -6,7 +6,8 @@
 ({'1.5s': '1500', 'PT0.25S': '250', '0:00:02': '2000'}, 'ms')
 
 Only the order of the times matters to a check. So a missing date, year or time zone is accepted if it cannot
-change that order, and is an error otherwise.
+change that order, and is an error otherwise. `follow` finds dates within longer texts, and parses them with
+`DateParts` and `parse_day` too.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from datetime import date, datetime, timedelta
 from decimal import Decimal
 from functools import lru_cache
 from itertools import pairwise
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from dscheck.common.lexicon.times import MONTHS, UTC_NAMES
 
@@ -64,7 +65,7 @@ _OFFSET_HOURS: Final = {
 Abbreviations with several common meanings, such as CST and IST, are left out.
 """
 _EPOCH: Final = date(1970, 1, 1)
-_LEAP_YEAR: Final = 1972
+LEAP_YEAR: Final = 1972
 """Stands for a missing year, so that February 29 is valid."""
 _HALF_DAY: Final = 12 * 3600
 _HALF_YEAR: Final = timedelta(days=183)
@@ -83,7 +84,7 @@ class DateError(ValueError):
         self.text, self.fix = text, fix
 
 
-class _Parts(NamedTuple):
+class DateParts(NamedTuple):
     day: str
     """The date as it was written, such as "3/5/24" or "Mar 5 2024"; empty if there is only a time of day."""
     seconds: int
@@ -95,6 +96,29 @@ class _Parts(NamedTuple):
     """Such as "+01:00"; or empty."""
     zone: str
     """The name of the time zone, or empty."""
+
+    @classmethod
+    def from_groups(cls, day: str, groups: Mapping[str, Any]) -> DateParts | None:
+        """Parse the texts that the groups of `_DATE_TIME` and `_ZONE` name; None if there is no such time."""
+        hour, minute, second = int(groups["hour"]), int(groups["minute"]), int(groups["second"] or 0)
+        if groups["half"]:
+            hour = hour % 12 + (12 if groups["half"][0] in "Pp" else 0)
+        if hour > 23 or minute > 59 or second > 59:
+            return None
+        return cls(
+            day=day,
+            seconds=3600 * hour + 60 * minute + second,
+            has_seconds=bool(groups["second"]),
+            fraction=f".{groups['digits']}" if groups["digits"] else "",
+            offset=f"{groups['sign']}{groups['hours']:0>2}:{groups['minutes'] or '00'}"
+            if groups["sign"]
+            else "",
+            zone=groups.get("name") or "",
+        )
+
+    def on(self, day: date) -> datetime:
+        """Return the local time on that day, in whole seconds."""
+        return datetime(day.year, day.month, day.day) + timedelta(seconds=self.seconds)
 
 
 def rewrite_dates(texts: Sequence[str]) -> tuple[dict[str, str], dict[str, str]]:
@@ -128,7 +152,7 @@ def rewrite_dates(texts: Sequence[str]) -> tuple[dict[str, str], dict[str, str]]
     rewritten = {}
     for text, parts in parsed.items():
         if day := days[parts.day]:
-            local = datetime(day.year, day.month, day.day) + timedelta(seconds=parts.seconds)
+            local = parts.on(day)
             if parts.seconds < next_day_below:
                 local += timedelta(days=1)
             offset = parts.offset or _find_offset(text, local, parts.zone, is_only_zone=has_one_zone)
@@ -136,35 +160,13 @@ def rewrite_dates(texts: Sequence[str]) -> tuple[dict[str, str], dict[str, str]]
     return rewritten, guesses
 
 
-def _split(text: str) -> _Parts | None:
+def _split(text: str) -> DateParts | None:
     """Return the parts of a text such as "Tue Mar 05 11:00:01 CET 2024"; None if it has no time of day."""
     match = _DATE_TIME.fullmatch(_MONOTONIC.sub("", text.strip(" []")))
-    if not match or not (rest := _split_zone(match["rest"])):
+    if not match or not (zone := _ZONE.fullmatch(match["rest"])):
         return None
-    hour, minute, second = int(match["hour"]), int(match["minute"]), int(match["second"] or 0)
-    if match["half"]:
-        hour %= 12
-        if match["half"].lower() == "pm":
-            hour += 12
-    if hour > 23 or minute > 59 or second > 59:
-        return None
-    offset, zone, year = rest
-    return _Parts(
-        day=f"{match['day'] or ''} {year}".strip(),
-        seconds=3600 * hour + 60 * minute + second,
-        has_seconds=bool(match["second"]),
-        fraction=f".{match['digits']}" if match["digits"] else "",
-        offset=offset,
-        zone=zone,
-    )
-
-
-@lru_cache(maxsize=64)
-def _split_zone(rest: str) -> tuple[str, str, str] | None:
-    if not (match := _ZONE.fullmatch(rest)):
-        return None
-    offset = f"{match['sign']}{match['hours']:0>2}:{match['minutes'] or '00'}" if match["sign"] else ""
-    return offset, match["name"] or "", match["year"] or ""
+    day = f"{match['day'] or ''} {zone['year'] or ''}".strip()
+    return DateParts.from_groups(day, match.groupdict() | zone.groupdict())
 
 
 def _find_offset(text: str, local: datetime, zone: str, *, is_only_zone: bool) -> str:
@@ -206,7 +208,7 @@ def _parse_days(examples: Mapping[str, str], guesses: dict[str, str]) -> dict[st
     If both orders pass, as for a single date, month/day is used.
     """
     readings = {
-        order: {day: _parse_day(day, is_day_first=order == "day/month") for day in examples}
+        order: {day: parse_day(day, is_day_first=order == "day/month") for day in examples}
         for order in ("month/day", "day/month")
     }
     days = readings["month/day"]
@@ -221,7 +223,7 @@ def _parse_days(examples: Mapping[str, str], guesses: dict[str, str]) -> dict[st
     # Dates without a year are all put into one year. If they then lie far apart, as Dec 31 and Jan 1 do, the
     # run may have crossed New Year, and their order would be wrong.
     if (
-        any(day and day.year == _LEAP_YEAR for day in days.values())
+        any(day and day.year == LEAP_YEAR for day in days.values())
         and _measure_span(days.values()) > _HALF_YEAR
     ):
         raise DateError(next(iter(examples.values())), "has no year, and the times may span two")
@@ -233,7 +235,8 @@ def _measure_span(days: Collection[date | None]) -> timedelta:
     return max(known) - min(known)
 
 
-def _parse_day(text: str, *, is_day_first: bool) -> date | None:
+@lru_cache(maxsize=64)
+def parse_day(text: str, *, is_day_first: bool) -> date | None:
     """Parse 2024/03/05, 05.03.2024, 3/5/24, Tue Mar 5 2024, 05-Mar-2024 or Mar 5.
 
     Returns None for any other text. For an empty one, all times get the same arbitrary date. `is_day_first`
@@ -247,7 +250,7 @@ def _parse_day(text: str, *, is_day_first: bool) -> date | None:
         if month_names := [field for field in fields if not field.isdigit()]:
             [month] = (_MONTHS.index(name[:3]) + 1 for name in month_names)
             if len(numbers) == 1:
-                numbers.append(str(_LEAP_YEAR))
+                numbers.append(str(LEAP_YEAR))
             # The year has more digits than the day, or else comes after it.
             day, year = sorted(numbers, key=len)
             return date(_expand_year(year), month, int(day))
