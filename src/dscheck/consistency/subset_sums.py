@@ -78,25 +78,26 @@ def add_up(amounts: Iterable[int]) -> Sums:
 
 
 class SumSearch:
-    """Decides exactly whether some of the amounts add up to a total, within `max_steps` for all totals."""
+    """Decides exactly whether some of the amounts add up to a total, within `max_steps` for each."""
 
     def __init__(self, amounts: Iterable[int], max_steps: int = 10 * _MAX_STEPS) -> None:
-        self._amounts, self._steps_left = sorted(_bundle(amounts), key=abs), max_steps
+        self._amounts, self._max_steps = sorted(_bundle(amounts), key=abs), max_steps
         self._sums = list(accumulate(self._amounts, Sums.add, initial=Sums()))
         self.has = cache(self._search)
 
     def _search(self, total: int) -> bool:
         """Choose among the largest amounts until the rest has exact sums. Raises TooManyChoicesError."""
         stack, visited = [(len(self._amounts), total)], defaultdict[int, set[int]](set)
+        steps = 0
         while stack:
             count, missing = stack.pop()
             if missing in visited[count] or not self._sums[count].has(missing):
                 continue
             if missing == 0 or self._sums[count].is_exact:
                 return True
-            if not self._steps_left:
+            if (steps := steps + 1) > self._max_steps:
+                self._max_steps = 0  # further totals would probably take as long
                 raise TooManyChoicesError
-            self._steps_left -= 1
             visited[count].add(missing)
             stack += [(count - 1, missing), (count - 1, missing - self._amounts[count - 1])]
         return False
