@@ -106,7 +106,7 @@ class Return:
     error: Any = None
     time: Any = None
     micro: Steps | None = None
-    """Replaces the steps of the invocation, to fill in the values that were read."""
+    """The steps of the invocation again, with the values that were read."""
 
 
 @dataclass(frozen=True, slots=True)

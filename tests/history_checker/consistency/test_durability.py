@@ -359,7 +359,13 @@ def test_one_choice_of_appends_must_explain_a_string(expected, acknowledged, ind
 
 
 @pytest.mark.parametrize(
-    ("expected", "count", "total"), [("lost", 2, 100_001), ("kept", 2, 100_006), ("warning", 30, 1_500_000)]
+    ("expected", "count", "total"),
+    [
+        ("lost", 2, 100_001),
+        ("kept", 2, 100_006),
+        ("lost", 30, 1_500_000),
+        pytest.param("warning", 100, 5_050_000, marks=pytest.mark.slow),
+    ],
 )
 def test_large_indeterminate_amounts_hide_no_loss(expected, count, total, tmp_path):
     story = [call("add", 5), *(call("add", 100_000 + more, **UNKNOWN) for more in range(count))]

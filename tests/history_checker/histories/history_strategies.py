@@ -59,6 +59,7 @@ def histories(
     timed, keyed = draw(st.booleans()), draw(st.booleans())
     transactions = draw(st.booleans())
     waiting: dict[int, int | None] = {}
+    invoked_micro: dict[int, Any] = {}
     clock, ticks = draw(st.integers(-(10**18), 10**18)), 0
     for _ in range(draw(st.integers(1, 14))):
         lane = draw(st.integers(0, len(process_ids) - 1))
@@ -66,14 +67,17 @@ def histories(
         time = clock if timed else None
         if (pending := waiting.pop(lane, None)) is not None:
             outcome = draw(st.sampled_from([OK, OK, FAIL, INFO]))
-            completed_micro = draw(_micro(values)) if transactions and outcome == OK else None
+            completed_micro = [
+                (kind, key, draw(values) if kind in ("r", "scan") and outcome == OK else value)
+                for kind, key, value in invoked_micro[lane]
+            ]
             result = draw(values) if outcome == OK and not transactions else None
             builder.respond(pending, result, outcome=outcome, at=time, micro=completed_micro)
             ticks += outcome != INFO
             continue
         function = "txn" if transactions else draw(st.sampled_from(functions))
         key = draw(values) if keyed else None
-        micro = draw(_micro(values)) if transactions else ()
+        micro = invoked_micro[lane] = draw(_micro(values)) if transactions else ()
         argument = None if transactions else draw(values)
         waiting[lane] = builder.invoke(process_ids[lane], function, argument, key=key, at=time, micro=micro)
         ticks += 1

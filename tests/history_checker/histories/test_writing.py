@@ -115,7 +115,7 @@ def build_queue_history() -> History:
 def build_stamped_history() -> History:
     builder = Builder(ordered_in_time=False)
     for index in range(3):
-        handle = builder.invoke(index % 2, "txn", micro=[("r", index, None), ("append", 1, index)])
+        handle = builder.invoke(index % 2, "txn", micro=[("r", 0, None), ("append", 1, 3)])
         builder.respond(
             handle, stamps=(10 * index, 10 * index + 5), micro=[("r", 0, (1, 2)), ("append", 1, 3)]
         )
