@@ -21,7 +21,7 @@ SAMPLES = {
     "json": """ [ {"type":"invoke","f":"txn","value":[["r","x",null]],"process":10}
 , {"type":"ok","process":10, "value":[["r","x",[1,22,{"€":null}]]]} ] """,
     "edn": """; a comment
-[#jepsen.history.Op{:type :invoke, :f :txn, :value [[:r "x" nil] [:append :y #{1.5 22}]],
+[#jepsen.history.Op{:type :invoke, :f :txn, :value [[:r "€" #{1.5 22}] [:append :y ##NaN]],
  :process 10, :time 33} #_ {:type :ok} ,
 {:type :ok :f :txn :value [[:r "€" [1 \\ä 3/4]] [:append #a/b :y ##NaN]]
  :process 10 :time 44, :error [1 {2 3}]}
