@@ -1527,13 +1527,11 @@ class StrongLevelReport:
 
     verdict: str
     """The verdict (holds or violated) or the stop reason (time, memory or interrupted)."""
-    decided: int
-    """The number of write orders that pruning decided."""
+    order: list[int]
+    """If it holds: the transactions in commit order, without the initial one."""
     open: int
-    """The number of writer pairs left to the SAT solver."""
+    """If stopped early: the number of writer pairs left to the SAT solver."""
     conflicts: int
-    ambiguous_keys: list[tuple[int, int]]
-    """If stopped early: (key, number of reads with several possible writers), largest count first."""
     core: list[int]
     """If violated: a subset of the transactions that violates the level on its own."""
     cases: list[

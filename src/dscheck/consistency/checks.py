@@ -235,7 +235,8 @@ class HistoryChecks:
             (name, Family.DELIVERIES if name in own_isolation else family) for name, family in requested
         ]
         isolation_levels = [name for name, family in requested if family is Family.TRANSACTIONS]
-        if isolation_levels and not self._interpretation.decisions.is_transactional:
+        is_transactional = self._interpretation.decisions.is_transactional or self._data_type.is_transactional
+        if isolation_levels and not is_transactional:
             name = isolation_levels[0]
             raise DscheckError(
                 f"{self.history.name} has operations on {with_article(self.datatype)}, but {name} applies "

@@ -24,7 +24,8 @@ the minimal VIS of each level is
 and the level holds iff AR contains VIS and D, and for every read of x by t3 from t1 and every other writer t2
 of x: t2 VIS t3 => t2 AR t1. Below read atomic:
 
-    read-uncommitted        B in AR, and the elements of each list read are in AR order (Adya's G0)
+    read-uncommitted        B in AR, and the elements of each list read are in AR order (Adya's G0); and
+                            t1 AR t2 if t2 read a value that only t1's final write has, and overwrote it
     read-committed          D in AR (Adya's PL-2: G0, G1a, G1b, G1c)
     monotonic-atomic-view   D in AR, and if t3 read from t2 before it read x from t1, and t2 writes x, then
                             t2 AR t1 (Bailis's OTV; "read committed" in Biswas and Enea, Plume and AWDIT)
@@ -115,6 +116,7 @@ def _find_satisfied_levels(history: History, *, is_about_items: bool) -> set[str
     for rows in iter_committed_rows(history):
         world = build_world(history, operations, rows)
         bases = {variant: build_base_order(history, world.rows, variant) for variant in VARIANTS}
+        overwrites = list(iter_overwrites(world, operations))
         choices = (
             []
             if world.has_invalid_read
@@ -124,7 +126,9 @@ def _find_satisfied_levels(history: History, *, is_about_items: bool) -> set[str
             position = {row: index for index, row in enumerate(order)} | {INITIAL: -1}
             for variant in VARIANTS:
                 if all(position[a] < position[b] for a, b in bases[variant]):
-                    if has_ordered_lists(world, position):
+                    if has_ordered_lists(world, position) and all(
+                        position[a] < position[b] for a, b in overwrites
+                    ):
                         result.add(variant + "read-uncommitted")
                     for choice in choices:
                         if has_exact_lists(world, choice, order):
@@ -289,6 +293,16 @@ def has_ordered_lists(world: World, position: dict[int, int]) -> bool:
                     return False
                 last = min(candidate for candidate in positions if candidate >= last)
     return True
+
+
+def iter_overwrites(world: World, operations: list[list[list[Micro]]]) -> Iterator[Pair]:
+    """Yield (t1, t2) if t2 read a register's value that only t1's final write has, and overwrote it."""
+    micros = [micro for transaction in operations for step in transaction for micro in step]
+    for read in world.reads:
+        reader, key, value, _ = read
+        is_unique = micros.count(("w", key, value)) == 1 and value != get_initial_value(world.history, key)
+        if is_unique and key in world.writes[reader]:
+            yield from ((writer, reader) for writer in list_possible_writers(world, read))
 
 
 def has_exact_lists(world: World, choice: tuple[int, ...], order: tuple[int, ...]) -> bool:

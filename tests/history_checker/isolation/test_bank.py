@@ -46,6 +46,7 @@ def test_accepts_balances_in_every_format(
     assert verify(history).verdict is verdict
     assert verify(history).level_result("constant-total").verdict is verdict
     assert verify(history, consistency=["linearizable"]).verdict is verdict
+    assert verify(history, model="bank", consistency=["constant-total"]).verdict is verdict
 
 
 @pytest.mark.slow

@@ -88,3 +88,8 @@ def test_aborted_search_reports_the_ambiguous_reads(level: str) -> None:
     [result] = unordered.check_levels(history, [level], Limits(memory=1))
     assert result.verdict is Verdict.UNDECIDED
     assert "9 reads of key x returned values that several transactions wrote" in result.covered
+
+
+def test_non_repeatable_read_needs_no_case_for_each_writer() -> None:
+    [result] = check(overlapping(*[["x1?"], ["x2?"]] * 3, ["x=1 y= x=2"]), ["snapshot-isolation"])
+    assert [(one.name, one.witness.operations) for one in result.anomalies] == [("non-repeatable read", (6,))]

@@ -17,7 +17,8 @@ from history_checker.isolation.generators import all_histories, generate_history
 from history_checker.isolation.textbook import overlapping
 from support.sampling import scale_count, subsample
 
-LEVELS = [name for name in NAMES if name.endswith(unordered.NEAR_LINEAR)]
+LEVELS = [name for name in NAMES if name.endswith(unordered.NEAR_LINEAR) and "uncommitted" not in name]
+"""G0 is found in the dependency graph, which these tests leave out."""
 
 
 def assert_matches_oracle(history: History) -> None:

@@ -167,11 +167,11 @@ fn to_case(case: &ProofCase) -> CaseTuple {
 #[pyclass(frozen, get_all, module = "dscheck._engine")]
 pub struct StrongLevelReport {
     verdict: &'static str,
-    decided: usize,
+    /// If the level holds: the transactions in commit order.
+    order: Vec<u32>,
     open: usize,
     /// If the check stopped early: the number of conflicts that the SAT solver met, as a measure of its work.
     conflicts: u64,
-    ambiguous_keys: Vec<(u32, u32)>,
     core: Vec<u32>,
     cases: Vec<CaseTuple>,
     excluded_writers: Vec<ExcludedTuple>,
@@ -200,25 +200,25 @@ pub fn check_strong_level(
     };
     let fact_set = &*facts.get().0;
     let signals = Signals::default();
-    let (verdict, effort, proof) = run_with_budget(facts.py(), &signals, (seconds, memory), |budget| {
-        let (verdict, effort) = polygraph::check(fact_set, level, base, budget);
+    let (verdict, proof) = run_with_budget(facts.py(), &signals, (seconds, memory), |budget| {
+        let verdict = polygraph::check(fact_set, level, base, budget);
         let proof = match &verdict {
             PolygraphVerdict::Violated(core) => {
                 polygraph::prove(fact_set, level, base, core.clone(), &budget.with_new_deadline(explain))
             }
             _ => Proof::default(),
         };
-        (verdict, effort, proof)
+        (verdict, proof)
     });
     let is_violated = matches!(verdict, PolygraphVerdict::Violated(_));
     if !is_violated && signals.poll() {
         return Err(signals.error());
     }
-    let (verdict, conflicts, open, ambiguous_keys) = match verdict {
-        PolygraphVerdict::Holds => ("holds", 0, 0, Vec::new()),
+    let (verdict, conflicts, open, order) = match verdict {
+        PolygraphVerdict::Holds(order) => ("holds", 0, 0, order),
         PolygraphVerdict::Violated(_) => ("violated", 0, 0, Vec::new()),
-        PolygraphVerdict::Stopped { stop, conflicts, open_pairs, ambiguous_keys } => {
-            (stop.name(), conflicts, open_pairs, ambiguous_keys)
+        PolygraphVerdict::Stopped { stop, conflicts, open_pairs } => {
+            (stop.name(), conflicts, open_pairs, Vec::new())
         }
         PolygraphVerdict::InternalError => {
             return Err(PyRuntimeError::new_err("the order that was found failed validation"));
@@ -226,10 +226,9 @@ pub fn check_strong_level(
     };
     Ok(StrongLevelReport {
         verdict,
-        decided: effort.decisions,
-        open: open.max(effort.open_pairs),
+        order,
+        open,
         conflicts,
-        ambiguous_keys,
         cases: proof.cases.iter().map(to_case).collect(),
         core: proof.core,
         excluded_writers: to_excluded_tuples(&proof.excluded_writers),

@@ -20,7 +20,7 @@ use super::cdcl::{CdclSolver, literal_of};
 use super::excluded_writers::ExcludedWriters;
 use super::facts::Facts;
 use super::minimal_core::minimize_core;
-use super::polygraph::{self, NarrowedFacts, PolygraphVerdict, narrow_candidates};
+use super::polygraph::{self, NarrowedFacts, PolygraphVerdict, StrongLevel, narrow_candidates};
 use super::weak::{self, BaseOrder, CommitEdge, EdgeReason, WeakLevel};
 use super::writer_cases::{WriterCase, split_by_writer};
 
@@ -65,11 +65,18 @@ pub fn is_violated(
     budget: &Budget,
 ) -> Result<bool, StopReason> {
     let base = if level == WeakLevel::Causal { base.with_sessions() } else { base };
+    if level == WeakLevel::Committed {
+        return Ok(!polygraph::can_follow_sources(facts, base));
+    }
+    let in_windows = polygraph::check_in_windows(facts, StrongLevel::Prefix, base, budget)?;
+    if matches!(in_windows, Some(PolygraphVerdict::Holds(_))) {
+        return Ok(false);
+    }
     // `None` means that some read has no candidate left.
     let Some(narrowed) = narrow_candidates(facts, level, base, budget)? else { return Ok(true) };
-    let (prefix_verdict, _) =
-        polygraph::check(facts, polygraph::StrongLevel::Prefix, base.with_sessions(), budget);
-    if matches!(prefix_verdict, PolygraphVerdict::Holds) {
+    let prefix = in_windows
+        .unwrap_or_else(|| polygraph::check_whole(facts, StrongLevel::Prefix, base.with_sessions(), budget));
+    if matches!(prefix, PolygraphVerdict::Holds(_)) {
         return Ok(false);
     }
     let mut search = WriterSearch {
@@ -99,7 +106,9 @@ pub fn prove(facts: &Facts, level: WeakLevel, base: BaseOrder, budget: &Budget) 
     let must_see_base = matches!(level, WeakLevel::Atomic | WeakLevel::Causal);
     let base = if level == WeakLevel::Causal { base.with_sessions() } else { base };
     let reduced =
-        minimize_core(facts, base, must_see_base, budget, |facts| is_violated(facts, level, base, budget));
+        minimize_core(facts, (1..facts.count as u32).collect(), base, must_see_base, budget, |facts| {
+            is_violated(facts, level, base, budget)
+        });
     let result = split_by_writer(&reduced.facts, &|facts: &Facts| {
         Ok(weak::find_disjoint_cycles(facts, level, base, budget)?.into_iter().min_by_key(Vec::len))
     });

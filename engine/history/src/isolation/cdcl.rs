@@ -53,6 +53,8 @@ pub struct CdclSolver {
     /// The activity is stored as its bits, which are ordered like a non-negative float. The entries of
     /// assigned variables are not removed, but skipped when they are popped.
     heap: BinaryHeap<(u64, Reverse<(u32, u32)>)>,
+    /// Per variable: whether `heap` has it with its current activity.
+    is_queued: Vec<bool>,
     rank: Vec<u32>,
     /// Per variable: whether the running `analyze_conflict` has seen it.
     marked: Vec<bool>,
@@ -77,6 +79,7 @@ impl CdclSolver {
             activity: Vec::new(),
             activity_increment: 1.0,
             heap: BinaryHeap::new(),
+            is_queued: Vec::new(),
             rank: Vec::new(),
             marked: Vec::new(),
             min_trail_length: 0,
@@ -93,6 +96,7 @@ impl CdclSolver {
         self.reason.push(NONE);
         self.activity.push(0.0);
         self.rank.push(rank);
+        self.is_queued.push(false);
         self.marked.push(false);
         self.in_conflict.push(false);
         self.enqueue(variable);
@@ -101,7 +105,9 @@ impl CdclSolver {
 
     fn enqueue(&mut self, variable: u32) {
         let index = variable as usize;
-        self.heap.push((self.activity[index].to_bits(), Reverse((self.rank[index], variable))));
+        if !std::mem::replace(&mut self.is_queued[index], true) {
+            self.heap.push((self.activity[index].to_bits(), Reverse((self.rank[index], variable))));
+        }
     }
 
     pub fn is_true(&self, literal: u32) -> bool {
@@ -118,6 +124,7 @@ impl CdclSolver {
 
     pub fn pick_branch_variable(&mut self) -> Option<u32> {
         while let Some((_, Reverse((_, variable)))) = self.heap.pop() {
+            self.is_queued[variable as usize] = false;
             if self.value[variable as usize] == UNASSIGNED {
                 return Some(variable);
             }
@@ -307,6 +314,7 @@ impl CdclSolver {
 
     fn bump_activity(&mut self, variable: usize) {
         self.activity[variable] += self.activity_increment;
+        self.is_queued[variable] = false;
     }
 
     fn rescale_activities(&mut self) {

@@ -14,6 +14,7 @@
 //! so are indeterminate ones whose writes were never read.
 
 use dscheck_util::csr::{Csr, RowOffsets};
+use dscheck_util::hashing::FastSet;
 
 /// An external read: a read of a version that another transaction installed.
 ///
@@ -85,6 +86,8 @@ pub struct Facts {
     pub writers: Vec<Vec<u32>>,
     /// The known version order, between adjacent versions where possible.
     pub version_order: Vec<VersionEdge>,
+    /// The (key, writer) of each version in `reads` whose value another write has too, such as an aborted one.
+    pub repeated_versions: FastSet<(u32, u32)>,
     /// Per transaction: the event position of its invocation; `i64::MIN` for the initial transaction.
     pub invoked: Vec<i64>,
     /// Likewise for its completion; `i64::MAX` if it is indeterminate.
@@ -117,8 +120,19 @@ impl WrittenKeys {
 }
 
 impl Facts {
+    pub(crate) fn is_indeterminate(&self, txn: u32) -> bool {
+        self.returned[txn as usize] == i64::MAX
+    }
+
     pub(crate) fn reads_by_reader(&self) -> impl Iterator<Item = &[Read]> {
         self.reads.chunk_by(|a, b| a.reader == b.reader)
+    }
+
+    /// Returns the reader, the key and the possible writers of each read, also of the ambiguous ones.
+    pub(crate) fn all_reads(&self) -> impl Iterator<Item = (u32, u32, &[u32])> + Clone {
+        let known = self.reads.iter().map(|read| (read.reader, read.key, std::slice::from_ref(&read.writer)));
+        let candidates = |read: &AmbiguousRead| &self.candidate_writers[read.value as usize][..];
+        known.chain(self.ambiguous_reads.iter().map(move |read| (read.reader, read.key, candidates(read))))
     }
 
     pub(crate) fn read_offsets(&self) -> RowOffsets {

@@ -13,12 +13,13 @@
 //! 3. It removes the transactions that the violation does not need. The core is T2, T3 and T4.
 
 use dscheck_util::budget::{Budget, StopReason};
+use dscheck_util::hashing::FastSet;
 use dscheck_util::minimization::minimize_by_chunks;
 
 use super::excluded_writers::{ExcludedWriters, exclude_impossible_writers};
 use super::facts::Facts;
 use super::polygraph::TransactionOrder;
-use super::subset::restrict;
+use super::subset::{add_sources, narrow_by_time, restrict, restrict_reads};
 use super::weak::BaseOrder;
 
 pub struct MinimalCore {
@@ -32,26 +33,35 @@ pub struct MinimalCore {
     pub excluded_writers: Vec<ExcludedWriters>,
 }
 
-/// Minimises a history that violates a level. `must_see_base` is whether the level makes a reader see its
-/// predecessors in the base order.
+/// Minimises a violation among the `suspects`: all transactions, or those of a window. `must_see_base` is
+/// whether the level makes a reader see its predecessors in the base order.
 pub fn minimize_core(
     facts: &Facts,
+    mut suspects: Vec<u32>,
     base: BaseOrder,
     must_see_base: bool,
     budget: &Budget,
     is_violated: impl Fn(&Facts) -> Result<bool, StopReason>,
 ) -> MinimalCore {
-    let mut readers: Vec<u32> = list_reads(facts).map(|(reader, _)| reader).collect();
+    suspects.sort_unstable();
+    suspects.dedup();
+    let facts = &restrict_reads(facts, &suspects);
+    let are_violating = |readers: &[u32]| {
+        if suspects.len() + 1 == facts.count {
+            return is_violated(&restrict_reads(facts, readers));
+        }
+        is_violated(&restrict(&narrow_by_time(facts, readers, base), &suspects))
+    };
+    let mut readers: Vec<u32> = facts.all_reads().map(|(reader, _, _)| reader).collect();
     readers.sort_unstable();
     readers.dedup();
     // Stage 1. A single reader often suffices, so try that first.
     if let Ok(Some(reader)) = find_unsatisfiable_reader(facts, base, must_see_base, budget) {
-        if matches!(is_violated(&restrict_reads(facts, &[reader])), Ok(true)) {
+        if matches!(are_violating(&[reader]), Ok(true)) {
             readers = vec![reader];
         }
     }
-    let mut is_minimal =
-        minimize_by_chunks(&mut readers, |kept| is_violated(&restrict_reads(facts, kept))).is_ok();
+    let mut is_minimal = minimize_by_chunks(&mut readers, are_violating).is_ok();
     let mut facts = restrict_reads(facts, &readers);
     // Stage 2.
     let mut excluded_writers = Vec::new();
@@ -60,12 +70,17 @@ pub fn minimize_core(
     }
     // Stage 3.
     let mut core = relevant_transactions(&facts);
+    let mut nearby = add_sources(&facts, &suspects);
+    nearby.retain(|txn| core.binary_search(txn).is_ok());
+    if matches!(is_violated(&restrict(&facts, &nearby)), Ok(true)) {
+        core = nearby;
+    }
     is_minimal &= minimize_by_chunks(&mut core, |kept| is_violated(&restrict(&facts, kept))).is_ok();
     core.sort_unstable();
     let facts = restrict(&facts, &core);
     core.insert(0, 0);
     let reads: Vec<(u32, u32)> =
-        list_reads(&facts).map(|(reader, key)| (core[reader as usize], key)).collect();
+        facts.all_reads().map(|(reader, key, _)| (core[reader as usize], key)).collect();
     excluded_writers.retain(|group: &ExcludedWriters| reads.contains(&(group.reader, group.key)));
     MinimalCore { facts, original_ids: core, is_minimal, excluded_writers }
 }
@@ -89,26 +104,12 @@ fn find_unsatisfiable_reader(
     Ok(None)
 }
 
-/// `readers` must be sorted.
-fn restrict_reads(facts: &Facts, readers: &[u32]) -> Facts {
-    let is_kept = |reader: u32| readers.binary_search(&reader).is_ok();
-    let mut restricted = Facts { reads: Vec::new(), ambiguous_reads: Vec::new(), ..facts.clone() };
-    restricted.reads.extend(facts.reads.iter().filter(|read| is_kept(read.reader)));
-    restricted.ambiguous_reads.extend(facts.ambiguous_reads.iter().filter(|read| is_kept(read.reader)));
-    restricted
-}
-
 /// Returns the readers, and the writers of every key that was read.
 fn relevant_transactions(facts: &Facts) -> Vec<u32> {
-    let mut transactions: Vec<u32> = list_reads(facts).map(|(reader, _)| reader).collect();
-    transactions.extend(list_reads(facts).flat_map(|(_, key)| &facts.writers[key as usize]));
+    let mut transactions: Vec<u32> = facts.all_reads().map(|(reader, _, _)| reader).collect();
+    let keys: FastSet<u32> = facts.all_reads().map(|(_, key, _)| key).collect();
+    transactions.extend(keys.into_iter().flat_map(|key| &facts.writers[key as usize]));
     transactions.sort_unstable();
     transactions.dedup();
     transactions
-}
-
-/// Returns the (reader, key) of each read, also of the ambiguous ones.
-fn list_reads(facts: &Facts) -> impl Iterator<Item = (u32, u32)> {
-    let known = facts.reads.iter().map(|read| (read.reader, read.key));
-    known.chain(facts.ambiguous_reads.iter().map(|read| (read.reader, read.key)))
 }

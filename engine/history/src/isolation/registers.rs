@@ -103,6 +103,8 @@ enum WriteState {
 struct RegisterWrite {
     row: u32,
     state: WriteState,
+    /// Whether this transaction, or one further down the list, wrote the value too.
+    is_repeated: bool,
     /// The index of the next write in that list, or `NONE`.
     next: u32,
 }
@@ -138,6 +140,7 @@ struct Analyzer<'a> {
     /// current one, the transaction has written the key itself.
     last_writes: Vec<(u32, i64)>,
     reads: Vec<RawRead>,
+    repeated_versions: Vec<(u32, u32)>,
     ambiguous_reads: Vec<RawAmbiguousRead>,
     /// Per row: whether one of its writes may have been read. An indeterminate transaction counts only then.
     observed: Vec<bool>,
@@ -164,6 +167,7 @@ pub fn analyze(columns: &RegisterColumns) -> Result<RegisterAnalysis, String> {
         writes: Vec::new(),
         first_writes: FastMap::default(),
         reads: Vec::new(),
+        repeated_versions: Vec::new(),
         ambiguous_reads: Vec::new(),
         observed: vec![false; columns.process.len()],
         analysis: RegisterAnalysis::default(),
@@ -238,10 +242,11 @@ impl Analyzer<'_> {
         if *slot != NONE && self.writes[*slot as usize].row == row {
             // The same transaction writes this value again later. The scan is backwards, so that write is
             // listed already, and it is the one that may be final.
+            self.writes[*slot as usize].is_repeated = true;
             return;
         }
         self.analysis.has_repeated_values |= *slot != NONE;
-        self.writes.push(RegisterWrite { row, state, next: *slot });
+        self.writes.push(RegisterWrite { row, state, is_repeated: *slot != NONE, next: *slot });
         *slot = write_id;
     }
 
@@ -317,6 +322,9 @@ impl Analyzer<'_> {
                 return;
             }
             next = write.next;
+        }
+        if self.writes[first_write as usize].is_repeated {
+            self.repeated_versions.extend(writer.map(|writer| (key, writer)));
         }
         match (writer, anomaly) {
             (Some(writer), _) => self.record_read(row, micro_op, key, writer),
@@ -420,6 +428,8 @@ impl Analyzer<'_> {
                 Read { reader: txn_of(read.row), key: read.key, writer: txn_of(read.writer), position }
             })
             .collect();
+        let repeated = self.repeated_versions.iter().map(|&(key, row)| (key, txn_of(row)));
+        facts.repeated_versions = repeated.collect();
         facts.writers = vec![Vec::new(); self.keys.len()];
         for (member, txn) in members.iter().zip(1u32..) {
             for micro_op in

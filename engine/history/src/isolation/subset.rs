@@ -11,9 +11,12 @@
 //! The transactions are renumbered; 0 remains the initial transaction. Session order and version order are
 //! kept, also where they led through a removed transaction.
 
+use std::collections::BTreeSet;
+
 use dscheck_util::hashing::FastMap;
 
 use super::facts::{AmbiguousRead, Facts, Read, VersionEdge};
+use super::weak::BaseOrder;
 
 /// The new id of a transaction that is not kept.
 const REMOVED: u32 = u32::MAX;
@@ -72,7 +75,43 @@ pub fn restrict(facts: &Facts, kept: &[u32]) -> Facts {
         invoked: select_times(&facts.invoked),
         returned: select_times(&facts.returned),
         has_real_time: facts.has_real_time,
+        ..Facts::default()
     }
+}
+
+/// Keeps only the reads of the sorted `readers`.
+pub fn restrict_reads(facts: &Facts, readers: &[u32]) -> Facts {
+    let mut restricted = facts.clone();
+    restricted.reads.retain(|read| readers.binary_search(&read.reader).is_ok());
+    restricted.ambiguous_reads.retain(|read| readers.binary_search(&read.reader).is_ok());
+    restricted
+}
+
+/// Like `restrict_reads`, but if reads must follow real time, they lose the candidates that it rules out:
+/// those that were invoked after the read, or overwritten before it.
+pub fn narrow_by_time(facts: &Facts, readers: &[u32], base: BaseOrder) -> Facts {
+    let mut narrowed = restrict_reads(facts, readers);
+    let precedes =
+        |earlier: u32, later: u32| facts.returned[earlier as usize] < facts.invoked[later as usize];
+    for read in narrowed.ambiguous_reads.iter_mut().filter(|_| base == BaseOrder::RealTime) {
+        let last = facts.writers[read.key as usize].iter().rfind(|&&writer| precedes(writer, read.reader));
+        let mut writers = facts.candidate_writers[read.value as usize].clone();
+        writers.retain(|&writer| {
+            !precedes(read.reader, writer) && last.is_none_or(|&last| !precedes(writer, last))
+        });
+        read.value = narrowed.candidate_writers.len() as u32;
+        narrowed.candidate_writers.push(writers);
+    }
+    narrowed
+}
+
+/// Returns the sorted `transactions` with the initial one, and the possible writers of each read that has few.
+pub fn add_sources(facts: &Facts, transactions: &[u32]) -> Vec<u32> {
+    const MAX_CANDIDATES: usize = 64;
+    let sources =
+        facts.all_reads().map(|(_, _, writers)| writers).filter(|writers| writers.len() <= MAX_CANDIDATES);
+    let sorted: BTreeSet<u32> = sources.flatten().chain(transactions).chain(&[0]).copied().collect();
+    sorted.into_iter().collect()
 }
 
 /// Returns the ambiguous reads whose reader and candidates are all kept, and the lists of those candidates.
@@ -106,8 +145,10 @@ fn restrict_ambiguous_reads(facts: &Facts, new_ids: &[u32]) -> (Vec<AmbiguousRea
 fn restrict_branches(facts: &Facts, new_ids: &[u32]) -> Vec<(u32, u32)> {
     let kept = facts.branches.iter().filter(|&&(_, after)| new_ids[after as usize] != REMOVED);
     kept.filter_map(|&(before, after)| {
-        let session = facts.sessions.iter().find(|session| session.contains(&before))?;
-        let end = session.iter().position(|&other| other == before)?;
+        let (session, end) = facts
+            .sessions
+            .iter()
+            .find_map(|session| Some((session, session.binary_search(&before).ok()?)))?;
         let last = session[..=end].iter().rev().find(|&&other| new_ids[other as usize] != REMOVED)?;
         Some((new_ids[*last as usize], new_ids[after as usize]))
     })

@@ -15,14 +15,14 @@
 //! overwrite the version that both read. The dependencies that are found are then still real, but some may be
 //! missing. Had T3 gone on with w(x, 3), there would be T3 -rw-> T2 and T2 -rw-> T3: a lost update.
 //!
-//! The ww dependencies are added as `INFERRED_WW`, which counts only at read committed and above. Below that,
-//! a transaction may read a version before it is installed, so its read says nothing about the order.
+//! Read uncommitted permits reads of aborted and intermediate writes. So it counts such a ww dependency only if
+//! the value was written once, by a transaction that is known to have committed. The others are `INFERRED_WW`.
 
 use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::hashing::FastMap;
 
 use super::anti_dependencies::add_anti_dependencies;
-use super::facts::{Facts, VersionEdge};
+use super::facts::{Facts, VersionEdge, WrittenKeys};
 use super::inference::{Anomaly, AnomalyKind, Coverage, Inference};
 
 /// Infers the wr, ww and rw dependencies. They are complete for each key whose versions form one chain.
@@ -30,25 +30,18 @@ pub fn infer_dependencies(facts: &Facts, budget: &Budget) -> Result<Inference, S
     let key_count = facts.writers.len();
     // Per key: the (earlier, later) pairs of writers.
     let mut ordered_pairs: Vec<Vec<(u32, u32)>> = vec![Vec::new(); key_count];
-    for &VersionEdge { key, earlier, later } in &facts.version_order {
-        ordered_pairs[key as usize].push((earlier, later));
-    }
-    let mut writes: Vec<(u32, u32)> = Vec::new();
-    for (key, writers) in (0u32..).zip(&facts.writers) {
-        writes.extend(writers.iter().map(|&writer| (writer, key)));
-    }
-    writes.sort_unstable();
+    let written_keys = WrittenKeys::new(facts);
     // Per key: the (writer, reader) of each read.
     let mut readers: Vec<Vec<(u32, u32)>> = vec![Vec::new(); key_count];
     for read in &facts.reads {
         readers[read.key as usize].push((read.writer, read.reader));
         // The reader also writes the key, so its version follows the one that it read.
-        if writes.binary_search(&(read.reader, read.key)).is_ok() && read.writer != read.reader {
+        if written_keys.contains(read.reader, read.key) && read.writer != read.reader {
             ordered_pairs[read.key as usize].push((read.writer, read.reader));
         }
         budget.tick(1)?;
     }
-    let mut inference = Inference::new(Facts { version_order: Vec::new(), ..facts.clone() }, Vec::new());
+    let mut inference = Inference::new(facts.clone(), Vec::new());
     inference.coverage = Coverage { keys: key_count as u32, ..Coverage::default() };
     for read in &facts.reads {
         inference.add_wr(read.key, read.writer, read.reader);
@@ -76,12 +69,18 @@ fn infer_key_dependencies(
     inference: &mut Inference,
 ) {
     let writers = &facts.writers[key as usize];
+    for &(earlier, later) in pairs {
+        if facts.is_indeterminate(earlier) || facts.repeated_versions.contains(&(key, earlier)) {
+            inference.add_inferred_ww(key, earlier, later);
+        } else {
+            inference.add_ww(key, earlier, later);
+        }
+    }
     match find_chain(writers, pairs) {
         Some(order) if order.len() == writers.len() => {
             // One chain has all versions.
             let mut next: FastMap<u32, u32> = FastMap::default();
             for (&later, earlier) in order.iter().zip(std::iter::once(0).chain(order.iter().copied())) {
-                inference.add_inferred_ww(key, earlier, later);
                 inference.facts.version_order.push(VersionEdge { key, earlier, later });
                 next.insert(earlier, later);
             }
@@ -108,9 +107,6 @@ fn infer_key_dependencies(
         earlier,
         later,
     }));
-    for &(earlier, later) in pairs {
-        inference.add_inferred_ww(key, earlier, later);
-    }
     let successors = |version: u32| {
         let from = pairs.partition_point(|&(earlier, _)| earlier < version);
         pairs[from..].iter().take_while(move |&&(earlier, _)| earlier == version).map(|&(_, later)| later)

@@ -84,6 +84,28 @@ def check(
     return add_lost_writes(history, _check_levels(history, levels, limits, are_requested))
 
 
+def find_serial_order(history: History, level: str, limits: Limits) -> list[int] | None:
+    """Return the rows in a serial order for a variant of serializability that holds, if one is found."""
+    if history.micro is None or mixed_objects.is_mixed(history):
+        return None
+    reduced = reduce_to_registers(history)
+    if _has_only_lists(reduced.history):
+        stripped, _ = initial_elements.strip_initial_elements(history)
+        facts = build_engine_transactions(stripped).appends().facts
+    else:
+        facts = extract_facts(reduced.history, reduced.positions, is_set=reduced.is_set).facts
+    base, rows = unordered.ENGINE_ORDERS[LEVELS[level].order], facts.rows
+    report = _engine.check_strong_level(
+        facts, "serializable", base, seconds=limits.seconds, memory=limits.memory, explain=0
+    )
+    return [rows[transaction] for transaction in report.order] if report.verdict == "holds" else None
+
+
+def _has_only_lists(history: History) -> bool:
+    micro_kinds = get_micro_kinds(history)
+    return micro_kinds <= LIST_KINDS and (APPEND in micro_kinds or has_read_of_kind(history, LIST))
+
+
 def _check_levels(
     history: History, levels: Sequence[str] | None, limits: Limits | None, are_requested: bool = True
 ) -> list[LevelResult]:
@@ -95,10 +117,7 @@ def _check_levels(
     if mixed_objects.is_mixed(history):
         return _check_mixed(history, requested, budget)
     reduced = reduce_to_registers(history)
-    micro_kinds = get_micro_kinds(reduced.history)
-    is_lists = micro_kinds <= LIST_KINDS and (
-        APPEND in micro_kinds or has_read_of_kind(reduced.history, LIST)
-    )
+    is_lists = _has_only_lists(reduced.history)
     lost_initial: tuple[Anomaly, ...] = ()
     if is_lists:
         validate_list_reads(history)
@@ -241,6 +260,7 @@ def _check_graph_then_search(
     graph = DependencyGraph.build(
         reduced.history, dependencies, budget, explainer, transactions.findings, transactions.gaps
     )
+    transactions = replace(transactions, shows_write_order=graph.shows_write_order)
     undecided = []
     for name in levels:
         result = graph.check_level(name)
@@ -283,7 +303,7 @@ def _search_levels(
 def _search_level(
     transactions: TransactionFacts, name: str, budget: SearchBudget, max_seconds: float | None = None
 ) -> LevelResult:
-    if LEVELS[name].base not in unordered.SEARCHED:
+    if LEVELS[name].base not in unordered.SEARCHED and not transactions.has_ambiguous_reads:
         return check_unordered(transactions, name, budget.require_remaining(max_seconds))
     if (limits := budget.allot(max_seconds)) is None:
         return mark_unchecked(

@@ -45,6 +45,7 @@ complete a forbidden cycle.
 _FINDING_KINDS: Final = {"garbage read": "garbage", "lost update": "lost-update"}
 """For two names of anomalies, the key in `DependencyGraph.findings` under which `_find_all` expects them."""
 REASON_BY_ERROR: Final = {TimeoutError: STOP_REASONS["time"], MemoryError: STOP_REASONS["memory"]}
+_CERTAIN_WW: Final = 1
 _ALGORITHM: Final = "dependency graph and classes of cycles (Adya 1999; Elle, VLDB 2020)"
 
 
@@ -219,6 +220,11 @@ class DependencyGraph:
     @property
     def partially_ordered_keys(self) -> int:
         return _Coverage(*self.dependencies.coverage).partially_ordered_keys
+
+    @property
+    def shows_write_order(self) -> bool:
+        """Whether there is a ww edge that read uncommitted counts, or no order of writes is unknown."""
+        return bool(dict(self.dependencies.edges)[_CERTAIN_WW]) or not self.partially_ordered_keys
 
     @property
     def covered(self) -> str:

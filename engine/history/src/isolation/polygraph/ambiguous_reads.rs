@@ -10,10 +10,7 @@
 //! between. Writers of equal values therefore need no order among themselves, and the known order rules out
 //! most of them.
 
-use std::cmp::Reverse;
-
 use dscheck_util::budget::{Budget, StopReason};
-use dscheck_util::sorting::SharedSort;
 
 use super::encoding::{Polygraph, WriteOrder};
 use super::prune::Precedence;
@@ -117,27 +114,15 @@ impl<'a> ReadCandidates<'a> {
 }
 
 /// Adds the edges implied by the remaining candidates of each ambiguous read. Returns false if a read has
-/// none left. `previous` is the order of the last round of pruning.
+/// none left.
 pub fn propagate_reads(
     polygraph: &mut Polygraph,
     precedence: &Precedence,
-    previous: Option<&Precedence>,
     budget: &Budget,
 ) -> Result<bool, StopReason> {
     let reach = &precedence.reach;
-    // Skip a read if reachability has changed neither for its reader nor for any writer of its key.
-    let has_changed = |txn: u32| {
-        let events = [polygraph.start(txn), polygraph.commit(txn)];
-        previous.is_none_or(|previous| events.iter().any(|&event| reach.has_changed(&previous.reach, event)))
-    };
-    let changed_txns: Vec<bool> = (0..polygraph.facts.count as u32).map(has_changed).collect();
-    let has_changed_writer = |writers: &Vec<u32>| writers.iter().any(|&writer| changed_txns[writer as usize]);
-    let changed_keys: Vec<bool> = polygraph.writers.iter().map(has_changed_writer).collect();
-    let facts = polygraph.facts;
     let mut new_edges = Vec::new();
-    let is_affected =
-        |read: &&AmbiguousRead| changed_keys[read.key as usize] || changed_txns[read.reader as usize];
-    for read in facts.ambiguous_reads.iter().filter(is_affected) {
+    for read in &polygraph.facts.ambiguous_reads {
         budget.check()?;
         let candidates = ReadCandidates::new(polygraph, precedence, Some(reach), read);
         let start = polygraph.start(read.reader);
@@ -172,27 +157,4 @@ pub fn propagate_reads(
     new_edges.retain(|&(from, to)| !reach.reaches(from, to));
     new_edges.into_iter().for_each(|(from, to)| polygraph.add_known_edge(from, to));
     Ok(true)
-}
-
-/// Counts, per key, the reads that still have several possible writers. Returns (key, count), highest count
-/// first. Without a `precedence`, no writer is ruled out, and all ambiguous reads count.
-pub fn count_ambiguous_reads(polygraph: &Polygraph, precedence: Option<&Precedence>) -> Vec<(u32, u32)> {
-    let mut counts = vec![0u32; polygraph.writers.len()];
-    let is_ambiguous = |read: &&AmbiguousRead| {
-        precedence.is_none_or(|precedence| {
-            ReadCandidates::new(polygraph, precedence, Some(&precedence.reach), read)
-                .sources()
-                .nth(1)
-                .is_some()
-        })
-    };
-    polygraph
-        .facts
-        .ambiguous_reads
-        .iter()
-        .filter(is_ambiguous)
-        .for_each(|read| counts[read.key as usize] += 1);
-    let mut keys: Vec<(u32, u32)> = (0u32..).zip(counts).filter(|&(_, count)| count > 0).collect();
-    keys.sort_short_by_key(|&(_, count)| Reverse(count));
-    keys
 }

@@ -12,6 +12,8 @@
 //!
 //! The solver also calls `replay` to find the ambiguous reads that its order does not satisfy yet.
 
+use dscheck_util::digraph::Digraph;
+
 use super::encoding::{Polygraph, StrongLevel};
 use crate::isolation::facts::{AmbiguousRead, WrittenKeys};
 
@@ -20,6 +22,17 @@ struct Commit {
     writer: u32,
     /// The index of its commit event in the order.
     time: usize,
+}
+
+/// Returns whether an order has each event once, agrees with the links, which include the base order and the
+/// known version order, and gives each read its value. It may lack the auxiliary nodes.
+pub fn is_valid(polygraph: &Polygraph, order: &[u32]) -> bool {
+    let event_count = order.iter().filter_map(|&node| polygraph.transaction(node)).count();
+    let mut edges: Vec<(u32, u32)> = polygraph.links.iter().map(|link| (link.from, link.to)).collect();
+    edges.extend(order.windows(2).map(|pair| (pair[0], pair[1])));
+    event_count as u32 == polygraph.start(polygraph.facts.count as u32)
+        && Digraph::new(polygraph.node_count, &edges).topological_order().is_some()
+        && replay(polygraph, order).is_some_and(|mismatches| mismatches.is_empty())
 }
 
 /// Starts and commits the transactions in the given event order.

@@ -160,6 +160,11 @@ impl<'a> Polygraph<'a> {
         txn * self.events_per_transaction() + self.events_per_transaction() - 1
     }
 
+    /// Returns the transaction that commits at a node, if any.
+    pub(crate) fn committer(&self, node: u32) -> Option<u32> {
+        self.transaction(node).filter(|&txn| node == self.commit(txn))
+    }
+
     /// Returns the transaction of an event, or `None` for a real-time node.
     pub(crate) fn transaction(&self, node: u32) -> Option<u32> {
         let txn = node / self.events_per_transaction();
@@ -168,7 +173,14 @@ impl<'a> Polygraph<'a> {
 
     /// Returns a topological order close to the actual execution order; `None` if the graph has a cycle.
     pub(crate) fn likely_order(&self, graph: &Digraph) -> Option<Vec<u32>> {
-        graph.topological_order_by(&self.estimate_times())
+        let mut times = self.estimate_times();
+        // An indeterminate transaction that nothing depends on may well have had no effect.
+        for txn in (0..self.facts.count as u32).filter(|&txn| self.facts.is_indeterminate(txn)) {
+            if graph.successors(self.commit(txn)).is_empty() {
+                times[self.start(txn) as usize..=self.commit(txn) as usize].fill(i64::MAX);
+            }
+        }
+        graph.topological_order_by(&times)
     }
 
     /// Estimates when each node happened: by invocation order or, without real time, by relative position in

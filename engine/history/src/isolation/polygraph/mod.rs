@@ -17,6 +17,7 @@
 //! * `prune`: makes the choices that are forced, using `reachability`.
 //! * `ambiguous_reads`: does the same for the sources of ambiguous reads.
 //! * `solver`: searches the remaining choices, and detects cycles with `dynamic_order`.
+//! * `windows`: runs the steps above on one part of a long history after another.
 //! * `certificate`: replays the order that was found, as an independent check of "holds".
 //! * `proof`: minimises a violation, and splits it into cases.
 //! * `explain`: gives the reason for each edge of a cycle.
@@ -43,19 +44,20 @@ mod reachability;
 mod solver;
 mod transaction_order;
 mod weak_candidates;
+mod windows;
 
 pub use ambiguous_reads::ReadCandidates;
-use ambiguous_reads::count_ambiguous_reads;
 pub use encoding::{StrongLevel, WriteOrder};
 pub use explain::{Edge, EdgeKind};
 pub use proof::{Proof, ProofCase};
 pub use transaction_order::TransactionOrder;
-pub use weak_candidates::{NarrowedFacts, narrow_candidates};
+pub use weak_candidates::{NarrowedFacts, can_follow_sources, narrow_candidates};
 
 use dscheck_util::budget::{Budget, StopReason};
 
 use super::facts::Facts;
 use super::minimal_core::minimize_core;
+use super::subset::{add_sources, narrow_by_time, restrict};
 use super::weak::{self, BaseOrder};
 use super::writer_cases::split_by_writer;
 use encoding::Polygraph;
@@ -63,9 +65,11 @@ use explain::Explainer;
 use proof::{LevelQuery, core_of_cycle, core_of_links};
 use prune::{Precedence, PruneResult, prune};
 use solver::{SolverResult, solve};
+use windows::{WindowResult, WindowSearch};
 
 pub enum PolygraphVerdict {
-    Holds,
+    /// Contains the transactions in commit order, without the initial one.
+    Holds(Vec<u32>),
     /// Contains a core.
     Violated(Vec<u32>),
     /// The budget ran out. `open_pairs` writer pairs were left to the solver.
@@ -74,20 +78,45 @@ pub enum PolygraphVerdict {
         open_pairs: usize,
         /// The number of conflicts that the SAT solver has met, as a measure of its work.
         conflicts: u64,
-        /// (key, number of reads with several possible writers), in descending order of that number.
-        ambiguous_keys: Vec<(u32, u32)>,
     },
     /// The result failed validation, which indicates a bug in the checker.
     InternalError,
 }
 
-#[derive(Default, Clone, Copy, Debug)]
-pub struct Statistics {
-    pub decisions: usize,
-    pub open_pairs: usize,
+/// Checks a level, in windows if they decide it.
+pub fn check(facts: &Facts, level: StrongLevel, base: BaseOrder, budget: &Budget) -> PolygraphVerdict {
+    match check_in_windows(facts, level, base, budget) {
+        Ok(verdict) => verdict.unwrap_or_else(|| check_whole(facts, level, base, budget)),
+        Err(stop) => PolygraphVerdict::Stopped { stop, open_pairs: 0, conflicts: 0 },
+    }
 }
 
-/// Checks a level.
+/// Looks for an order in windows, and else for a violation where that search got stuck.
+pub fn check_in_windows(
+    facts: &Facts,
+    level: StrongLevel,
+    base: BaseOrder,
+    budget: &Budget,
+) -> Result<Option<PolygraphVerdict>, StopReason> {
+    if !facts.has_real_time || facts.count <= 2 * windows::STEP as usize {
+        return Ok(None);
+    }
+    let replayable = if level == StrongLevel::ParallelSnapshot { StrongLevel::Snapshot } else { level };
+    let polygraph = Polygraph::new(facts, replayable, base);
+    let suspects = match WindowSearch::new(&polygraph).run(base, budget)? {
+        WindowResult::Order(order) => return Ok(Some(validate(&polygraph, &order))),
+        WindowResult::Stuck(suspects) => suspects,
+    };
+    let narrowed = narrow_by_time(facts, &suspects, base);
+    let ids = add_sources(&narrowed, &suspects);
+    let PolygraphVerdict::Violated(core) = check_whole(&restrict(&narrowed, &ids), level, base, budget)
+    else {
+        return Ok(None);
+    };
+    Ok(Some(PolygraphVerdict::Violated(core.iter().map(|&txn| ids[txn as usize]).collect())))
+}
+
+/// Checks a level on the polygraph of the whole history.
 ///
 /// Two stronger conditions are cheaper to check, so they are tried first; if one holds, so does the requested
 /// level.
@@ -96,28 +125,23 @@ pub struct Statistics {
 ///   carries over too, if its proof uses no session edge.
 /// * For parallel snapshot isolation, snapshot isolation is tried. It needs only an acyclic graph, whereas
 ///   parallel snapshot isolation also forbids certain paths.
-pub fn check(
-    facts: &Facts,
-    level: StrongLevel,
-    base: BaseOrder,
-    budget: &Budget,
-) -> (PolygraphVerdict, Statistics) {
+pub fn check_whole(facts: &Facts, level: StrongLevel, base: BaseOrder, budget: &Budget) -> PolygraphVerdict {
     if base == BaseOrder::None {
-        match check(facts, level, BaseOrder::Sessions, budget) {
-            (PolygraphVerdict::Holds, statistics) => return (PolygraphVerdict::Holds, statistics),
-            (PolygraphVerdict::Violated(core), statistics) if facts.ambiguous_reads.is_empty() => {
+        match check_whole(facts, level, BaseOrder::Sessions, budget) {
+            holds @ PolygraphVerdict::Holds(_) => return holds,
+            PolygraphVerdict::Violated(core) if facts.ambiguous_reads.is_empty() => {
                 let proof = LevelQuery { facts, level, base: BaseOrder::Sessions }.build_proof(core, budget);
                 if !proof.cases.is_empty() && !proof.cases.iter().any(ProofCase::uses_base_order) {
-                    return (PolygraphVerdict::Violated(proof.core), statistics);
+                    return PolygraphVerdict::Violated(proof.core);
                 }
             }
             _ => {}
         }
     } else if level == StrongLevel::ParallelSnapshot {
-        if let (PolygraphVerdict::Holds, statistics) =
+        if let holds @ PolygraphVerdict::Holds(_) =
             prune_and_solve(facts, StrongLevel::Snapshot, base, budget)
         {
-            return (PolygraphVerdict::Holds, statistics);
+            return holds;
         }
     }
     prune_and_solve(facts, level, base, budget)
@@ -129,7 +153,7 @@ pub fn check(
 /// consistency, or read atomic if there is no base order, since causal consistency includes session order.
 pub fn prove(facts: &Facts, level: StrongLevel, base: BaseOrder, core: Vec<u32>, budget: &Budget) -> Proof {
     if !facts.ambiguous_reads.is_empty() {
-        return prove_by_writers(facts, level, base, budget);
+        return prove_by_writers(facts, level, base, core, budget);
     }
     let query = LevelQuery { facts, level, base };
     let proof = query.build_proof(core, budget);
@@ -145,9 +169,15 @@ pub fn prove(facts: &Facts, level: StrongLevel, base: BaseOrder, core: Vec<u32>,
     proof
 }
 
-fn prove_by_writers(facts: &Facts, level: StrongLevel, base: BaseOrder, budget: &Budget) -> Proof {
+fn prove_by_writers(
+    facts: &Facts,
+    level: StrongLevel,
+    base: BaseOrder,
+    core: Vec<u32>,
+    budget: &Budget,
+) -> Proof {
     // At these levels, a transaction must see its predecessors in the base order.
-    let reduced = minimize_core(facts, base, true, budget, |facts| {
+    let reduced = minimize_core(facts, core, base, true, budget, |facts| {
         LevelQuery { facts, level, base }.is_violated(budget)
     });
     let prove = |facts: &Facts| {
@@ -165,22 +195,10 @@ fn prove_by_writers(facts: &Facts, level: StrongLevel, base: BaseOrder, budget: 
 }
 
 /// Checks exactly this level and base order.
-fn prune_and_solve(
-    facts: &Facts,
-    level: StrongLevel,
-    base: BaseOrder,
-    budget: &Budget,
-) -> (PolygraphVerdict, Statistics) {
+fn prune_and_solve(facts: &Facts, level: StrongLevel, base: BaseOrder, budget: &Budget) -> PolygraphVerdict {
     let mut polygraph = Polygraph::new(facts, level, base);
-    let pruned = prune(&mut polygraph, base, budget);
-    let mut statistics = Statistics { decisions: polygraph.decisions.len(), open_pairs: 0 };
-    let verdict = match pruned {
-        Err(stop) => PolygraphVerdict::Stopped {
-            stop,
-            open_pairs: 0,
-            conflicts: 0,
-            ambiguous_keys: count_ambiguous_reads(&polygraph, None),
-        },
+    match prune(&mut polygraph, base, budget) {
+        Err(stop) => PolygraphVerdict::Stopped { stop, open_pairs: 0, conflicts: 0 },
         // Edges that come from ambiguous reads have no recorded reason, so no smaller core is known yet.
         Ok(PruneResult::Cycle(_) | PruneResult::UnsatisfiableRead) if !facts.ambiguous_reads.is_empty() => {
             PolygraphVerdict::Violated(all_transactions(facts))
@@ -189,11 +207,16 @@ fn prune_and_solve(
         Ok(PruneResult::UnsatisfiableRead) => PolygraphVerdict::InternalError,
         Ok(PruneResult::Cycle(nodes)) => PolygraphVerdict::Violated(core_of_cycle(&polygraph, base, &nodes)),
         Ok(PruneResult::Open { pairs, order, precedence }) => {
-            statistics.open_pairs = pairs.len();
             solve_and_validate(&polygraph, base, &pairs, &order, &precedence, budget)
         }
-    };
-    (verdict, statistics)
+    }
+}
+
+fn validate(polygraph: &Polygraph, order: &[u32]) -> PolygraphVerdict {
+    if !certificate::is_valid(polygraph, order) {
+        return PolygraphVerdict::InternalError;
+    }
+    PolygraphVerdict::Holds(order.iter().filter_map(|&node| polygraph.committer(node)).skip(1).collect())
 }
 
 fn all_transactions(facts: &Facts) -> Vec<u32> {
@@ -211,20 +234,15 @@ fn solve_and_validate(
     precedence: &Precedence,
     budget: &Budget,
 ) -> PolygraphVerdict {
-    match solve(polygraph, base, pairs, order, precedence, budget) {
-        SolverResult::Holds { order } => match certificate::replay(polygraph, &order) {
-            Some(mismatches) if mismatches.is_empty() => PolygraphVerdict::Holds,
-            _ => PolygraphVerdict::InternalError,
-        },
+    let mut unlimited = u64::MAX;
+    match solve(polygraph, base, pairs, order, precedence, &mut unlimited, budget) {
+        SolverResult::Holds { order } => validate(polygraph, &order),
         SolverResult::Violated { .. } if !polygraph.facts.ambiguous_reads.is_empty() => {
             PolygraphVerdict::Violated(all_transactions(polygraph.facts))
         }
-        SolverResult::Stopped { stop, conflicts, open_pairs } => PolygraphVerdict::Stopped {
-            stop,
-            open_pairs,
-            conflicts,
-            ambiguous_keys: count_ambiguous_reads(polygraph, Some(precedence)),
-        },
+        SolverResult::Stopped { stop, conflicts, open_pairs } => {
+            PolygraphVerdict::Stopped { stop, open_pairs, conflicts }
+        }
         // These pairs and known edges cannot be satisfied together. The core has the transactions that
         // justify the edges, and each pair's writers and their readers.
         SolverResult::Violated { pairs, fixed_edges } => {

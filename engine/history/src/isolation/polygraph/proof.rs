@@ -69,11 +69,10 @@ impl LevelQuery<'_> {
     }
 
     pub fn is_violated(&self, budget: &Budget) -> Result<bool, StopReason> {
-        let (verdict, _) = prune_and_solve(self.facts, self.level, self.base, budget);
-        match verdict {
+        match prune_and_solve(self.facts, self.level, self.base, budget) {
             PolygraphVerdict::Violated(_) => Ok(true),
             PolygraphVerdict::Stopped { stop, .. } => Err(stop),
-            PolygraphVerdict::Holds | PolygraphVerdict::InternalError => Ok(false),
+            PolygraphVerdict::Holds(_) | PolygraphVerdict::InternalError => Ok(false),
         }
     }
 

@@ -53,7 +53,6 @@ pub fn prune(polygraph: &mut Polygraph, base: BaseOrder, budget: &Budget) -> Res
     let writer_chains = Rc::new(group_writers(polygraph, base));
     // The open pairs; `None` before the first round.
     let mut pairs: Option<Vec<WriteOrder>> = None;
-    let mut previous: Option<Precedence> = None;
     let mut added_count = polygraph.links.len();
     loop {
         let edges: Vec<(u32, u32)> = polygraph.links.iter().map(|link| (link.from, link.to)).collect();
@@ -97,9 +96,7 @@ pub fn prune(polygraph: &mut Polygraph, base: BaseOrder, budget: &Budget) -> Res
         if polygraph.level == StrongLevel::ParallelSnapshot {
             order_visible_writers(polygraph, &writer_chains, reach, budget)?;
         }
-        if !polygraph.facts.ambiguous_reads.is_empty()
-            && !propagate_reads(polygraph, &precedence, previous.as_ref(), budget)?
-        {
+        if !polygraph.facts.ambiguous_reads.is_empty() && !propagate_reads(polygraph, &precedence, budget)? {
             return Ok(PruneResult::UnsatisfiableRead);
         }
         added_count = polygraph.links.len() - link_count;
@@ -108,7 +105,6 @@ pub fn prune(polygraph: &mut Polygraph, base: BaseOrder, budget: &Budget) -> Res
             return Ok(PruneResult::Open { pairs: undecided, order, precedence });
         }
         pairs = Some(undecided);
-        previous = Some(precedence);
     }
 }
 

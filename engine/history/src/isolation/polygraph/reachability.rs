@@ -10,15 +10,17 @@ use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::digraph::Digraph;
 
 use super::encoding::Polygraph;
-use crate::isolation::vector_clocks::{ChainPosition, compute_vector_clocks};
+use crate::isolation::vector_clocks::{ChainPosition, MAX_FLAT_CHAINS, VectorClocks};
 use crate::isolation::weak::BaseOrder;
 
 /// A reflexive transitive closure.
 pub enum Closure {
-    /// Per node: a row of `width` counts, the number of nodes of each chain that reach it.
-    Chains { width: usize, rows: Vec<u32>, positions: Vec<ChainPosition> },
+    Chains(VectorClocks),
     /// Per node: a row of `words` words, the bit set of the nodes that reach it.
-    Bits { words: usize, rows: Vec<u64> },
+    Bits {
+        words: usize,
+        rows: Vec<u64>,
+    },
 }
 
 impl Closure {
@@ -36,7 +38,7 @@ impl Closure {
         let chains = polygraph.facts.sessions.len() + 1;
         let words = graph.len().div_ceil(64);
         // A word of the matrix is twice as large as an entry of a vector clock.
-        if base == BaseOrder::None || words * 2 <= chains {
+        if base == BaseOrder::None || words * 2 <= chains.min(MAX_FLAT_CHAINS) {
             Closure::from_bit_matrix(words, graph, order, budget)
         } else {
             Closure::from_chains(polygraph, chains, graph, order, budget)
@@ -84,31 +86,14 @@ impl Closure {
                 }
             }
         }
-        let rows = compute_vector_clocks(graph, order, width, &positions, budget)?;
-        Ok(Closure::Chains { width, rows, positions })
-    }
-
-    /// Returns whether a node's ancestors differ from those in a closure from before edges were added.
-    pub(crate) fn has_changed(&self, earlier: &Closure, node: u32) -> bool {
-        let index = node as usize;
-        match (self, earlier) {
-            (Closure::Chains { width, rows, .. }, Closure::Chains { rows: earlier_rows, .. }) => {
-                rows[index * width..][..*width] != earlier_rows[index * width..][..*width]
-            }
-            (Closure::Bits { words, rows }, Closure::Bits { rows: earlier_rows, .. }) => {
-                rows[index * words..][..*words] != earlier_rows[index * words..][..*words]
-            }
-            _ => true,
-        }
+        Ok(Closure::Chains(VectorClocks::new(graph, order, width, positions, budget)?))
     }
 
     /// Returns whether there is a path. `from` must be an event of a transaction.
+    #[inline]
     pub(crate) fn reaches(&self, from: u32, to: u32) -> bool {
         match self {
-            Closure::Chains { width, rows, positions } => {
-                let ChainPosition { chain, position } = positions[from as usize];
-                position < rows[to as usize * width + chain as usize]
-            }
+            Closure::Chains(clocks) => clocks.reaches(from, to),
             Closure::Bits { words, rows } => BitSet { words: &rows[to as usize * words..] }.contains(from),
         }
     }

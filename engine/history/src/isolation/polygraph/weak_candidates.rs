@@ -11,9 +11,10 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use dscheck_util::budget::{Budget, StopReason};
+use dscheck_util::csr::Csr;
 
 use super::ambiguous_reads::ReadCandidates;
-use super::encoding::Polygraph;
+use super::encoding::{Polygraph, StrongLevel};
 use super::transaction_order::TransactionOrder;
 use crate::isolation::facts::Facts;
 use crate::isolation::weak::{BaseOrder, WeakLevel};
@@ -59,7 +60,7 @@ pub fn narrow_candidates(
             writers.push(ReadCandidates::new(&polygraph, &precedence, visibility, read).sources().collect());
         }
         if writers.iter().all(|writers| writers.len() > 1) {
-            let Some(positions) = schedule_positions(&polygraph, &writers) else { return Ok(None) };
+            let Some(positions) = schedule_positions(&polygraph, &writers, 0..) else { return Ok(None) };
             for (read, writers) in facts.ambiguous_reads.iter().zip(&mut writers) {
                 sort_by_likelihood(writers, read.reader, &positions);
             }
@@ -70,6 +71,13 @@ pub fn narrow_candidates(
         }
         facts = facts.with_writers(|index| (writers[index].len() == 1).then(|| writers[index][0]));
     }
+}
+
+/// Returns whether some order has each read after a writer of its value, which decides read committed.
+pub fn can_follow_sources(facts: &Facts, base: BaseOrder) -> bool {
+    let polygraph = Polygraph::new(facts, StrongLevel::ParallelSnapshot, base);
+    let values = facts.ambiguous_reads.iter().map(|read| read.value);
+    schedule_positions(&polygraph, &facts.candidate_writers, values).is_some()
 }
 
 /// Sorts the writers of a read, the most likely last. That is the last one before the read. Those after the
@@ -83,13 +91,17 @@ fn sort_by_likelihood(writers: &mut [u32], reader: u32, positions: &[u32]) {
 }
 
 /// Returns each node's position in a topological order in which every ambiguous read follows one of its
-/// candidate writers, or `None` if there is no such order.
+/// candidate writers, or `None` if there is no such order. `lists` has each read's index into `writers`.
 ///
 /// This is Kahn's algorithm. Each ambiguous read adds one to its reader's in-degree, and the first of its
 /// candidates to be scheduled removes that. Scheduling a node never blocks another, so the greedy order gets
 /// stuck only if no order exists. Of the ready nodes, the one with the earliest estimated time goes first,
 /// so that the order resembles the real execution.
-fn schedule_positions(polygraph: &Polygraph, writers: &[Vec<u32>]) -> Option<Vec<u32>> {
+fn schedule_positions(
+    polygraph: &Polygraph,
+    writers: &[Vec<u32>],
+    lists: impl Iterator<Item = u32>,
+) -> Option<Vec<u32>> {
     let priorities = polygraph.estimate_times();
     let mut successors = vec![Vec::new(); polygraph.node_count];
     let mut in_degrees = vec![0u32; polygraph.node_count];
@@ -97,13 +109,17 @@ fn schedule_positions(polygraph: &Polygraph, writers: &[Vec<u32>]) -> Option<Vec
         successors[link.from as usize].push(link.to);
         in_degrees[link.to as usize] += 1;
     }
-    // Per node: the reads of which it may be the source. Each read waits for the first of its sources.
-    let mut reads = vec![Vec::new(); polygraph.node_count];
-    for ((read, writers), read_index) in polygraph.facts.ambiguous_reads.iter().zip(writers).zip(0u32..) {
+    // Per list of writers: the readers that wait for the first of them.
+    let mut waiting = vec![Vec::new(); writers.len()];
+    for (read, list) in polygraph.facts.ambiguous_reads.iter().zip(lists) {
         in_degrees[read.reader as usize] += 1;
-        writers.iter().for_each(|&writer| reads[writer as usize].push(read_index));
+        waiting[list as usize].push(read.reader);
     }
-    let mut has_source = vec![false; writers.len()];
+    let memberships = writers
+        .iter()
+        .zip(0u32..)
+        .flat_map(|(writers, list)| writers.iter().map(move |&writer| (writer, list)));
+    let lists_by_writer = Csr::from_pairs(polygraph.node_count, memberships);
     let entry = |node: u32| Reverse((priorities[node as usize], node));
     let ready = (0..polygraph.node_count as u32).filter(|&node| in_degrees[node as usize] == 0);
     let mut ready: BinaryHeap<_> = ready.map(entry).collect();
@@ -111,10 +127,8 @@ fn schedule_positions(polygraph: &Polygraph, writers: &[Vec<u32>]) -> Option<Vec
     while let Some(Reverse((_, node))) = ready.pop() {
         positions[node as usize] = scheduled_count;
         scheduled_count += 1;
-        let enabled = reads[node as usize].iter().filter(|&&read| !has_source[read as usize]);
-        let enabled: Vec<u32> = enabled.copied().collect();
-        enabled.iter().for_each(|&read| has_source[read as usize] = true);
-        let readers = enabled.iter().map(|&read| polygraph.facts.ambiguous_reads[read as usize].reader);
+        let readers =
+            lists_by_writer.row(node).iter().flat_map(|&list| std::mem::take(&mut waiting[list as usize]));
         for next in successors[node as usize].iter().copied().chain(readers) {
             in_degrees[next as usize] -= 1;
             if in_degrees[next as usize] == 0 {

@@ -5,7 +5,7 @@
 
 use super::{EdgeReason, EdgeSink, Facts};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Debug)]
 pub enum BaseOrder {
     None,
     Sessions,

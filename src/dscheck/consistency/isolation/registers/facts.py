@@ -76,10 +76,9 @@ class TransactionFacts:
     """The history row of each transaction; -1 for the initial one."""
     is_set: bool = False
     """Whether each key is a pair of a set and an element."""
-
-    @property
-    def has_ambiguous_reads(self) -> bool:
-        return bool(self.facts.open)
+    has_ambiguous_reads: bool = False
+    shows_write_order: bool = False
+    """Whether the dependency graph could test G0."""
 
     @property
     def covered(self) -> str:
@@ -130,7 +129,28 @@ def extract_facts(
         gaps=tuple(_describe_gaps(registers)),
         rows=facts.rows,
         is_set=is_set,
+        has_ambiguous_reads=bool(facts.repeated),
     )
+
+
+def find_non_repeatable_reads(history: History) -> tuple[Anomaly, ...]:
+    """Find a transaction that read two values from a key, without a write of its own in between."""
+    micro = history.micro
+    assert micro is not None
+    by_key = np.argsort(micro.key, kind="stable")
+    rows = np.repeat(np.arange(len(history)), np.diff(micro.offsets))[by_key]
+    keys, values = micro.key[by_key], micro.value[by_key]
+    is_read = (micro.kind[by_key] == READ) & (history.outcome[rows] == OK)
+    is_reread = is_read[:-1] & is_read[1:] & (rows[:-1] == rows[1:]) & (keys[:-1] == keys[1:])
+    if not len(changes := np.flatnonzero(is_reread & (values[:-1] != values[1:]))):
+        return ()
+    index = changes[0]
+    row, key = int(rows[index]), history.values.value(int(keys[index]))
+    first, second = (format_value(history.values.value(int(code))) for code in values[index : index + 2])
+    sentence = f"{format_transaction(history, row)} read {first} from key {format_value(key)}, then {second}."
+    witness = Witness(operations=(row,), sentence=sentence, minimal=True)
+    name, everyday = "non-repeatable read", "two versions of one key in one transaction"
+    return (Anomaly(name=name, everyday=everyday, witness=witness, key=key, count=len(changes)),)
 
 
 def _describe_gaps(registers: Registers) -> list[str]:

@@ -21,6 +21,7 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 from dscheck import _engine
@@ -35,7 +36,11 @@ from dscheck.consistency.isolation.registers.commit_cycles import (
 )
 from dscheck.consistency.isolation.registers.cycles import build_anomaly_from_cases, list_cases
 from dscheck.consistency.isolation.registers.explanations import UNEXPLAINED, LinkExplainer
-from dscheck.consistency.isolation.registers.facts import TransactionFacts, extract_facts
+from dscheck.consistency.isolation.registers.facts import (
+    TransactionFacts,
+    extract_facts,
+    find_non_repeatable_reads,
+)
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     Anomaly,
@@ -59,6 +64,7 @@ _ALGORITHMS = {
         "polygraph: pruning over session clocks, conflict-driven search (after Cobra, PolySI, VeriStrong)",
     ),
 }
+_G0_UNTESTED = "G0 needs transactions that read a unique value and overwrite it, or appends to lists"
 _MAX_KEYS_LISTED = 3
 _MINIMIZE_SECONDS = 5.0
 
@@ -90,8 +96,7 @@ def _check_level(transactions: TransactionFacts, name: str, limits: Limits) -> L
     start = time.process_time()
     anomalies = _select_direct_anomalies(transactions, level.base)
     abort_reason, interrupted = None, False
-    # Read uncommitted forbids only cycles of writes. Those are avoided by ordering the writes of all keys by
-    # one order of the transactions, so nothing needs to be searched.
+    # Read uncommitted forbids only cycles of writes. The dependency graph finds those that reads show.
     if level.base != "read-uncommitted" and not anomalies:
         find = _saturate if level.base in NEAR_LINEAR else _search
         anomalies, abort_reason, interrupted = find(transactions, level, limits)
@@ -113,6 +118,10 @@ def _check_level(transactions: TransactionFacts, name: str, limits: Limits) -> L
         interrupted=interrupted,
         seconds=time.process_time() - start,
     )
+    if level.base == "read-uncommitted" and verdict is Verdict.HOLDS:
+        if not transactions.shows_write_order:
+            return replace(result, vacuous=True, untested_reason=_G0_UNTESTED)
+        return replace(result, warnings=("G0 was checked only for writes whose order a read shows",))
     return with_undecided_reasons(result, reasons)
 
 
@@ -120,6 +129,10 @@ def _select_direct_anomalies(transactions: TransactionFacts, level: str) -> tupl
     """Read uncommitted allows all findings except a read of a value that was never written."""
     if level == "read-uncommitted":
         return tuple(anomaly for anomaly in transactions.findings if anomaly.name == "garbage read")
+    has_plain_reads = not (transactions.is_set or transactions.unmatched_reads)
+    if transactions.has_ambiguous_reads and has_plain_reads and level in (*SEARCHED, "causal", "read-atomic"):
+        # A search would have to refute each pair of possible writers of the two reads.
+        return transactions.findings or find_non_repeatable_reads(transactions.history)
     return transactions.findings
 
 
@@ -135,8 +148,7 @@ def _saturate(transactions: TransactionFacts, level: Level, limits: Limits) -> _
     if report.verdict == "holds":
         return _SearchResult()
     if report.verdict != "violated":
-        ambiguous_reads = Counter(key for _, key, _ in transactions.facts.open).most_common()
-        return _build_stopped(report.verdict, _describe_ambiguous_reads(transactions, ambiguous_reads))
+        return _build_stopped(report.verdict, _describe_ambiguous_reads(transactions))
     explainer, interrupted = LinkExplainer(transactions), report.interrupted
     # The verdict is certain from here on. If the engine had no time to explain an edge, or if Ctrl-C or a
     # limit interrupts the explanation (`ABORT_EXCEPTIONS`), the anomaly has only the first case's bare cycle.
@@ -175,7 +187,7 @@ def _search(transactions: TransactionFacts, level: Level, limits: Limits) -> _Se
     if report.verdict != "violated":
         remaining = f" with {plural(report.open, 'pair')} of writers still unordered" if report.open else ""
         progress = f"{remaining}, after {plural(report.conflicts, 'conflict')}"
-        progress += _describe_ambiguous_reads(transactions, report.ambiguous_keys)
+        progress += _describe_ambiguous_reads(transactions)
         return _build_stopped(report.verdict, progress)
     explainer, interrupted = LinkExplainer(transactions), report.interrupted
     try:
@@ -190,8 +202,8 @@ def _build_stopped(stop: str, progress: str) -> _SearchResult:
     return _SearchResult(abort_reason=reword(cause + progress, cause), interrupted=stop == "interrupted")
 
 
-def _describe_ambiguous_reads(transactions: TransactionFacts, reads: Sequence[tuple[int, int]]) -> str:
-    """`reads` has the number of ambiguous reads of each key, as (key, count)."""
+def _describe_ambiguous_reads(transactions: TransactionFacts) -> str:
+    reads = Counter(key for _, key, _ in transactions.facts.open).most_common()
     if not reads:
         return ""
     names = [

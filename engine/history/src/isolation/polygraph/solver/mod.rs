@@ -71,13 +71,14 @@ struct PolygraphSolver<'a, 'b> {
     conflicts: u64,
 }
 
-/// `order` is a topological order of the known edges.
+/// `order` is a topological order of the known edges. Using up `conflicts_left` counts as running out of time.
 pub fn solve(
     polygraph: &Polygraph,
     base: BaseOrder,
     pairs: &[WriteOrder],
     order: &[u32],
     precedence: &Precedence,
+    conflicts_left: &mut u64,
     budget: &Budget,
 ) -> SolverResult {
     let edges: Vec<(u32, u32)> = polygraph.links.iter().map(|link| (link.from, link.to)).collect();
@@ -97,7 +98,9 @@ pub fn solve(
     for &pair in pairs {
         solver.add_variable(Variable::Writers(pair));
     }
-    match solver.run(budget) {
+    let result = solver.run(*conflicts_left, budget);
+    *conflicts_left = conflicts_left.saturating_sub(solver.conflicts);
+    match result {
         Ok(true) => SolverResult::Holds { order: solver.order.nodes() },
         Ok(false) => {
             // The pairs are the first variables.
@@ -114,10 +117,10 @@ pub fn solve(
 
 impl PolygraphSolver<'_, '_> {
     /// Returns whether there is a valid order. If so, `order` has it.
-    fn run(&mut self, budget: &Budget) -> Result<bool, StopReason> {
+    fn run(&mut self, max_conflicts: u64, budget: &Budget) -> Result<bool, StopReason> {
         let mut luby = Luby::default();
         let mut next_restart = luby.next();
-        loop {
+        while self.conflicts <= max_conflicts {
             budget.check()?;
             if let Some(conflict) = self.propagate() {
                 self.conflicts += 1;
@@ -144,6 +147,7 @@ impl PolygraphSolver<'_, '_> {
                 }
             }
         }
+        Err(StopReason::Time)
     }
 
     fn restart(&mut self) {
@@ -155,7 +159,13 @@ impl PolygraphSolver<'_, '_> {
     fn add_variable(&mut self, variable: Variable) -> u32 {
         let (from, to) = self.primary_edge(variable);
         self.variables.push(variable);
-        self.sat.new_variable(self.order.position(from).max(self.order.position(to)))
+        match variable {
+            // Of a read's sources, the last undecided one is forced. That should be one that committed.
+            Variable::Source { writer, .. } if self.polygraph.facts.is_indeterminate(writer) => {
+                self.sat.new_variable(0)
+            }
+            _ => self.sat.new_variable(self.order.position(from).max(self.order.position(to))),
+        }
     }
 
     /// Returns the edge that orders a variable's two events when it is true.
