@@ -41,11 +41,9 @@ def explain_violation(datatype: str, *steps: Step, **hints: object) -> str:
     return result.witness.sentence
 
 
-def explain_obstacle(datatype: str, *steps: Step) -> str:
+def is_left_to_search(datatype: str, *steps: Step) -> bool:
     result = check_single_key(build_sequential(*steps), datatype)
-    assert result.verdict is None
-    assert result.witness is None
-    return result.reason
+    return result.verdict is None and result.witness is None
 
 
 def test_explains_ids_and_sequences() -> None:
@@ -59,7 +57,7 @@ def test_explains_ids_and_sequences() -> None:
     assert "too small for a sequence that starts at 7" in explain_violation(
         "sequence", ("next", None, 7), initial=7
     )
-    assert "some results are not numbers" in explain_obstacle("sequence", ("next", None, "7"))
+    assert is_left_to_search("sequence", ("next", None, "7"))
 
 
 def test_explains_logs() -> None:
@@ -74,10 +72,10 @@ def test_explains_logs() -> None:
         "log", ("poll", None, ((0, "a"),)), ("send", "a", 0)
     )
     assert "skips a record" in explain_violation("log", *sent, ("poll", None, ((0, "a"), (2, "c"))))
-    assert "without its offset" in explain_obstacle("log", ("send", "a", None))
-    assert "not return a list of [offset, value]" in explain_obstacle("log", ("poll", None, 3))
+    assert is_left_to_search("log", ("send", "a", None))
+    assert is_left_to_search("log", ("poll", None, 3))
     twice = (("send", "a", "?"), ("send", "a", "?"), ("poll", None, ((0, "a"),)))
-    assert "sent more than once" in explain_obstacle("log", *twice)
+    assert is_left_to_search("log", *twice)
 
 
 def test_explains_payments() -> None:
@@ -89,13 +87,9 @@ def test_explains_payments() -> None:
     assert "the payments before it add up to 5" in explain_violation(
         "payments", first, other, first, ("read", None, 7)
     )
-    assert "concurrent with a payment" in explain_obstacle(
-        "payments", ("pay", ("a", 2), "?"), ("read", None, 2)
-    )
-    assert "different amounts" in explain_obstacle(
-        "payments", first, ("pay", ("a", 3), "r1"), ("read", None, 2)
-    )
-    assert "neither a pay of [id, amount]" in explain_obstacle("payments", ("pay", 3, None))
+    assert is_left_to_search("payments", ("pay", ("a", 2), "?"), ("read", None, 2))
+    assert is_left_to_search("payments", first, ("pay", ("a", 3), "r1"), ("read", None, 2))
+    assert is_left_to_search("payments", ("pay", 3, None))
 
 
 def test_explains_registers() -> None:
@@ -122,12 +116,8 @@ def test_explains_registers() -> None:
         ("read", None, 2),
     )
     assert "must hold 1 from the completion of" in explain_violation("register", *swapped)
-    assert "more than once" in explain_obstacle(
-        "register", ("write", 1, None), ("write", 1, None), ("read", None, 1)
-    )
-    assert "failed its comparison" in explain_obstacle(
-        "cas-register", ("write", 1, None), ("cas", (2, 3), False)
-    )
+    assert is_left_to_search("register", ("write", 1, None), ("write", 1, None), ("read", None, 1))
+    assert is_left_to_search("cas-register", ("write", 1, None), ("cas", (2, 3), False))
 
 
 def test_explains_collections() -> None:
@@ -154,12 +144,12 @@ def test_explains_collections() -> None:
 
 def test_explains_why_an_algorithm_does_not_apply() -> None:
     a = ("enqueue", "a", None)
-    assert "more than once" in explain_obstacle("queue", a, a)
-    assert "indistinguishable from an empty result" in explain_obstacle("queue", ("enqueue", None, None))
-    assert "is not one of enqueue, dequeue, peek" in explain_obstacle("queue", ("push", 1, None))
-    assert "not an integer" in explain_obstacle("priority-queue", ("insert", 1.5, None))
-    assert "does not record" in explain_obstacle("set", ("add", 1, None), ("remove", 1, True))
-    assert "malformed argument" in explain_obstacle("cas-register", ("cas", 5, True))
+    assert is_left_to_search("queue", a, a)
+    assert is_left_to_search("queue", ("enqueue", None, None))
+    assert is_left_to_search("queue", ("push", 1, None))
+    assert is_left_to_search("priority-queue", ("insert", 1.5, None))
+    assert is_left_to_search("set", ("add", 1, None), ("remove", 1, True))
+    assert is_left_to_search("cas-register", ("cas", 5, True))
     takes = (
         a,
         ("enqueue", "b", None),
@@ -167,9 +157,7 @@ def test_explains_why_an_algorithm_does_not_apply() -> None:
         ("dequeue", None, "?"),
         ("dequeue", None, "?"),
     )
-    assert "depends on what indeterminate operations" in explain_obstacle(
-        "queue", *takes, ("dequeue", None, None)
-    )
+    assert is_left_to_search("queue", *takes, ("dequeue", None, None))
     with pytest.raises(DscheckError, match="no near-linear check for a bank; available: register"):
         check_keys(build_sequential(), "bank")
 
@@ -182,10 +170,8 @@ def test_explains_sets_and_locks() -> None:
     assert "taken effect, but 1 is missing" in explain_violation("set", add_1, add_2, ("read", None, (2,)))
     apart = explain_violation("set", add_1, ("read", None, (1,)), ("read", None, ()))
     assert "is missing from" in apart or "each lack" in apart
-    assert "which is not an add" in explain_obstacle(
-        "set", add_1, ("read", None, (1,)), ("contains", 1, True)
-    )
-    assert "malformed argument" in explain_obstacle("set", add_1, ("read", None, {1: 2}))
+    assert is_left_to_search("set", add_1, ("read", None, (1,)), ("contains", 1, True))
+    assert is_left_to_search("set", add_1, ("read", None, {1: 2}))
     assert "the lock to be free" in explain_violation(
         "mutex", ("acquire", None, None), ("acquire", None, None)
     )
@@ -232,9 +218,9 @@ def test_checks_only_the_selected_rows() -> None:
     assert check_keys(build_sequential(), "register") == []
 
 
-def test_reports_the_time_limit_as_an_obstacle() -> None:
+def test_gives_no_verdict_after_the_time_limit() -> None:
     (outcome,) = check_keys(build_sequential(("write", 1, None)), "register", seconds=0.0)
-    assert (outcome.verdict, outcome.reason) == (None, "the time limit was reached")
+    assert outcome.verdict is None
     with pytest.raises(ValueError, match="seconds"):
         check_keys(build_sequential(), "register", seconds=-1.0)
 

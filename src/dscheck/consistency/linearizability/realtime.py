@@ -190,7 +190,7 @@ def _run_near_linear(history: History, table: TransitionTable, limits: Limits) -
     algorithm = get_exact_type(specification).near_linear
     if algorithm is None or not algorithm.applies_to(history, specification):
         return {}
-    results = dispatch.check_keys(history, specification.name, seconds=limits.seconds, reasons=False)
+    results = dispatch.check_keys(history, specification.name, seconds=limits.seconds)
     code = history.values.code
     return {code(result.key): result for result in results if result.verdict is not None}
 
@@ -221,7 +221,7 @@ def _build_anomalies(
     for index, (key, cause) in enumerate(violations[:_MAX_WITNESSES]):
         try:
             evidence = _build_witness(history, table, search, key, cause, budget)
-        except ABORT_EXCEPTIONS:  # the violation is already established
+        except (OutOfTimeError, *ABORT_EXCEPTIONS):  # the violation is already established
             evidence = _build_unminimised_witness(history, cause)
         anomaly = Anomaly(
             name="not linearizable",

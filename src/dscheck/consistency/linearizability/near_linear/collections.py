@@ -22,7 +22,6 @@ from dscheck.consistency.linearizability.near_linear.datatype import (
     TAKES,
     DatatypeRules,
     Explainer,
-    Obstacle,
     Rule,
 )
 from dscheck.consistency.operation_formatting import cite, format_location, format_value
@@ -119,22 +118,6 @@ def _explain_priority_inversion(history: History, rows: Sequence[int]) -> str:
     )
 
 
-def _explain_duplicate_value(history: History, rows: Sequence[int]) -> str:
-    return f"the value of {cite(history, rows[0])} was added more than once"
-
-
-def _explain_nil_value(history: History, rows: Sequence[int]) -> str:
-    return f"{cite(history, rows[0])} added nil, which is indistinguishable from an empty result"
-
-
-def _explain_indeterminate_takes(history: History, rows: Sequence[int]) -> str:
-    return f"the verdict depends on what indeterminate operations such as {cite(history, rows[0])} removed"
-
-
-def _explain_unranked_value(history: History, rows: Sequence[int]) -> str:
-    return f"the value of {cite(history, rows[0])} is not an integer, so its priority is unknown"
-
-
 _RULES: dict[int, Explainer] = {
     Rule.UNWRITTEN: _explain_never_added,
     Rule.OBSERVED_EARLY: _explain_observed_early,
@@ -146,18 +129,12 @@ _RULES: dict[int, Explainer] = {
     Rule.BAD_NESTING: _explain_bad_nesting,
     Rule.PRIORITY_INVERSION: _explain_priority_inversion,
 }
-_OBSTACLES: dict[int, Explainer] = {
-    Obstacle.DUPLICATE_VALUE: _explain_duplicate_value,
-    Obstacle.NIL_VALUE: _explain_nil_value,
-    Obstacle.INDETERMINATE_TAKES: _explain_indeterminate_takes,
-    Obstacle.UNRANKED_VALUE: _explain_unranked_value,
-}
 
 
 def _build_rules(engine_name: str, put: str, take: str, *observers: str) -> DatatypeRules:
     """Here, `observers` are only the functions that return an element without removing it."""
     roles = {put: PUTS, take: TAKES, **dict.fromkeys(observers, OBSERVES)}
-    return DatatypeRules(engine_name=engine_name, roles=roles, rules=_RULES, obstacles=_OBSTACLES)
+    return DatatypeRules(engine_name=engine_name, roles=roles, rules=_RULES)
 
 
 QUEUE = _build_rules("queue", "enqueue", "dequeue", "peek")

@@ -14,15 +14,13 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck.common.limits import STOP_REASONS
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Witness
-from dscheck.consistency.operation_formatting import cite
 from dscheck.histories.history import FAIL, History
 from dscheck.histories.values import Codes
 from dscheck.specifications.specification import Specification
 
-# The numbers of roles, rules and obstacles are the engine's.
+# The numbers of roles and rules are the engine's.
 OBSERVES: Final = 0
 """The role of a read-only function."""
 PUTS: Final = 1
@@ -56,18 +54,6 @@ class Rule(IntEnum):
     MISSING_ELEMENT = 17
 
 
-class Obstacle(IntEnum):
-    UNSUPPORTED_CALL = 0
-    DUPLICATE_VALUE = 1
-    FAILED_COMPARISON = 2
-    NIL_VALUE = 3
-    INDETERMINATE_TAKES = 4
-    UNRANKED_VALUE = 5
-    UNKNOWN_MEMBERSHIP = 6
-    OUT_OF_TIME = 7
-    MIXED_OPERATIONS = 8
-
-
 Explainer = Callable[[History, Sequence[int]], str]
 
 
@@ -76,20 +62,11 @@ class DatatypeRules:
     engine_name: str
     roles: Mapping[str, int]
     rules: Mapping[int, Explainer]
-    obstacles: Mapping[int, Explainer]
     has_boolean_results: bool = False
     """Whether the results True and False mean success and failure."""
 
     def explain_violation(self, history: History, rule: int, rows: Sequence[int]) -> str:
         return self.rules[rule](history, rows)
-
-    def explain_obstacle(self, history: History, number: int, rows: Sequence[int]) -> str:
-        if number == Obstacle.UNSUPPORTED_CALL:
-            supported = ", ".join(self.roles)
-            return f"{cite(history, rows[0])} is not one of {supported}, or has a malformed argument"
-        if number == Obstacle.OUT_OF_TIME:
-            return STOP_REASONS["time"]
-        return self.obstacles[number](history, rows)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -104,7 +81,6 @@ class KeyResult:
     """If violated: the event position of the completion that establishes the violation; None if unknown."""
     cited_rows: tuple[int, ...] = ()
     """If violated: the rows that the witness's sentence cites."""
-    reason: str = ""
 
 
 class Algorithm(ABC):
@@ -113,15 +89,12 @@ class Algorithm(ABC):
         return True
 
     @abstractmethod
-    def check_keys(
-        self, history: History, rows: Codes | None, *, seconds: float | None, reasons: bool
-    ) -> list[KeyResult]:
+    def check_keys(self, history: History, rows: Codes | None, *, seconds: float | None) -> list[KeyResult]:
         """Return the result of each key, in order of first appearance.
 
         Args:
             rows: the operations to check, in any order; None for all.
             seconds: the time limit, after which the remaining keys get no verdict; None for no limit.
-            reasons: whether the caller needs `KeyResult.reason`.
         """
 
 
@@ -135,15 +108,13 @@ class NotApplicableError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class PerKeyAlgorithm(Algorithm):
-    """An algorithm in Python that checks one key at a time. It ignores `seconds` and `reasons`."""
+    """An algorithm in Python that checks one key at a time. It ignores `seconds`."""
 
     find_violation: Callable[[History, Sequence[int]], Violation | None]
     """Gets the history rows of one key in order of invocation, without the failed operations. It returns None
     if they are linearizable, and may raise NotApplicableError."""
 
-    def check_keys(
-        self, history: History, rows: Codes | None, *, seconds: float | None, reasons: bool
-    ) -> list[KeyResult]:
+    def check_keys(self, history: History, rows: Codes | None, *, seconds: float | None) -> list[KeyResult]:
         selected = np.arange(len(history)) if rows is None else np.sort(rows)
         selected = selected[history.outcome[selected] != FAIL]
         keys, first_index = np.unique(history.key[selected], return_index=True)
@@ -154,8 +125,8 @@ class PerKeyAlgorithm(Algorithm):
             key, count = history.values.value(int(keys[index])), len(rows_by_key[index])
             try:
                 violation = self.find_violation(history, rows_by_key[index].tolist())
-            except NotApplicableError as error:
-                results.append(KeyResult(key=key, operations=count, verdict=None, reason=str(error)))
+            except NotApplicableError:
+                results.append(KeyResult(key=key, operations=count, verdict=None))
                 continue
             if violation is None:
                 results.append(KeyResult(key=key, operations=count, verdict=Verdict.HOLDS))

@@ -16,12 +16,7 @@ def list_supported() -> list[str]:
 
 
 def check_keys(
-    history: History,
-    datatype: str,
-    rows: Codes | None = None,
-    *,
-    seconds: float | None = None,
-    reasons: bool = True,
+    history: History, datatype: str, rows: Codes | None = None, *, seconds: float | None = None
 ) -> list[KeyResult]:
     """Check each key in O(n log n) time for n operations. The arguments are those of `Algorithm.check_keys`.
 
@@ -33,4 +28,4 @@ def check_keys(
             f"no near-linear check for {with_article(datatype)}; available: {', '.join(list_supported())}"
         )
     positions.validate_positions(history)
-    return algorithm.check_keys(history, rows, seconds=seconds, reasons=reasons)
+    return algorithm.check_keys(history, rows, seconds=seconds)

@@ -35,13 +35,12 @@ _NO_ROLE = -1
 
 
 class _EngineResult(NamedTuple):
-    """The engine's result for one key. The last three fields are set only for a violation."""
+    """The engine's result for one key. The last five fields matter only for a violation."""
 
     key: int
     operation_count: int
     verdict: int
-    reason: int
-    """The number of the rule that is violated, or of the obstacle that keeps the algorithm from applying."""
+    rule: int
     cited_rows: list[int]
     witness_rows: list[int]
     is_minimal: bool
@@ -62,9 +61,7 @@ class EngineAlgorithm(Algorithm):
         """Return the results in the form that the engine compares with arguments."""
         return history.result
 
-    def check_keys(
-        self, history: History, rows: Codes | None, *, seconds: float | None, reasons: bool
-    ) -> list[KeyResult]:
+    def check_keys(self, history: History, rows: Codes | None, *, seconds: float | None) -> list[KeyResult]:
         rules = self.select_rules(history)
         recorded_rows = len(history)
         # A register needs no further rows, since the engine takes its initial value as an argument.
@@ -94,14 +91,11 @@ class EngineAlgorithm(Algorithm):
             offsets=np.array(history.values.offsets, np.int64),
             seconds=seconds,
         )
-        return [
-            _decode_result(history, recorded_rows, rules, _EngineResult(*raw), reasons)
-            for raw in engine_results
-        ]
+        return [_decode_result(history, recorded_rows, rules, _EngineResult(*raw)) for raw in engine_results]
 
 
 def _decode_result(
-    history: History, recorded_rows: int, rules: DatatypeRules, raw: _EngineResult, reasons: bool
+    history: History, recorded_rows: int, rules: DatatypeRules, raw: _EngineResult
 ) -> KeyResult:
     """Rows from `recorded_rows` on stand for the initial contents."""
     operations = raw.operation_count - int((history.key[recorded_rows:] == raw.key).sum())
@@ -109,12 +103,11 @@ def _decode_result(
     if raw.verdict == _ACCEPTED:
         return KeyResult(key=name, operations=operations, verdict=Verdict.HOLDS)
     if raw.verdict == _NOT_APPLICABLE:
-        reason = rules.explain_obstacle(history, raw.reason, raw.cited_rows) if reasons else ""
-        return KeyResult(key=name, operations=operations, verdict=None, reason=reason)
+        return KeyResult(key=name, operations=operations, verdict=None)
     is_recorded = raw.violating_row < recorded_rows
     witness = Witness(
         operations=tuple(sorted({row for row in raw.witness_rows if row < recorded_rows})),
-        sentence=rules.explain_violation(history, raw.reason, raw.cited_rows),
+        sentence=rules.explain_violation(history, raw.rule, raw.cited_rows),
         minimal=raw.is_minimal,
     )
     position = int(history.returned[raw.violating_row]) if is_recorded else None

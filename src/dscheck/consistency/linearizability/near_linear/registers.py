@@ -31,7 +31,6 @@ from dscheck.consistency.linearizability.near_linear.datatype import (
     SWAPS,
     DatatypeRules,
     Explainer,
-    Obstacle,
     Rule,
 )
 from dscheck.consistency.operation_formatting import cite, format_never_written, format_value
@@ -115,15 +114,6 @@ def _explain_cas_cycle(history: History, rows: Sequence[int]) -> str:
     return f"each of {members} needs the value that another of them wrote, so none can be first"
 
 
-def _explain_duplicate_value(history: History, rows: Sequence[int]) -> str:
-    return f"{cite(history, rows[0])} observed a value that was written more than once"
-
-
-def _explain_failed_comparison(history: History, rows: Sequence[int]) -> str:
-    """A failed comparison says only which value the register did not have, and a zone cannot express that."""
-    return f"{cite(history, rows[0])} failed its comparison, which the near-linear algorithm does not support"
-
-
 _RULES: dict[int, Explainer] = {
     Rule.UNWRITTEN: _explain_never_written,
     Rule.OBSERVED_EARLY: _explain_read_before_write,
@@ -133,23 +123,17 @@ _RULES: dict[int, Explainer] = {
     Rule.REVERSED_CHAIN: _explain_reversed_chain,
     Rule.CAS_CYCLE: _explain_cas_cycle,
 }
-_OBSTACLES: dict[int, Explainer] = {
-    Obstacle.DUPLICATE_VALUE: _explain_duplicate_value,
-    Obstacle.FAILED_COMPARISON: _explain_failed_comparison,
-}
 
 REGISTER = DatatypeRules(
     engine_name="register",
     roles={"read": OBSERVES, "write": PUTS},
     rules=_RULES,
-    obstacles=_OBSTACLES,
 )
 
 CAS_REGISTER = DatatypeRules(
     engine_name="register",
     roles={"read": OBSERVES, "write": PUTS, "cas": SWAPS},
     rules=_RULES,
-    obstacles=_OBSTACLES,
     has_boolean_results=True,
 )
 
@@ -157,7 +141,6 @@ KEY_VALUE = DatatypeRules(
     engine_name="register",
     roles={"get": OBSERVES, "put": PUTS, "cas": SWAPS},
     rules=_RULES,
-    obstacles=_OBSTACLES,
     has_boolean_results=True,
 )
 """Keys with appends or deletes are left to the general search."""

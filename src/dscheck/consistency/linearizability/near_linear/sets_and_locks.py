@@ -25,7 +25,6 @@ from dscheck.consistency.linearizability.near_linear.datatype import (
     SCANS,
     TAKES,
     DatatypeRules,
-    Obstacle,
     Rule,
 )
 from dscheck.consistency.operation_formatting import cite, format_location, format_process, format_value
@@ -70,10 +69,6 @@ def explain_double_acquire(history: History, rows: Sequence[int]) -> str:
     return f"{first} and {second} both acquired the lock, and no release can have come between them"
 
 
-def _explain_unknown_membership(history: History, rows: Sequence[int]) -> str:
-    return f"{cite(history, rows[0])} does not record whether the element was already present"
-
-
 def _explain_never_added(history: History, rows: Sequence[int]) -> str:
     operation, added = history.operation(rows[0]), np.unique(history.argument[history.calls("add")])
     added_texts = {format_value(history.values.value(code)) for code in added.tolist()}
@@ -114,10 +109,6 @@ def _explain_missing_element(history: History, rows: Sequence[int]) -> str:
     return f"{add} must have taken effect, but {element} is missing from {others[0]}{before}"
 
 
-def _explain_mixed_operations(history: History, rows: Sequence[int]) -> str:
-    return f"reads of the whole set are mixed with {cite(history, rows[0])}, which is not an add"
-
-
 SET = DatatypeRules(
     engine_name="set",
     roles={"add": PUTS, "remove": TAKES, "contains": OBSERVES, "read": SCANS},
@@ -128,10 +119,6 @@ SET = DatatypeRules(
         Rule.INCOMPARABLE_READS: _explain_incomparable_reads,
         Rule.READ_TOO_EARLY: _explain_early_read,
         Rule.MISSING_ELEMENT: _explain_missing_element,
-    },
-    obstacles={
-        Obstacle.UNKNOWN_MEMBERSHIP: _explain_unknown_membership,
-        Obstacle.MIXED_OPERATIONS: _explain_mixed_operations,
     },
     has_boolean_results=True,
 )
@@ -144,7 +131,6 @@ LOCK = DatatypeRules(
     engine_name="lock",
     roles={"acquire": PUTS, "release": TAKES},
     rules={Rule.ABSENT: _explain_free, Rule.PRESENT: _explain_held},
-    obstacles={},
     has_boolean_results=True,
 )
 """A lock without fencing tokens, which any process may release.

@@ -51,9 +51,8 @@ def check(history: History, rows: Codes | None = None, *, is_sequence: bool) -> 
         key, operations = history.values.value(int(keys[index])), int(count[index])
         start, end = np.searchsorted(sorted_keys, [keys[index], keys[index] + 1])
         key_rows = with_result[start:end]
-        if ranks is None:
-            reason = "some results are not numbers"
-            results.append(KeyResult(key=key, operations=operations, verdict=None, reason=reason))
+        if ranks is None:  # some results are not numbers
+            results.append(KeyResult(key=key, operations=operations, verdict=None))
             continue
         conflict = (
             _find_decrease(history, key_rows, ranks)
@@ -168,7 +167,5 @@ def _build_result(history: History, key: Any, operations: int, conflict: _Confli
 class IdAlgorithm(Algorithm):
     is_sequence: bool
 
-    def check_keys(
-        self, history: History, rows: Codes | None, *, seconds: float | None, reasons: bool
-    ) -> list[KeyResult]:
+    def check_keys(self, history: History, rows: Codes | None, *, seconds: float | None) -> list[KeyResult]:
         return check(history, rows, is_sequence=self.is_sequence)
