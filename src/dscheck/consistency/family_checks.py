@@ -7,8 +7,9 @@ they go to `sessions.sets`, and on one of registers to `sessions.registers`.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 import numpy.typing as npt
@@ -17,6 +18,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import with_article
 from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, Limits
+from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_data_type, list_data_types
 from dscheck.consistency.definitions import replication_levels
 from dscheck.consistency.definitions.register_functions import CAS, READS, WRITES
@@ -29,7 +31,7 @@ from dscheck.consistency.level_result import LevelResult, mark_untested
 from dscheck.consistency.levels import IMPLICATIONS, NAMES, Family
 from dscheck.consistency.linearizability.recording_mistakes import add_initial_value_advice
 from dscheck.histories.history import History
-from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 
 if TYPE_CHECKING:
     from dscheck.consistency.doubts import time_unit
@@ -49,6 +51,9 @@ else:
     unknown_initial = LazyModule("dscheck.consistency.unknown_initial.search")
     time_unit = LazyModule("dscheck.consistency.doubts.time_unit")
     linearizability = LazyModule("dscheck.consistency.linearizability.check")
+
+_MAX_SEARCHED_FIRST: Final = 100
+"""With so few operations, the search for a sequential order is fast, and gives a minimal witness."""
 
 
 class FamilyChecks:
@@ -114,7 +119,7 @@ class FamilyChecks:
                 # `filled` is the history in which each account that a read omits has the balance 0.
                 if self._datatype == "bank":
                     return bank.check_as_object(history, lambda filled: self._check_object(names[0], filled))
-                return self._check_object(names[0], history)
+                return self._refute_by_sessions(names[0], history) or self._check_object(names[0], history)
             case Family.TRANSACTIONS:
                 # A bank has no micro-operations. Its checker interprets the recorded calls by itself.
                 results = isolation.check(
@@ -153,6 +158,21 @@ class FamilyChecks:
             else " or ".join(map(with_article, sorted(names, reverse=True)))
         )
         raise DscheckError(f"{history.name} has {content}, but {level} applies only to {applicable}")
+
+    def _refute_by_sessions(self, level: str, history: History) -> list[LevelResult]:
+        """Return a violation of sequential consistency if the session guarantees together have one.
+
+        That takes linear time, whereas the search must rule out every order of a long history.
+        """
+        is_built_in = not is_own(self._interpretation.decisions.specification)
+        has_registers = is_built_in and self._datatype in ("register", "cas-register")
+        if level != "sequentially-consistent" or not has_registers or len(history) <= _MAX_SEARCHED_FIRST:
+            return []
+        with suppress(DscheckError):  # the guarantees do not apply
+            [result] = self._check_sessions(history, ["cosmos-session"])
+            if result.verdict is Verdict.VIOLATED:
+                return [replace(result, level=level)]
+        return []
 
     def _check_object(self, level: str, history: History) -> list[LevelResult]:
         return linearizability.check_interpreted(

@@ -3,17 +3,25 @@
 from __future__ import annotations
 
 from random import Random
+from unittest.mock import Mock
 
 import pytest
 
+from dscheck import verify
 from dscheck.common.verdict import Verdict
+from dscheck.consistency import family_checks
+from dscheck.consistency.linearizability import realtime, sequential
 from dscheck.consistency.linearizability.check import check
-from dscheck.consistency.linearizability.transition_table import SpecificationError
+from dscheck.consistency.linearizability.transition_table import OutOfTimeError, SpecificationError
 from dscheck.histories.history import INFO, NEVER, OK
 from dscheck.specifications.catalogue import by_name
 from dscheck.specifications.specification import REFUSED, Specification
+from history_checker.brute.orders import is_sequentially_consistent
+from history_checker.linearizability.builders import build_sequential
+from history_checker.linearizability.menus import MENUS
 from history_checker.linearizability.simulated import CLIENTS, record_concurrently, run_sequentially
-from history_checker.linearizability.small import build_history
+from history_checker.linearizability.small import build_history, generate_history, with_info
+from support.sampling import scale_count
 
 
 def call_register(state, new, random):
@@ -110,3 +118,47 @@ def test_an_exception_counts_only_in_a_state_that_the_history_can_reach():
     assert check(history, Stock(sum(amounts)))[0].verdict is Verdict.VIOLATED
     with pytest.raises(SpecificationError, match="AssertionError"):
         check(history, Stock(sum(amounts) - 1))
+
+
+def record_register(count, *last_calls):
+    random = Random(4)
+    calls = run_sequentially(by_name("cas-register"), call_register, count, random)
+    return record_concurrently([*calls, *last_calls], 10, random, info=0.05)
+
+
+@pytest.mark.slow
+def test_the_relaxed_sweep_gets_most_turns_while_the_best_first_search_stalls():
+    [result] = check(record_register(4000, *[("read", None, 7)] * 2), make_own("cas-register"))
+    assert result.verdict is Verdict.VIOLATED
+    assert result.measures["steps"] < 800_000
+
+
+def test_a_linearization_proves_causal_consistency_with_repeated_values():
+    result = verify(record_register(300), consistency="causal-consistency").level_result("causal-consistency")
+    assert (result.verdict, result.implied_by) == (Verdict.HOLDS, "linearizable")
+
+
+def test_a_violation_is_reported_if_its_witness_runs_out_of_time(monkeypatch):
+    monkeypatch.setattr(realtime, "_build_witness", Mock(side_effect=OutOfTimeError))
+    [result] = check(build_sequential(("write", 1, None), ("read", None, 2)), make_own("register"))
+    assert result.verdict is Verdict.VIOLATED
+
+
+def test_session_guarantees_refute_sequential_consistency_without_a_search(monkeypatch):
+    monkeypatch.setattr(sequential, "check", Mock(side_effect=AssertionError))
+    calls = [*((value % 10, "write", value, None) for value in range(200)), (0, "read", None, 0)]
+    assert verify(calls, consistency="sequentially-consistent").verdict is Verdict.VIOLATED
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["register", "cas-register"])
+def test_session_guarantees_refute_only_what_brute_force_does(name, monkeypatch):
+    monkeypatch.setattr(family_checks, "_MAX_SEARCHED_FIRST", 0)
+    random, menu = (
+        Random(5),
+        with_info([*MENUS[name], ("read", None, 1), ("read", None, 2), ("write", 2, None)]),
+    )
+    for _ in range(scale_count(500)):
+        history = generate_history(menu, random.randint(3, 7), random)
+        verdict = verify(history, model=name, consistency="sequentially-consistent").verdict
+        assert verdict is not Verdict.VIOLATED or not is_sequentially_consistent(history, by_name(name))

@@ -250,26 +250,23 @@ impl<'a> CausalChecker<'a> {
     fn check_read(&mut self, read: u32, session: usize, source: u32) -> Option<BadPattern> {
         let (accesses, width) = (self.accesses, self.width);
         let writes = self.writes_by_key.row(accesses.key[read as usize]);
-        let mut index = 0;
-        while index < writes.len() {
-            // The writes are sorted, so each round of this loop takes those of one session.
-            let writer_session = accesses.session[writes[index] as usize];
-            let past_bound = self.session_clocks[session * width + writer_session as usize];
-            let segment = &writes[index..];
-            let length = segment.partition_point(|&write| accesses.session[write as usize] <= writer_session);
-            index += length;
-            let past_count = segment[..length].partition_point(|&write| write < past_bound);
-            let Some(&last) = past_count.checked_sub(1).and_then(|last| segment.get(last)) else { continue };
-            if last == source {
+        let clock = &self.session_clocks[session * width..][..width];
+        let source_start = (source != INITIAL).then(|| self.clock_index[source as usize] as usize * width);
+        for (writer_session, &past_bound) in clock.iter().enumerate() {
+            // The source is newer than the writes in its own causal past. That settles nearly all sessions
+            // that have ended, of which each timeout leaves one.
+            let source_bound = source_start.map_or(0, |start| self.write_clocks[start + writer_session]);
+            if past_bound <= source_bound {
+                continue;
+            }
+            let past = &writes[..writes.partition_point(|&write| write < past_bound)];
+            let Some(&last) = past.last() else { continue };
+            if last < source_bound || accesses.session[last as usize] as usize != writer_session {
                 continue;
             }
             if source == INITIAL {
                 let path = self.causal_path(last, read);
                 return Some(causal_pattern("WriteCOInitRead", path));
-            }
-            // `last` is in the causal past of the source, so the source is newer.
-            if self.clock(source)[writer_session as usize] > last {
-                continue;
             }
             // The source is in the causal past of `last`, so it was overwritten.
             if self.clock(last)[accesses.session[source as usize] as usize] > source {

@@ -24,6 +24,9 @@ const RELAXED_SHARE: f64 = 0.1;
 /// The part of its work that the best-first search is refunded once that work has brought it further. The
 /// sweeps need many of the transitions that it has computed, and find them cached.
 const REFUND: f64 = 0.75;
+/// The best-first search stalls at a violation. So a relaxed sweep that is ahead of the exact one, and keeps
+/// advancing, may also spend this many times the work of that stall.
+const STALL_SHARE: f64 = 8.0;
 /// A shortcut counts as at most this many times as far as the exact sweep, which so keeps getting turns.
 const MAX_LEAD: f64 = 40.0;
 
@@ -150,7 +153,9 @@ fn take_turns(
     let mut relaxed = start_sweep(&relaxed_timeline, initial, true).map(Member::new);
     // Without an exact sweep, the shortcuts take turns as if it did a turn in each round.
     let (mut round, mut refund) = (0.0, 0.0);
+    let (mut stalled_work, mut is_relaxed_leading) = (0.0, false);
     loop {
+        let allowance = if is_relaxed_leading { STALL_SHARE * stalled_work } else { 0.0 };
         round += 1.0;
         let has_turn = |member: &Member, share: f64, refund: f64| {
             let exact_work = exact.as_ref().map_or(round * TURN as f64, |exact| exact.extrapolate(member));
@@ -161,15 +166,19 @@ fn take_turns(
             let events = member.search.processed_events();
             match member.extend(oracle, progress)? {
                 Status::Running if member.search.processed_events() > events => {
-                    refund = REFUND * member.work as f64;
+                    (refund, stalled_work) = (REFUND * member.work as f64, 0.0);
                 }
-                Status::Running => {}
+                Status::Running => stalled_work += TURN as f64,
                 Status::GivenUp => best_first = None,
                 verdict => return Ok(verdict),
             }
-        } else if let Some(member) = relaxed.as_mut().filter(|member| has_turn(member, RELAXED_SHARE, 0.0)) {
+        } else if let Some(member) =
+            relaxed.as_mut().filter(|member| has_turn(member, RELAXED_SHARE, allowance))
+        {
+            let exact_events = exact.as_ref().map_or(0, |exact| exact.search.processed_events());
+            let events = member.search.processed_events().max(exact_events);
             match member.take_turn(oracle) {
-                Ok(Status::Running) => {}
+                Ok(Status::Running) => is_relaxed_leading = member.search.processed_events() > events,
                 Ok(Status::Stuck(row)) => return Ok(Status::Stuck(row)),
                 // It also reaches states that the object cannot have, in which the specification may raise.
                 Ok(_) | Err(SearchStop::Failed(_)) => relaxed = None,

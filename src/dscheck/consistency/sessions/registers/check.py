@@ -20,7 +20,6 @@ from dscheck.consistency.definitions.session_levels import (
     COSMOS,
     DEFAULT_LEVELS,
     GUARANTEES,
-    IMPLICATIONS,
     LEVELS,
     STALENESS_LEVELS,
 )
@@ -31,6 +30,7 @@ from dscheck.consistency.level_result import (
     describe_abort,
     mark_unchecked,
 )
+from dscheck.consistency.levels import IMPLICATIONS
 from dscheck.consistency.sessions import by_linearizability
 from dscheck.consistency.sessions.registers import (
     bounded_staleness,
