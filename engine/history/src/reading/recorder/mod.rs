@@ -323,7 +323,8 @@ impl Recorder {
             }
             Payload::Code(value) if outcome == OK && count == 0 => self.columns.result[row] = value,
             Payload::Code(_) | Payload::Nothing if outcome == OK => {
-                if self.invoked_micro_ops(row).any(|(kind, _, _)| kind == READ || kind == SCAN) {
+                let has_reads = self.invoked_micro_ops(row).any(|(kind, _, _)| kind == READ || kind == SCAN);
+                if has_reads {
                     let message = "the transaction is ok, but the values that it read are missing";
                     let fix = "give its micro-operations with their values";
                     return Err(ReadError::line(event.line, message).fix(fix));
