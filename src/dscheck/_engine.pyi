@@ -1339,14 +1339,8 @@ class Prefix:
 
     order: list[int]
     """Rows in linearization order. Only the end of a long order is kept."""
-    skipped: int
-    """The number of operations omitted from the start of `order`."""
-    states: list[int]
-    """The possible states after the prefix."""
     stuck: int | None
     """The row of the operation that cannot be linearized before it completes, or None if there is none."""
-    open: list[int]
-    """Rows of the operations pending at that point."""
 
 @final
 class SequentialReport:
@@ -1410,24 +1404,20 @@ class StepCache:
                 to minimise a witness.
             until: The last event position that counts. An operation that completes later is optional.
         """
-    def longest_prefix(
+    def longest_prefixes(
         self,
         operations: Operations,
         classes: list[int],
         effects: bytes,
         initial: int,
         *,
-        object: int,
-        weak: bytes | None = None,
-        until: int = ...,
-        last: int = 1000,
-        seconds: float | None = None,
-        memory: int | None = None,
-    ) -> Prefix | None:
-        """Return the longest linearizable prefix of one object, or None if a limit was reached.
-
-        The order is recorded only for the final `last` events.
-        """
+        objects: list[int] | None,
+        until: int,
+        last: int | None,
+        seconds: float | None,
+        memory: int | None,
+    ) -> list[Prefix]:
+        """Return each object's longest linearizable prefix; see `HistorySearch.find_longest_prefixes`."""
     def in_program_order(
         self,
         operations: Operations,

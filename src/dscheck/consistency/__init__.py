@@ -20,6 +20,7 @@ In reading order:
     durability/           compares the final reads of a recorded run with its acknowledged writes
     findings              turns what was found during a recording into violated levels
     assertions            decides on a recorded run that has assertions instead of a data type
+    orders                finds an order that explains the results, on demand
     reports/              renders the result
     unknown_initial/      runs the checkers on a log that begins in mid-run
     out_of_core/          runs them on a log that is too large for memory, one partition of keys at a time

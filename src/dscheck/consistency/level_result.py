@@ -22,6 +22,8 @@ from dscheck.common.formatting import plural
 from dscheck.common.limits import STOP_REASONS
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.reasons import Reason, Remedy, reword
+from dscheck.histories.history import History
+from dscheck.specifications.specification import Specification
 
 TIME_LIMIT_REASON: Final = STOP_REASONS["time"]
 MEMORY_LIMIT_REASON: Final = STOP_REASONS["memory"]
@@ -72,9 +74,11 @@ class Witness:
     order: tuple[int, ...] = ()
     """Linearizability: the longest valid order of operations that was found; if it is long, its end."""
     along: tuple[str, ...] = ()
-    """The state after each operation of `order`; an arbitrary one where several are possible."""
+    """Always empty; a field of the released format."""
     states: tuple[str, ...] = ()
-    """Linearizability: the possible states at the end of `order`."""
+    """Linearizability: the states that are possible during the `stuck` operation."""
+    states_complete: bool = False
+    """Whether no other state is possible then."""
     stuck: tuple[int, ...] = ()
     """Linearizability: the candidates for the next operation, none of which can be linearized."""
     impossible: tuple[int, ...] = ()
@@ -95,6 +99,18 @@ class Anomaly:
     """The number of occurrences found. The witness is one of the shortest."""
     has_others: bool = False
     """Whether more occurrences certainly exist. Cycles can be too numerous to count."""
+
+
+class Subject:
+    """What a search for an order was given: the history as it was finally read, after any prelude."""
+
+    # It is no dataclass, or `asdict` would copy its fields.
+    def __init__(self, history: History, specification: Specification, level: str) -> None:
+        self.history, self.specification, self.level = history, specification, level
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """A deep or pickled copy is None: a history is large, and a user's class may not be importable."""
+        return type(None), ()
 
 
 @aliases.attributes({"promise": "level"})  # the field's name in earlier releases
@@ -142,6 +158,8 @@ class LevelResult:
     """
     question_remedy: str = ""
     """How the user can settle the `question`, if that is known."""
+    subject: Subject | None = field(default=None, compare=False, repr=False)
+    """What `orders` needs to find an order later. It is not in JSON."""
 
     def __post_init__(self) -> None:
         if not self.remarks:
@@ -162,7 +180,7 @@ class LevelResult:
         """Return the result as plain data. The JSON schema calls the level `promise`."""
         data = {**asdict(self), "verdict": str(self.verdict), "measures": dict(self.measures)}
         del data["size"], data["remarks"], data["untested_reason"], data["out_of_memory"]
-        del data["account"], data["question"], data["question_remedy"]
+        del data["account"], data["question"], data["question_remedy"], data["subject"]
         data["warnings"] = tuple(map(str, self.warnings))  # some are of the subclass `Reason`
         return {"promise": data.pop("level"), **data}
 

@@ -18,12 +18,14 @@ from itertools import combinations
 from typing import Final
 
 import numpy as np
+import numpy.typing as npt
 
 from dscheck.common.account import Account, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.interpretation.passes import Interpretation
-from dscheck.consistency.level_result import LevelResult, undecided_if_violated
+from dscheck.consistency.level_result import LevelResult, undecided_if_violated, with_detail
+from dscheck.consistency.reasons import PossibleCause
 from dscheck.histories.history import History
 from dscheck.histories.values import NIL
 
@@ -136,7 +138,9 @@ def _confirm_violations(
             variant, repeated = remaining[result.level]
             changed, original = variant.recorded, interpretation.recorded
             if _leaves_out_operations(changed, original) or _replaces_witness(changed, original, result):
-                confirmed[result.level] = _choose_witnesses(result, repeated)
+                confirmed[result.level] = _choose_witnesses(
+                    result, repeated, (changed.result == NIL) & (original.result != NIL)
+                )
         standing = [result for result in standing if result.level in remaining]
     return [confirmed[result.level] for result in results]
 
@@ -165,7 +169,8 @@ def _question_violation(
     distinct_remedies = dict.fromkeys(reading.remedy for reading in group if reading.remedy)
     remedies = "".join(f"; {remedy}" for remedy in distinct_remedies)
     if account.allow_vacuous:
-        return replace(result, warnings=(*result.warnings, f"the violation may be due to {cause}{remedies}"))
+        warning = PossibleCause(f"the violation may be due to {cause}{remedies}")
+        return replace(result, warnings=(*result.warnings, warning))
     question = f"the apparent violation may be due to {cause}"
     return replace(
         undecided_if_violated(result, question + remedies),
@@ -174,13 +179,18 @@ def _question_violation(
     )
 
 
-def _choose_witnesses(first: LevelResult, second: LevelResult) -> LevelResult:
+def _choose_witnesses(
+    first: LevelResult, second: LevelResult, is_replaced: npt.NDArray[np.bool_]
+) -> LevelResult:
     """Return the anomalies of the second check, each in the words of the first if that has found it too."""
     anomalies = []
     for anomaly in second.anomalies:
         rows = set(anomaly.witness.operations)
         containing = (earlier for earlier in first.anomalies if rows <= set(earlier.witness.operations))
-        anomalies.append(next(containing, anomaly))
+        note = "a result that may mean no value is taken for nil here; the level is violated either way"
+        anomalies.append(
+            next(containing, with_detail(anomaly, note) if is_replaced[list(rows)].any() else anomaly)
+        )
     return replace(first, anomalies=tuple(anomalies))
 
 

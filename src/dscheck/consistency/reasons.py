@@ -58,6 +58,10 @@ class Reason(str):
         return reason
 
 
+class PossibleCause(str):
+    """A warning of something outside the system that may explain a violation."""
+
+
 _REMEDY_BY_STOP: Final = {
     STOP_REASONS["time"]: Remedy.MORE_TIME,
     STOP_REASONS["memory"]: Remedy.MORE_MEMORY,

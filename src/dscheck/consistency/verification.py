@@ -9,15 +9,18 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat import aliases
 from dscheck.common.account import Account
 from dscheck.common.formatting import join_with_and
+from dscheck.common.lazy import LazyModule
+from dscheck.common.limits import Limits
 from dscheck.common.new_builtins import DICT_TYPES
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.text import render_lines
 from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted, Report
+from dscheck.common.resources import default_memory_to_check
 from dscheck.common.stored import VERIFICATION
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -47,6 +50,13 @@ from dscheck.histories.building import Builder
 from dscheck.histories.errors import shorten_words
 from dscheck.histories.history import History
 from dscheck.histories.sources.raw_input import describe_progress
+
+if TYPE_CHECKING:
+    from dscheck.consistency import orders
+    from dscheck.consistency.reports import page
+else:
+    orders = LazyModule("dscheck.consistency.orders")
+    page = LazyModule("dscheck.consistency.reports.page")
 
 _FORMER_FIELDS: Final = {
     "left_out": "omitted_operations",
@@ -203,6 +213,19 @@ class Verification(Outcome):
         """Yield the level results that have this verdict."""
         return (result for result in self.level_results if result.verdict is verdict)
 
+    def find_order(self, *, time: float | None = 60) -> orders.Order | None:
+        """Search for an order of the operations that explains all results, and check it by a replay.
+
+        Args:
+            time: the time limit in seconds, or None.
+
+        Returns:
+            An order for the strongest level that holds, if that is linearizability, sequential consistency or
+            a kind of serializability. None otherwise, at a limit, or if the calls cannot be replayed.
+        """
+        limits = Limits(seconds=time, memory=default_memory_to_check())
+        return orders.find_order(self.history, self.level_results, limits)
+
     def sentence(self) -> str:
         return f"{self.history.name} {self._predicate}"
 
@@ -256,7 +279,7 @@ class Verification(Outcome):
         blocks: list[Block] = [
             self._show_anomalies(groups, verbose=verbose),
             Facts([*self._list_events(groups), *self._list_facts(verbose=verbose), *self._list_next_steps()]),
-            Figure(self._draw_levels, [Preformatted(levels)]),
+            Figure(lambda: page.render_levels(self.level_results), [Preformatted(levels)]),
         ]
         return Report(self.sentence(), self.verdict, blocks, subtitle="; ".join(self.remarks))
 
@@ -265,13 +288,8 @@ class Verification(Outcome):
         further = select_further(groups, self.requested_levels)
 
         def draw() -> str:
-            from dscheck.consistency.reports import page  # seldom needed
-
-            drawing = page.render_evidence(self.history, evidence)
-            if not verbose:
-                return drawing
             others = [group for group in groups if group not in evidence and group not in further]
-            return drawing + page.render_other_anomalies(self.history, further, others)
+            return page.render_anomalies(self.history, self.level_results, evidence, further, others)
 
         if verbose:
             return Figure(draw, [Preformatted(format_all_anomalies(self.history, evidence, groups))])
@@ -303,11 +321,14 @@ class Verification(Outcome):
         return facts + [Fact(title, text, "warning") for title, text in [("remedy", first.remedy), *doubts]]
 
     def _list_facts(self, *, verbose: bool) -> list[Fact]:
-        facts = self._list_account()
+        # What was not tested cannot affect a violation.
+        is_brief = self.verdict is Verdict.VIOLATED and not verbose
+        facts = [fact for fact in self._list_account() if not is_brief or fact.role != "warning"]
         if not self.account.strict:  # otherwise the warnings are among the doubts
-            # A violation does not depend on the warnings of other levels.
-            is_brief = self.verdict is Verdict.VIOLATED and not verbose
-            warnings = level_table.list_warnings(self._requested if is_brief else self.level_results)
+            if is_brief:
+                warnings = level_table.list_warnings_of_violations(self._requested)
+            else:
+                warnings = level_table.list_warnings(self.level_results)
             of_run = self.history.account.warnings
             facts += map(Fact.warning, dict.fromkeys((*of_run, *warnings)))
         return [fact._replace(text=shorten_words(fact.text)) for fact in facts]
@@ -335,19 +356,14 @@ class Verification(Outcome):
         if not self.remarks:
             yield from level_table.suggest_snapshot_isolation(self.level_results)
 
-    def _draw_levels(self) -> str:
-        from dscheck.consistency.reports.page import render_levels  # seldom needed
-
-        return render_levels(self.level_results)
-
     def lines(self, *, verbose: bool = False) -> Iterator[Line]:
         """Yield the report for a terminal; with `verbose`, it has all levels and their witnesses."""
         return render_lines(self.report(verbose=verbose))
 
-    def to_html(self) -> str:
-        from dscheck.common.report.html import render_page  # seldom needed
-
-        return render_page(self.report(verbose=True), "dscheck.consistency.reports")
+    def to_html(self, *, timeline: bool = True) -> str:
+        """Return a self-contained page. With `timeline`, a history that holds is drawn with its order."""
+        is_drawn = timeline and self.verdict is Verdict.HOLDS and not self.omitted_operations
+        return page.render(self.report(), self.history, self.level_results if is_drawn else ())
 
     def to_json(self) -> dict[str, Any]:
         """Return the result as plain data for `json.dump`; see docs/reference/json.md#verify."""

@@ -72,3 +72,35 @@ def _has_valid_order(history: History, spec: Specification, precedes) -> bool:  
         )
 
     return extend(frozenset(rows), spec.initial())
+
+
+def get_call(history: History, row: int) -> Call:
+    operation = history.operation(row)
+    result = operation.result if operation.outcome == "ok" else UNKNOWN
+    return Call(operation.function, operation.argument, result, operation.process)
+
+
+def list_states_during(history: History, spec: Specification, stuck: int) -> set[Hashable]:
+    """The states just before `stuck`, in all orders up to its completion; it has any result, or no effect."""
+    end = history.returned[stuck]
+    operation = history.operation(stuck)
+    unknown = Call(operation.function, operation.argument, UNKNOWN, operation.process)
+    found = set()
+
+    def extend(remaining: set[int], state: Hashable, seen: Hashable) -> None:
+        if all(history.returned[row] > end for row in remaining):
+            found.add(seen)
+            return
+        for row in remaining:
+            if any(history.returned[other] < history.invoked[row] for other in remaining):
+                continue
+            if row == stuck:
+                for after in {state, *next_states(spec, state, unknown)}:
+                    extend(remaining - {row}, after, state)
+            else:
+                for after in next_states(spec, state, get_call(history, row)):
+                    extend(remaining - {row}, after, seen)
+
+    rows = {row for row in range(len(history)) if history.outcome[row] != FAIL and history.invoked[row] < end}
+    extend(rows, spec.initial(), None)
+    return found

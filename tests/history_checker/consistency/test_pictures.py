@@ -67,7 +67,6 @@ def build_stale_read(operations: int) -> Verification:
         operations=(middle, middle + 2, middle + 3),
         sentence="a read of <4> began after write 5 had completed",
         order=tuple(range(middle - 9, middle)),
-        along=tuple("abcdefghi"),
         states=("5",),
         stuck=(middle + 3,),
         impossible=(middle + 3,),
@@ -110,9 +109,8 @@ def test_shows_all_witness_operations_and_possible_states() -> None:
     text = result.to_html()
     witness = result.level_results[0].anomalies[0].witness
     shown = {int(row) for row in re.findall(r'data-row="(\d+)"', text)}
-    assert shown >= {*witness.operations, *witness.order}
+    assert shown >= set(witness.operations)
     tips = [unescape(tip) for tip in re.findall(r'data-tip="([^"]*)"', text)]
-    assert any("state after it: i" in tip for tip in tips)
     assert any("possible states before it: 5" in tip for tip in tips)
 
 
@@ -198,8 +196,8 @@ def test_distant_operations_are_rendered_with_a_gap() -> None:
     svg = timeline.render(history, Witness(operations=(0, 1, 299), sentence=""), (0, 1, 299))
     assert re.findall(r"… ([\d,]+) operations …", svg) == ["297"]
     large_witness = Witness(operations=tuple(range(300)), sentence="")
-    rows = select_rows(history, large_witness)
-    assert len(rows) == 60
+    rows, omitted = select_rows(history, large_witness)
+    assert (len(rows), omitted) == (60, 240)
     assert {0, 299} <= set(rows)
 
 
@@ -227,7 +225,7 @@ def test_percentages_have_no_exponent_and_charts_need_ten_reads() -> None:
 def test_short_fault_has_its_name_and_a_long_witness_fits_the_page() -> None:
     history = replace(build_long_history(200), events=(Event("power", 201, 202, ""),))
     witness = Witness(sentence="lost", operations=(20, 181))
-    picture = timeline.render(history, witness, select_rows(history, witness))
+    picture = timeline.render(history, witness, select_rows(history, witness)[0])
     assert ">power</text>" in picture
     first, last = map(float, re.findall(r'class="bar proof[^>]*><rect x="([\d.]+)"', picture))
     assert 0 < last - first < 950

@@ -31,13 +31,13 @@ def write_history(folder: Path, *calls: tuple[str, object, object]) -> Path:
 def test_a_read_after_a_delete_finds_no_value(tmp_path: Path) -> None:
     file = write_history(tmp_path, ("put", "a", None), ("delete", None, None), ("get", None, "a"))
     result = verify(file)
-    assert "(line 3) is impossible: at its completion, the key held nothing" in str(result)
+    assert "(line 3) is impossible: while it ran, the key held nothing" in str(result)
     assert "the state was" not in str(result) + result.to_html()
 
 
 def test_any_other_state_is_quoted(tmp_path: Path) -> None:
     file = write_history(tmp_path, ("put", "a", None), ("append", "b", None), ("get", None, "a"))
-    assert "is impossible: at its completion, the only possible state was `" in str(verify(file))
+    assert "is impossible: while it ran, the only possible state was `" in str(verify(file))
 
 
 @pytest.mark.slow
@@ -59,8 +59,10 @@ def test_allow_vacuous_is_not_offered_for_a_violation(tmp_path: Path, read: str,
     history = verify(write_history(tmp_path, ("put", "a", None), ("get", None, read))).history
     result = verify(replace(history, account=Account(untested=(Doubt("no fault struck"),))))
     assert result.verdict is verdict
+    assert "no fault struck" in render_junit(result)
+    for text in (str(result), result.to_html()):
+        assert ("no fault struck" in text) is (verdict is Verdict.UNDECIDED)
     for text in (str(result), result.to_html(), render_junit(result)):
-        assert "no fault struck" in text
         assert ("--allow-vacuous" in text) is (verdict is Verdict.UNDECIDED)
 
 

@@ -106,7 +106,7 @@ def test_the_strongest_satisfied_level_is_named_by_its_row_and_column() -> None:
 
 def test_the_html_page_has_the_same_order() -> None:
     page = verify(build_sequential(*BACK_IN_TIME)).to_html()
-    parts = ["is not linearizable</h1>", "an older version</p>", "<th>checked", "<h2>Levels"]
+    parts = ["is not linearizable</h1>", "an older version</p>", "<th>checked", "<summary>Each level"]
     offsets = [page.index(part) for part in parts]
     assert offsets == sorted(offsets)
 

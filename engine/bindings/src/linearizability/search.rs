@@ -105,10 +105,7 @@ pub struct LinearizationReport {
 #[pyclass(frozen, get_all, module = "dscheck._engine")]
 pub struct Prefix {
     order: Vec<u32>,
-    skipped: u64,
-    states: Vec<u32>,
     stuck: Option<u32>,
-    open: Vec<u32>,
 }
 
 #[pyclass(frozen, get_all, module = "dscheck._engine")]
@@ -261,41 +258,34 @@ impl StepCache {
         Ok(LinearizationReport { stop, violated, undecided, step_count: oracle.step_count, peak })
     }
 
-    #[pyo3(signature = (operations, classes, effects, initial, *, object, weak = None, until = i64::MAX,
-                        last = 1000, seconds = None, memory = None))]
+    #[pyo3(signature = (operations, classes, effects, initial, *, objects, until, last, seconds, memory))]
     #[allow(clippy::too_many_arguments)] // Python keyword arguments
-    fn longest_prefix(
+    fn longest_prefixes(
         &self,
         py: Python<'_>,
         operations: &Operations,
         classes: Vec<u32>,
         effects: &[u8],
         initial: u32,
-        object: u32,
-        weak: Option<&[u8]>,
+        objects: Option<Vec<u32>>,
         until: i64,
-        last: usize,
+        last: Option<usize>,
         seconds: Option<f64>,
         memory: Option<u64>,
-    ) -> PyResult<Option<Prefix>> {
-        let weak = weak.unwrap_or_default();
-        check_lengths(operations, &classes, effects, weak)?;
-        operations.select_objects(Some(vec![object]))?;
-        let projection = Projection { classes: &classes, effects, weakening: weak, until };
-        let limits = limits(seconds, memory)?;
-        let timeline = operations.inner.timeline(object as usize, &projection);
+    ) -> PyResult<Vec<Prefix>> {
+        check_lengths(operations, &classes, effects, &[])?;
+        let projection = Projection { classes: &classes, effects, weakening: &[], until };
         let (mut cache, specification) = (self.lock()?, PythonSpec(self.learner.bind(py)));
-        let mut oracle = StepOracle::new(&mut cache, &specification, limits);
-        match orders::explain(&timeline, initial, last, &mut oracle) {
-            Err(stop) => stop_name(Some(stop)).map(|_| None),
-            Ok(results) => Ok(Some(Prefix {
-                order: results.order,
-                skipped: results.skipped as u64,
-                states: results.states,
-                stuck: results.stuck_row,
-                open: results.open_rows,
-            })),
+        let mut oracle = StepOracle::new(&mut cache, &specification, limits(seconds, memory)?);
+        let mut prefixes = Vec::new();
+        for object in operations.select_objects(objects)? {
+            let timeline = operations.inner.timeline(object as usize, &projection);
+            match orders::explain(&timeline, initial, last, &mut oracle) {
+                Ok(found) => prefixes.push(Prefix { order: found.order, stuck: found.stuck_row }),
+                Err(stop) => return stop_name(Some(stop)).map(|_| Vec::new()),
+            }
         }
+        Ok(prefixes)
     }
 
     #[pyo3(signature = (operations, classes, effects, initial, *, objects = None, weak = None, seconds = None,

@@ -460,7 +460,7 @@ def _report_run(
     result = check(history.parent, run_info["level"])
     write_text(history.with_name("verdict.json"), render_json(result))
     page = history.with_name("page.html")
-    write_text(page, result.to_html())
+    write_text(page, result.to_html(timeline=False))
     # The run chose the format and the data type itself, so the user has no guess to correct.
     shown = result if verbose else replace(result, account=replace(result.account, guesses=()))
     show(shown.lines(verbose=verbose), err=_outputs.uses_stdout(files))

@@ -126,12 +126,7 @@ class EdgeExplainer:
         return f"{reader} read key {format_value(key)} after {writer} wrote it"
 
     def _explain_ww(self, first: Operation, second: Operation, key: Any) -> str:
-        """Explain a ww edge although no read of a list contains both writes.
-
-        Usually `second` itself read the write of `first` before it wrote. Otherwise the key is a list, and
-        some read has the element of `first`, while none has that of `second`. A list only grows at its end,
-        so an element that no read has must come after those that were read.
-        """
+        """Explain a ww edge that no read of a list shows: `second` read the write of `first`."""
         first_name, second_name = self.format_name(first.row), self.format_name(second.row)
         if self.is_set:
             set_name, element = map(format_value, key)
@@ -144,23 +139,22 @@ class EdgeExplainer:
             if read in earlier:
                 overwrite = f"which {first_name} wrote, and overwrote it with {format_value(later[-1])}"
                 return f"{second_name} read {format_value(read)} from key {format_value(key)}, {overwrite}"
-        return (
-            f"{first_name} wrote {format_value(earlier[-1])} to key {format_value(key)}, which was read, "
-            f"and {second_name} wrote {format_value(later[-1])}, which no other transaction read"
-        )
+        return f"{first_name} wrote to key {format_value(key)} before {second_name} did"
 
     def _explain_ww_by_read(
         self, first: Operation, second: Operation, key: Any, code: int
     ) -> tuple[str, int] | None:
+        if choose_write_verb(first, key) != "appended":
+            return None
         earlier, later = list(iter_writes(first, key)), list(iter_writes(second, key))
         for row in self._iter_readers(code):
             for _, read in iter_reads(self.history.operation(row), key):
                 if pair := _find_ordered_pair(read, earlier, later):
                     older, newer = pair
-                    observed = (
-                        f"{self.format_name(row)} read {format_excerpt(read, newer)} from key "
-                        f"{format_value(key)}"
-                    )
+                    excerpt = format_excerpt(read, newer if newer in read else older)
+                    observed = f"{self.format_name(row)} read {excerpt} from key {format_value(key)}"
+                    if newer not in read:
+                        observed += f", which lacks {format_value(newer)}"
                     first_append = f"{self.format_name(first.row)} appended {format_value(older)}"
                     second_append = f"{self.format_name(second.row)} appended {format_value(newer)}"
                     return f"{observed}, so {first_append} before {second_append}.", row
@@ -188,9 +182,13 @@ class EdgeExplainer:
             elements = format_excerpt(read or (), None)
             lacks = f"which lacks {format_value(value)}, {choose_write_verb(second, key)} by {writer}"
             return f"{reader} read {elements} from key {format_value(key)}, {lacks}"
+        # Every write follows the initial value. That it follows another one is shown by the writer's read.
+        own_reads = [value for _, value in iter_reads(second, key)]
+        is_shown = own_reads and not is_same(read, self.history.metadata.initial)
+        reason = f" after reading {format_value(own_reads[0])}" if is_shown else ""
         return (
             f"{reader} read {format_value(read)} from key {format_value(key)}, "
-            f"which {writer} overwrote with {format_value(written[-1])}"
+            f"which {writer} overwrote with {format_value(written[-1])}{reason}"
         )
 
     def _explain_predicate(self, first: Operation, second: Operation, key: Any) -> str:
@@ -282,12 +280,11 @@ def format_excerpt(read: Any, value: Any) -> str:
 
 
 def _find_ordered_pair(read: Any, earlier: list[Any], later: list[Any]) -> tuple[Any, Any] | None:
-    if not isinstance(read, tuple):
+    """A list only grows at its end, so an element that it lacks comes after those that it has."""
+    if not isinstance(read, tuple) or not (seen := [read.index(value) for value in earlier if value in read]):
         return None
-    earlier_indices = [read.index(value) for value in earlier if value in read]
-    later_indices = [read.index(value) for value in later if value in read]
-    following = [index for index in later_indices if earlier_indices and index > min(earlier_indices)]
-    return (read[min(earlier_indices)], read[following[0]]) if following else None
+    following = [value for value in later if value in read[min(seen) :] or value not in read]
+    return (read[min(seen)], following[0]) if following else None
 
 
 def has_observed(read: Any, value: Any) -> bool:

@@ -12,9 +12,11 @@
     transition_table     runs the specification for that search, and caches its transitions
     whole_store          prepares a versioned store for that search
     witness              finds a few operations that prove a violation
+    possible_states      finds the states during the operation that is stuck
     support              adds the updates that explain their results
     explanations         puts the violation into words
     recording_mistakes   suggests a cause
+    replay               checks an order before it is shown
     falsifiability       decides whether a pass tested anything
 
 Terms:

@@ -37,6 +37,7 @@ from dscheck.consistency.interpretation.passes import Interpretation, interpret_
 from dscheck.consistency.level_result import (
     MISSING_PARTS_REASON,
     LevelResult,
+    Subject,
     mark_untested,
     undecided_if_violated,
 )
@@ -110,7 +111,7 @@ def check_interpreted(interpretation: Interpretation, level: str, limits: Limits
             reading, specification, level, budget, is_initial_unknown=is_initial_unknown
         )
         if own_result is not None:
-            return own_result
+            return replace(own_result, subject=Subject(reading, specification, "linearizable"))
         checked = search(reading)
         if checked.verdict is not Verdict.HOLDS:
             return checked
@@ -160,8 +161,11 @@ def _recheck_other_readings(
 def _run_checker(history: History, specification: Specification, level: str, limits: Limits) -> LevelResult:
     table = get_table(specification)
     if level == "linearizable":
-        return replace(realtime.check(history, table, limits), account=history.account)
-    return replace(sequential.check(history, table, level, limits), account=history.account)
+        result = realtime.check(history, table, limits)
+    else:
+        result = sequential.check(history, table, level, limits)
+    subject = Subject(history, specification, result.implied_by or level)
+    return replace(result, account=history.account, subject=subject)
 
 
 def evict_table(specification: Specification) -> None:

@@ -31,7 +31,6 @@ from dscheck.specifications.functions import ArgumentKind
 from dscheck.specifications.key_value import NO_VALUE
 from dscheck.specifications.meanings import list_names
 
-_MAX_LISTED_STATES = 4
 MAX_STATE_CHARS: Final = 100
 _MAX_CITED: Final = 4
 _MAX_WRITERS: Final = 3
@@ -46,10 +45,7 @@ That is not so with `append` or `add`, whose results need not be the argument of
 
 
 def explain_stuck(history: History, witness: Witness, states: Sequence[str]) -> Witness:
-    """Return the witness with a sentence, and with the rows that this sentence cites.
-
-    `states` are the formatted states that are possible at the completion of the stuck operation.
-    """
+    """Return the witness with a sentence, and the rows that this cites. `states` are its own, unabridged."""
     [stuck] = witness.stuck
     observed = get_observed_value(history.operation(stuck)) if _is_register(history, stuck) else ()
     if observed and not is_initial(history, observed[0]):
@@ -69,7 +65,7 @@ def explain_stuck(history: History, witness: Witness, states: Sequence[str]) -> 
                 minimal=False,
             )
     if witness.impossible:
-        return replace(witness, sentence=_explain_by_states(history, stuck, states))
+        return replace(witness, sentence=_explain_by_states(history, witness, states))
     return replace(witness, sentence=_explain_contradiction(history, witness.operations))
 
 
@@ -228,19 +224,25 @@ def select_cas_writers(history: History, rows: npt.NDArray[np.int64], code: int)
     return writers
 
 
-def _explain_by_states(history: History, stuck: int, states: Sequence[str]) -> str:
-    if not states:
+def _explain_by_states(history: History, witness: Witness, states: Sequence[str]) -> str:
+    [stuck] = witness.stuck
+    if not witness.states:
         return f"{cite(history, stuck)} is impossible in every order of the operations up to its completion"
-    claim = f"{cite(history, stuck, states[0])} is impossible: at its completion"
-    if list(states) == [NO_VALUE] and history.operation(stuck).key is not None:
-        return f"{claim}, the key held {NO_VALUE}"
+    claim = f"{cite(history, stuck, states[0])} is impossible"
+    return f"{claim}: while it ran, {describe_states(history, witness)}"
+
+
+def describe_states(history: History, witness: Witness) -> str:
+    """Return a clause with the states that are possible during the stuck operation."""
     # The description of a state may be any phrase, such as "no number yet", so it is quoted.
-    quoted = [f"`{state}`" for state in abridge_states(history, stuck, states[:_MAX_LISTED_STATES])]
-    if len(states) == 1:
-        return f"{claim}, the only possible state was {quoted[0]}"
-    if len(states) > _MAX_LISTED_STATES:
-        quoted.append("others")
-    return f"{claim}, the possible states were {join_with_and(quoted)}"
+    quoted = join_with_and(f"`{state}`" for state in witness.states)
+    if not witness.states_complete:
+        return f"the possible states included {quoted} (there may be others)"
+    if len(witness.states) > 1:
+        return f"the possible states were {quoted}"
+    if witness.states == (NO_VALUE,) and history.operation(witness.stuck[0]).key is not None:
+        return f"the key held {NO_VALUE}"
+    return f"the only possible state was {quoted}"
 
 
 def abridge_states(history: History, row: int, states: Sequence[str]) -> tuple[str, ...]:

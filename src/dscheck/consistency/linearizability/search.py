@@ -33,10 +33,14 @@ OMITTED: Final = 2
 UNLIMITED: Final = Limits()
 
 
-def is_pure(history: History, specification: Specification, row: int) -> bool:
+def build_call(history: History, row: int) -> Call:
     operation = history.operation(row)
     result = operation.result if operation.outcome == "ok" else UNKNOWN
-    return specification.is_pure(Call(operation.function, operation.argument, result, operation.process))
+    return Call(operation.function, operation.argument, result, operation.process)
+
+
+def is_pure(history: History, specification: Specification, row: int) -> bool:
+    return specification.is_pure(build_call(history, row))
 
 
 def pair_arguments_with_processes(history: History) -> Codes:
@@ -49,6 +53,20 @@ def pair_arguments_with_processes(history: History) -> Codes:
     value, code = history.values.value, history.values.code
     codes = [code((value(process), value(argument))) for process, argument in pairs.tolist()]
     return np.array(codes, np.int64)[inverse.reshape(-1)]
+
+
+def build_operations(history: History, specification: Specification) -> Operations:
+    return Operations(
+        history.process,
+        history.function,
+        history.outcome,
+        history.key,
+        pair_arguments_with_processes(history) if specification.knows_processes else history.argument,
+        history.result,
+        history.invoked,
+        history.returned,
+        keyed=specification.keyed,
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,39 +94,16 @@ class HistorySearch:
 
             history, specification = prepare_store(history, full_table.specification)
             full_table = TransitionTable(specification)
-        return cls._encode(full_table.restrict_to(history), history, full_table, limits)
+        table = full_table.restrict_to(history)
+        operations = build_operations(history, table.specification)
+        calls = table.encode_calls(history, operations.classes, limits.seconds)
+        return cls(table, history, operations, calls, table.compute_initial_state(), full_table)
 
     @classmethod
     def prepare_rows(cls, history: History, rows: Rows, full_table: TransitionTable) -> HistorySearch:
         """Encode only these rows. The search numbers them from 0."""
         plain = replace(history, micro=None, invoke_time=None, return_time=None)
         return cls.prepare(select_rows(plain, rows), full_table)
-
-    def with_full_table(self, limits: Limits) -> HistorySearch:
-        """Return the same search with all states distinguished, so that they can be shown to the user."""
-        if self.table is self.full_table:
-            return self
-        return self._encode(self.full_table, self.history, self.full_table, limits)
-
-    @classmethod
-    def _encode(
-        cls, table: TransitionTable, history: History, full_table: TransitionTable, limits: Limits
-    ) -> HistorySearch:
-        operations = Operations(
-            history.process,
-            history.function,
-            history.outcome,
-            history.key,
-            pair_arguments_with_processes(history)
-            if table.specification.knows_processes
-            else history.argument,
-            history.result,
-            history.invoked,
-            history.returned,
-            keyed=table.specification.keyed,
-        )
-        calls = table.encode_calls(history, operations.classes, limits.seconds)
-        return cls(table, history, operations, calls, table.compute_initial_state(), full_table)
 
     def linearize(
         self,
@@ -137,17 +132,20 @@ class HistorySearch:
             memory=limits.memory,
         )
 
-    def find_longest_prefix(self, limits: Limits, object_: int, *, last: int = 1000) -> Prefix | None:
-        """Return the longest linearizable prefix of one object's operations; None if a limit was reached.
+    def find_longest_prefixes(
+        self, limits: Limits, objects: list[int] | None = None, *, until: int = NEVER, last: int | None = 1000
+    ) -> list[Prefix]:
+        """Return the longest linearizable prefix of each object's operations; none if a limit was reached.
 
-        `last` is the number of events at the end of the prefix for which the order is recorded.
+        `last` is the number of events at the end of a prefix for which the order is recorded; None for all.
         """
-        return self.table.steps.longest_prefix(
+        return self.table.steps.longest_prefixes(
             self.operations,
             self.calls.classes,
             self.calls.effects,
             self.initial,
-            object=object_,
+            objects=objects,
+            until=until,
             last=last,
             seconds=limits.seconds,
             memory=limits.memory,

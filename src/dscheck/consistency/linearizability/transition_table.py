@@ -66,7 +66,7 @@ class TransitionTable:
         names = ("initial", "step", "validate_call", "is_pure", "is_blind", "describe")
         self._methods = {name: aliases.direct(getattr(specification, name)) for name in names}
         self._step = self._methods["step"]
-        self.steps = StepCache(self._compute_successors)
+        self.steps = StepCache(self.compute_successors)
         """The engine's cache of transitions, which also runs the searches."""
         self._is_built_in = type(specification) in SPECIFICATIONS.values()
         """The declared effects of built-in specifications are trusted; those of others are checked."""
@@ -162,7 +162,7 @@ class TransitionTable:
             numbers.append(number)
         return EncodedCalls(numbers, bytes(self._calls[number][1] for number in numbers))
 
-    def _compute_successors(self, state: int, number: int) -> tuple[int, ...]:
+    def compute_successors(self, state: int, number: int) -> tuple[int, ...]:
         """The engine's callback: return the next states for a state number and a call number."""
         before, (call, effect) = self._states[state], self._calls[number]
         if effect == BLIND and self._is_built_in and number in self._successors:

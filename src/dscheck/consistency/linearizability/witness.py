@@ -13,28 +13,28 @@ This is sound, because any linearization of the recorded history is also one of 
 same reason, making more operations optional never creates a violation, which is what `common.minimization`
 requires.
 
-The witness also gets the longest prefix of the history that is linearizable, and the states possible after
-it.
+The witness also gets the longest prefix of the history that is linearizable, and the states possible
+during the stuck operation.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Final, NamedTuple
+from typing import Final
 
 import numpy as np
 
-from dscheck._engine import Prefix
 from dscheck.common.limits import Budget
 from dscheck.common.minimization import minimize
 from dscheck.consistency.level_result import Witness
 from dscheck.consistency.linearizability import explanations
+from dscheck.consistency.linearizability.possible_states import find_states
 from dscheck.consistency.linearizability.search import OPTIONAL, REQUIRED, HistorySearch, Rows, is_pure
 from dscheck.consistency.linearizability.support import add_support, mark_impossible
-from dscheck.histories.history import FAIL, OK
+from dscheck.consistency.linearizability.transition_table import TransitionTable
+from dscheck.histories.history import FAIL, INFERRED_INITIAL, OK, History, select_rows
 
-_MAX_LISTED_STATES: Final = 12
 _PROBE_TIME_SHARE: Final = 0.25
 """The share of the total time that one search during the minimisation may use."""
 
@@ -45,20 +45,16 @@ _RETRY_WITNESS_SIZE: Final = 30
 def build_witness(search: HistorySearch, object_: int, stuck: int, budget: Budget, seconds: float) -> Witness:
     """Explain why the row `stuck` of the object with this number cannot be linearized, in about `seconds`."""
     history, table, rows = search.history, search.full_table, _list_rows(search, object_)
-    halfway = budget.elapsed() + seconds / 2
+    prefixes = search.find_longest_prefixes(budget.remaining(_PROBE_TIME_SHARE * seconds), [object_])
+    if prefixes and prefixes[0].stuck is not None:
+        stuck = prefixes[0].stuck  # the relaxed sweep can pass the first violation, and stop at a later one
     # a stale read needs no search, however long the history is
     witness = explanations.find_stale_read(history, [stuck])
     if witness is None:
         witness = _minimise(search, object_, stuck, budget, seconds)
-    summary = _find_prefix(
-        search, object_, budget, max(halfway - budget.elapsed(), _PROBE_TIME_SHARE * seconds)
-    )
-    if summary.prefix is not None and summary.prefix.stuck is not None and summary.prefix.stuck != stuck:
-        # The relaxed sweep can pass the first violation, and stop at a later one.
-        return build_witness(search, object_, summary.prefix.stuck, budget, seconds)
-    witness = mark_impossible(history, table, rows, _add_prefix(search, stuck, witness, summary), budget)
-    if not witness.sentence:
-        witness = explanations.explain_stuck(history, witness, summary.states)
+    if prefixes:
+        witness = replace(witness, order=tuple(prefixes[0].order))
+    witness = add_stuck(history, table, rows, witness, stuck, budget, _PROBE_TIME_SHARE * seconds)
     return add_support(history, table, rows, witness, budget)
 
 
@@ -104,31 +100,29 @@ def _minimise(search: HistorySearch, object_: int, stuck: int, budget: Budget, s
     )
 
 
-class _PrefixSummary(NamedTuple):
-    prefix: Prefix | None
-    states: tuple[str, ...]
-
-
-def _find_prefix(search: HistorySearch, object_: int, budget: Budget, seconds: float) -> _PrefixSummary:
-    """Find the longest prefix, with all states distinguished if half of the time suffices for that."""
-    full_search = search.with_full_table(budget.remaining(seconds))
-    prefix = full_search.find_longest_prefix(budget.remaining(seconds / 2), object_)
-    if prefix is None and full_search is not search:
-        full_search, prefix = search, search.find_longest_prefix(budget.remaining(seconds / 2), object_)
-    return _PrefixSummary(prefix, format_states(full_search, prefix))
-
-
-def _add_prefix(search: HistorySearch, stuck: int, witness: Witness, summary: _PrefixSummary) -> Witness:
-    if summary.prefix is None:
-        note = "there was no time to find the longest linearizable prefix"
-        return replace(witness, details=(*witness.details, note), stuck=(stuck,))
-    states = explanations.abridge_states(search.history, stuck, summary.states)
-    return replace(witness, order=tuple(summary.prefix.order), states=states, stuck=(stuck,))
-
-
-def format_states(search: HistorySearch, prefix: Prefix | None) -> tuple[str, ...]:
-    numbers = () if prefix is None else prefix.states[:_MAX_LISTED_STATES]
-    return tuple(search.table.describe(number) for number in numbers)
+def add_stuck(
+    history: History,
+    table: TransitionTable,
+    rows: Rows,
+    witness: Witness,
+    stuck: int,
+    budget: Budget,
+    seconds: float,
+) -> Witness:
+    """Add the row `stuck`, the states during it, and a sentence if there is none. `rows` are its object's."""
+    rows = rows[history.invoked[rows] < history.returned[stuck]]
+    index = int(np.searchsorted(rows, stuck))
+    states, is_complete = find_states(
+        select_rows(history, rows), table, index, Budget(budget.remaining(seconds))
+    )
+    witness = replace(
+        witness,
+        stuck=(stuck,),
+        states=explanations.abridge_states(history, stuck, states),
+        states_complete=is_complete and INFERRED_INITIAL not in history.hints,
+    )
+    witness = mark_impossible(history, table, rows, witness, budget)
+    return witness if witness.sentence else explanations.explain_stuck(history, witness, states)
 
 
 def _list_rows(search: HistorySearch, object_: int) -> Rows:

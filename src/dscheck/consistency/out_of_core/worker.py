@@ -91,7 +91,8 @@ def _check(task: PartitionTask) -> PartitionResult:
     history = interpretation.recorded
 
     def check(variant: Interpretation) -> list[LevelResult]:
-        return check_interpreted(variant, LEVEL, budget.remaining())
+        [checked] = check_interpreted(variant, LEVEL, budget.remaining())
+        return [replace(checked, subject=None)]  # it would keep the partition in memory
 
     [result] = check(interpretation)
     # That check treats back-to-back calls as concurrent, so a violation is certain, but a pass may not be.

@@ -14,12 +14,12 @@ from collections.abc import Iterator, Sequence
 from dscheck.common.formatting import join_first, join_with_and, plural, shorten
 from dscheck.common.text import Line
 from dscheck.consistency.level_result import Witness
+from dscheck.consistency.linearizability import explanations
 from dscheck.consistency.operation_formatting import format_location, format_value
 from dscheck.consistency.reports.anomaly_groups import AnomalyGroup
 from dscheck.consistency.reports.witness_formatting import WitnessFormatter, elide_middle
 from dscheck.histories.errors import shorten_words
 from dscheck.histories.history import NEVER, Event, History
-from dscheck.specifications.key_value import NO_VALUE
 
 _MAX_EXPLAINED_GROUPS = 3
 """With `verbose`, so many other groups get their witnesses, as many again a sentence, and the rest a name."""
@@ -116,8 +116,9 @@ def _explain_group(history: History, group: AnomalyGroup) -> Iterator[Line]:
     for _, edge in elide_middle(list(enumerate(edges))):
         yield Line("plain", f"    {'...' if edge is None else edge.sentence}")
     yield from (Line("plain", f"  {text}") for text in witness.details)
-    if witness.impossible and not all(state in witness.sentence for state in witness.states):
-        yield Line("plain", f"  {describe_states(history, witness)}")
+    is_known = len(witness.states) == 1 and witness.states[0] in witness.sentence
+    if witness.impossible and not is_known and (states := describe_states(history, witness)):
+        yield Line("plain", f"  {states}")
     if not repeats_headline(group):
         yield Line("plain", f"  {format_title(group)}: {format_consequences(group)}")
 
@@ -142,20 +143,14 @@ def _format_event(event: Event) -> str:
 
 
 def describe_states(history: History, witness: Witness) -> str:
-    """Say what the object can have held where the longest valid order of the operations ends.
+    """Say what the object can have held during the stuck operation, unless the witness's sentence does.
 
-    Unless an operation is `impossible`, an earlier result may be the wrong one, so the sentence is
-    conditional.
+    Unless that operation is `impossible`, another result may be the wrong one, so the text is conditional.
     """
-    when = f"before {format_location(history, witness.stuck[0])}"
-    if not witness.impossible:
-        when = f"if the earlier results are right, then {when}"
-    if witness.states == (NO_VALUE,) and history.operation(witness.stuck[0]).key is not None:
-        return f"{when}, the key held {NO_VALUE}"
-    quoted = [f"`{state}`" for state in witness.states]
-    if len(quoted) == 1:
-        return f"{when}, the state was {quoted[0]}"
-    return f"{when}, the possible states were {join_with_and(quoted)}"
+    if not witness.states or (states := explanations.describe_states(history, witness)) in witness.sentence:
+        return ""
+    condition = "" if witness.impossible else "if the other results are right, then "
+    return f"{condition}while {format_location(history, witness.stuck[0])} ran, {states}"
 
 
 def repeats_headline(group: AnomalyGroup) -> bool:

@@ -22,7 +22,8 @@ from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.isolation_levels import BASES, LEVELS, Order, get_level_name
 from dscheck.consistency.level_result import NOT_FALSIFIABLE, LevelResult, format_untested
-from dscheck.consistency.levels import MEASURING_LEVELS
+from dscheck.consistency.levels import MEASURING_LEVELS, NAMES, Family
+from dscheck.consistency.reasons import PossibleCause
 from dscheck.consistency.sessions.registers.staleness import format_measures
 from dscheck.histories.errors import shorten_words
 
@@ -69,6 +70,18 @@ def list_warnings(results: Sequence[LevelResult]) -> list[str]:
     repeats |= {result.untested_reason for result in untested}
     warnings = dict.fromkeys(text for result in results for text in result.warnings)
     return [text for text in warnings if text not in repeats]
+
+
+def list_warnings_of_violations(results: Sequence[LevelResult]) -> list[str]:
+    """Those of the checkers of transactions and sessions only say what a pass would have left untested."""
+    with_gaps = (*NAMES[Family.TRANSACTIONS], *NAMES[Family.SESSIONS])
+    return [
+        text
+        for result in results
+        if result.verdict is Verdict.VIOLATED
+        for text in result.warnings
+        if isinstance(text, PossibleCause) or result.level.partition(":")[0] not in with_gaps
+    ]
 
 
 def summarise_others(satisfied: Sequence[str], violated: Sequence[str]) -> Iterator[Line]:

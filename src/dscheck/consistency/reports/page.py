@@ -1,17 +1,24 @@
-"""The sections of a verification's HTML page: the anomalies with their diagrams, and the levels."""
+"""A verification's HTML page: the anomalies with their diagrams, or else the timeline, and the levels."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from html import escape
 from typing import Final
 
-from dscheck.common.formatting import plural
-from dscheck.common.report.html import render_block
-from dscheck.common.report.tree import Row, Table
+import numpy as np
+
+from dscheck._engine import resident_bytes
+from dscheck.common.formatting import plural, shorten
+from dscheck.common.limits import Limits
+from dscheck.common.report.html import render_block, render_page
+from dscheck.common.report.tree import Figure, Report, Row, Table
+from dscheck.consistency import orders
 from dscheck.consistency.level_result import Anomaly, LevelResult, Witness
 from dscheck.consistency.levels import IMPLICATIONS
+from dscheck.consistency.operation_formatting import format_location, format_value
 from dscheck.consistency.reports import cycle, lattice, timeline
 from dscheck.consistency.reports.anomaly_groups import AnomalyGroup
 from dscheck.consistency.reports.evidence import (
@@ -30,54 +37,121 @@ from dscheck.histories.history import History
 
 _MAX_DIAGRAMS: Final = 8
 _MAX_LISTED_ANOMALIES: Final = 200
+_PART_OPERATIONS: Final = 100
+_MAX_OPERATIONS: Final = 10_000
+_ORDER_SECONDS: Final = 10
+_PREFIX_SECONDS: Final = 2
+_ORDER_BYTES: Final = 500 << 20
 _LEGEND: Final = "The highlighted operations cannot all be right."
 _RED_LEGEND: Final = "The red operation is impossible, whatever the others returned."
-_NUMBERS_LEGEND: Final = "The numbers give the longest valid order."
+_ORDER_LEGEND: Final = "The dots give a valid order{}. Point at a call for the states before and after it."
+_NO_ORDER_LEGEND: Final = "No order is shown: the level has none, or none could be found and replayed."
+_QUOTED: Final = re.compile(r"<(svg|script|style|title|select)\b.*?</\1>|<[^>]*>|`([^`<]*)`", re.DOTALL)
+"""Its second group is text in backticks, where an element may stand."""
 
 
-def render_evidence(history: History, evidence: Sequence[AnomalyGroup]) -> str:
-    return "\n".join(part for group in evidence for part in _render_group(history, group))
+def render(report: Report, history: History, results: Sequence[LevelResult]) -> str:
+    """Return the page. With `results`, it begins with the timeline of the whole history."""
+    if results and len(history):
+        figure = Figure(lambda: _render_history(history, results), [])
+        report = report._replace(blocks=[figure, *report.blocks])
+    return _mark_code(render_page(report, "dscheck.consistency.reports"), history)
 
 
-def render_other_anomalies(
-    history: History, further: Sequence[AnomalyGroup], others: Sequence[AnomalyGroup]
+def _mark_code(html: str, history: History) -> str:
+    """Turn what sentences quote with backticks into code, unless a backtick may be the user's own."""
+    if any("`" in str(text) for text in (history.name, *history.functions, *history.values.atoms)):
+        return html
+    return _QUOTED.sub(lambda match: match[0] if match[2] is None else f"<code>{match[2]}</code>", html)
+
+
+def _limit_search(seconds: float) -> Limits:
+    used = resident_bytes()
+    return Limits(seconds=seconds, memory=None if used is None else used + _ORDER_BYTES)
+
+
+def _render_history(history: History, results: Sequence[LevelResult]) -> str:
+    """Draw the operations in parts, of which page.js shows the one that is selected."""
+    order = orders.find_order(history, results, _limit_search(_ORDER_SECONDS))
+    legend, keys, rows = _NO_ORDER_LEGEND, history.key, np.arange(len(history))
+    if order:
+        # Parts follow the order, since a call that timed out may take effect long after its invocation.
+        ordered, moments = list(order.rows), history.invoked.copy()
+        moments[ordered] = np.maximum.accumulate(moments[ordered])
+        rows = np.lexsort(([order.positions.get(row, -1) for row in rows.tolist()], moments))
+        legend = _ORDER_LEGEND.format(f" ({order.level})")
+    if order and order.level not in orders.REAL_TIME_LEVELS:
+        legend += " The calls are placed by that order, and not by their times."
+        places, keys = 2 * rows.argsort(), np.zeros_like(keys)
+        history = replace(history, invoked=places, returned=places + 1, events=())
+    rows = rows[np.argsort(keys[rows], kind="stable")]
+    groups = np.split(rows, np.flatnonzero(np.diff(keys[rows])) + 1)
+    share = (
+        max(_MAX_OPERATIONS // len(groups), _PART_OPERATIONS) if len(rows) > _MAX_OPERATIONS else len(rows)
+    )
+    options, pictures, count = [], [], 0
+    for group in groups:
+        key = f"key {shorten(format_value(history.operation(group[0]).key), 40)}, " if len(groups) > 1 else ""
+        shown = group[: min(share, _MAX_OPERATIONS - count)].tolist()
+        count += len(shown)
+        for start in range(0, len(shown), _PART_OPERATIONS):
+            part = shown[start : start + _PART_OPERATIONS]
+            options.append(f"<option>{escape(key)}from {escape(format_location(history, part[0]))}</option>")
+            picture = timeline.render(history, Witness(operations=(), sentence=""), part, order)
+            pictures.append(
+                f'<div class="wide centred"{" hidden" if len(options) > 1 else ""}>{picture}</div>'
+            )
+    if count < len(history):
+        legend += f" Only {count:,} of {len(history):,} calls are drawn: the first ones of each key."
+    menu = f'<select id="part" aria-label="part">{"".join(options)}</select>'
+    controls = (
+        f'<p>{menu} <input id="line" type="number" placeholder="go to line" aria-label="go to line"></p>'
+    )
+    return f'<section><h2>Timeline</h2>{controls}{"".join(pictures)}<p class="note">{legend}</p></section>'
+
+
+def render_anomalies(
+    history: History,
+    results: Sequence[LevelResult],
+    evidence: Sequence[AnomalyGroup],
+    further: Sequence[AnomalyGroup],
+    others: Sequence[AnomalyGroup],
 ) -> str:
-    """Return a collapsed section for the anomalies beyond the evidence.
+    """Return the evidence, and a collapsed section for the anomalies beyond it.
 
     Args:
         further: those of the requested levels. The first of each kind is drawn.
         others: those of other levels, which are only listed.
     """
-    if not (further or others):
-        return ""
-    distinct, repeats = split_repeats(further)
-    parts = [part for group in distinct[:_MAX_DIAGRAMS] for part in _render_group(history, group)]
-    listed = [group.primary for group in (*distinct[_MAX_DIAGRAMS:], *repeats, *others)]
-    summary = f"<summary>Other witnesses ({len(further) + len(others):,})</summary>"
-    return "\n".join([f"<section><details>{summary}", *parts, *_render_items(listed), "</details></section>"])
+    parts = [part for group in evidence for part in _render_group(history, results, group)]
+    if further or others:
+        distinct, repeats = split_repeats(further)
+        parts.append(f"<section><details><summary>Other witnesses ({len(further) + len(others):,})</summary>")
+        parts += [
+            part for group in distinct[:_MAX_DIAGRAMS] for part in _render_group(history, results, group)
+        ]
+        parts += _render_items([group.primary for group in (*distinct[_MAX_DIAGRAMS:], *repeats, *others)])
+        parts.append("</details></section>")
+    return _mark_code("\n".join(parts), history)
 
 
 def render_levels(results: Sequence[LevelResult]) -> str:
     statuses = {result.level: get_status(result) for result in results if get_status(result) != MEASURED}
     rows = [_build_row(result) for result in results]
     table = render_block(Table(("level", "verdict", "covered", "algorithm"), rows))
-    if len(statuses) > 2:
-        parts = list(_render_lattice(statuses))
-        details = "<details><summary>Each level, and how it was checked</summary>"
-    else:
-        parts = []
-        details = "<details open><summary>How it was checked</summary>"
-    parts.append(f"<section>{details}{table}</details></section>")
+    picture = "".join(_render_lattice(statuses)) if len(statuses) > 2 else ""
+    summary = "<summary>Each level, and how it was checked</summary>"
+    parts = [f"<section><details{'' if picture else ' open'}>{summary}{picture}{table}</details></section>"]
     for result in results:
         parts += _render_staleness(result)
     return "\n".join(parts)
 
 
 def _render_lattice(statuses: dict[str, str]) -> Iterator[str]:
-    yield f'<section><h2>Levels</h2><div class="wide">{lattice.render(statuses, IMPLICATIONS)}</div>'
+    yield f'<div class="wide">{lattice.render(statuses, IMPLICATIONS)}</div>'
     used = [status for status in reversed(STATUS_ROLES) if status in statuses.values()]
     legend = " ".join(f'<i class="{lattice.get_css_class(status)}"></i> {status}' for status in used)
-    yield f'<p class="key">{legend}; a level implies those linked below it</p></section>'
+    yield f'<p class="key">{legend}; a level implies those linked below it</p>'
 
 
 def _build_row(result: LevelResult) -> Row:
@@ -94,7 +168,7 @@ def _render_staleness(result: LevelResult) -> Iterator[str]:
         yield "</section>"
 
 
-def _render_group(history: History, group: AnomalyGroup) -> Iterator[str]:
+def _render_group(history: History, results: Sequence[LevelResult], group: AnomalyGroup) -> Iterator[str]:
     witness = group.primary.witness
     formatter = WitnessFormatter(history, witness, group.primary.key)
     yield f"<section><h2>{escape(format_title(group))}</h2>"
@@ -107,15 +181,21 @@ def _render_group(history: History, group: AnomalyGroup) -> Iterator[str]:
         yield from _render_edges(formatter, witness)
     # The timeline also shows the operations that the related anomalies need, as far as they fit.
     witness = replace(witness, operations=group.operations)
-    rows = select_rows(history, witness)
-    if len(rows):
-        yield f'<div class="wide centred">{timeline.render(history, witness, rows)}</div>'
-    if missing := len({*witness.operations, *witness.stuck} - set(rows)):
-        yield f'<p class="note">{plural(missing, "operation")} of the witness are not shown.</p>'
-    if witness.order:
-        yield f'<p class="note">{_RED_LEGEND if witness.impossible else _LEGEND} {_NUMBERS_LEGEND}</p>'
-    if witness.stuck and witness.states:
-        yield f"<p>{escape(describe_states(history, witness))}</p>"
+    for anomaly in group.anomalies:
+        is_drawn = anomaly.name == "not linearizable" and {*anomaly.witness.operations} <= {*group.operations}
+        if is_drawn and (states := describe_states(history, anomaly.witness)):
+            witness = replace(anomaly.witness, operations=group.operations)
+            yield f"<p>{escape(states)}</p>"
+            break
+    rows, omitted = select_rows(history, witness)
+    if rows:
+        order = orders.find_order_before(history, results, witness, _limit_search(_PREFIX_SECONDS))
+        yield f'<div class="wide centred">{timeline.render(history, witness, rows, order)}</div>'
+        legend = _RED_LEGEND if witness.impossible else _LEGEND
+        if order and any(row in order.positions for row in rows):
+            yield f'<p class="note">{legend} {_ORDER_LEGEND.format(" up to the violation")}</p>'
+    if omitted:
+        yield f'<p class="note">Not drawn: {plural(omitted, "operation")} in or during the witness.</p>'
     # The note is left out if it would only say that "not linearizable" violates linearizability.
     if not repeats_headline(group) or group.primary.count > 1:
         yield f'<p class="note">This anomaly {escape(format_consequences(group))}.</p>'

@@ -1,95 +1,110 @@
 """SVG timeline: operations as bars, one lane per process. Events are in order, but not to scale.
 
-    ann   [ write 1 ]
-    bob                 [ read returned nil ]
+    ann   [ line 1  write 1 ]
+    bob                         [ line 2  read returned nil ]
 
-It shows the witness and some operations around it, a band for each injected fault, and a gap where operations
-are omitted. For linearizability, it also numbers the longest valid order.
+It has a band for each injected fault, and a gap where operations are omitted. A valid order is a line through
+a dot on each of its operations.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from html import escape
 from typing import Final
 
 import numpy as np
+import numpy.typing as npt
 
 from dscheck.common.formatting import plural, shorten
 from dscheck.common.html.svg import element, text, text_width
 from dscheck.consistency.level_result import Witness
-from dscheck.consistency.operation_formatting import format_process
+from dscheck.consistency.operation_formatting import abridge, format_location, format_process
+from dscheck.consistency.orders import Order
 from dscheck.consistency.reports.witness_formatting import WitnessFormatter
 from dscheck.histories.history import FAIL, NEVER, History, Operation
 
-_ROW_HEIGHT_PX: Final = 30
+_ROW_HEIGHT_PX: Final = 32
 _BAR_HEIGHT_PX: Final = 22
-_GAP_PX: Final = 12
+_GAP_PX: Final = 8
 _TOP_MARGIN_PX: Final = 26
 _LABEL_CHARS: Final = 44
 """A label may be longer if the explanation mentions many of its values."""
-_MAX_NEIGHBOURS: Final = 16
-_MAX_ORDERED: Final = 20
-"""How many operations at the end of the longest valid order are shown."""
 _NAME_CHARS: Final = 24
-_MAX_WITNESS_PX: Final = 950
-"""The width that a page shows without scrolling."""
-MAX_SHOWN_OPERATIONS: Final = 60
+_STATE_CHARS: Final = 200
+_WITNESS_END_OPERATIONS: Final = 30
+"""The number of operations shown at each end of a long witness."""
+_MAX_OVERLAPPING: Final = 500
+_MAX_BETWEEN: Final = 12
 
 
-def select_rows(history: History, witness: Witness, max_rows: int = MAX_SHOWN_OPERATIONS) -> tuple[int, ...]:
-    witness_rows = witness.operations
-    if len(witness_rows) > max_rows:  # keep both ends
-        witness_rows = (*witness_rows[: max_rows // 2], *witness_rows[-max_rows // 2 :])
-    # In order of importance.
-    rows = dict.fromkeys(
-        [*witness.stuck[: max_rows // 2], *witness_rows, *reversed(witness.order[-_MAX_ORDERED:])]
-    )
-    rows = dict.fromkeys(list(rows)[:max_rows])
-    if rows and len(rows) < max_rows and history.micro is None:
-        rows.update(dict.fromkeys(_find_neighbours(history, list(rows), max_rows - len(rows))))
-    return tuple(sorted(rows))
+def select_rows(history: History, witness: Witness) -> tuple[list[int], int]:
+    """Return the witness with the operations on its keys that overlap it, and how many of these do not fit.
 
-
-def _find_neighbours(history: History, rows: list[int], max_rows: int) -> list[int]:
-    same_key = np.isin(history.key, np.unique(history.key[rows])) & (history.outcome != FAIL)
-    same_key[rows] = False
-    candidates = np.flatnonzero(same_key)
-    invoked, completed = history.invoked[candidates], history.returned[candidates]
-    distance = np.full(len(candidates), NEVER, np.int64)
+    The others between its first and its last operation are added if they are few.
+    """
+    ends = (*witness.operations[:_WITNESS_END_OPERATIONS], *witness.operations[-_WITNESS_END_OPERATIONS:])
+    rows = sorted({*ends, *witness.stuck[:_WITNESS_END_OPERATIONS]})
+    if not rows:
+        return [], 0
+    overlaps, is_related = np.zeros(len(history), np.bool_), _mark_same_keys(history, rows)
     for row in rows:
-        begin, end = int(history.invoked[row]), int(history.returned[row])
-        end = begin if end == NEVER else end
-        # Treat an indeterminate operation as ending at its invocation, or old timeouts would fill the
-        # diagram.
-        ends = np.where(completed == NEVER, invoked, completed)
-        distance = np.minimum(distance, np.maximum(np.maximum(begin - ends, invoked - end), 0))
-    nearest = np.argsort(distance, kind="stable")[: min(max_rows, _MAX_NEIGHBOURS)]
-    return [int(row) for row in candidates[nearest]]
+        if history.ordered_in_time and history.returned[row] != NEVER:
+            overlaps |= (history.invoked < history.returned[row]) & (history.returned > history.invoked[row])
+    overlapping = np.flatnonzero(overlaps & is_related).tolist()
+    between = rows[0] + np.flatnonzero((is_related & ~overlaps)[rows[0] : rows[-1]])
+    shown = {
+        *rows,
+        *overlapping[-_MAX_OVERLAPPING:],
+        *(between.tolist() if len(between) <= _MAX_BETWEEN else ()),
+    }
+    return sorted(shown), len({*witness.operations, *witness.stuck, *overlapping} - shown)
+
+
+def _mark_same_keys(history: History, rows: Sequence[int]) -> npt.NDArray[np.bool_]:
+    if history.micro is None:
+        return np.isin(history.key, history.key[rows])
+    owners, keys = np.repeat(np.arange(len(history)), np.diff(history.micro.offsets)), history.micro.key
+    return np.isin(np.arange(len(history)), owners[np.isin(keys, keys[np.isin(owners, rows)])])
 
 
 @dataclass(slots=True)
 class _Bar:
     operation: Operation
+    location: str
     label: str
     left: float = 0.0
     right: float = 0.0
-    track: int = 0
-    """The index of its horizontal line, from the top."""
+    top: float = 0.0
+    dot: float | None = None
+    """The x coordinate at which it takes effect."""
+
+    @property
+    def label_end(self) -> float:
+        return self.left + text_width(f"{self.location} {self.label}") + 14
 
 
-def render(history: History, witness: Witness, rows: Sequence[int]) -> str:
+def render(history: History, witness: Witness, rows: Sequence[int], order: Order | None = None) -> str:
+    # A key that all bars share would only make them longer.
+    is_one_key = len(np.unique(history.key[list(rows)])) == 1
     formatter = WitnessFormatter(history, witness)
-    bars = [_Bar(history.operation(row), formatter.format_call(row, _LABEL_CHARS)) for row in rows]
-    names = list(dict.fromkeys(format_process(bar.operation.process) for bar in bars))
-    margin = max((text_width(shorten(name, _NAME_CHARS)) for name in names), default=0) + 24
-    right, gaps = _lay_out_bars(bars, margin, _count_omitted(history, rows))
-    while spare := _find_spare_bar(bars, witness):
-        bars.remove(spare)
-        omitted = _count_omitted(history, [bar.operation.row for bar in bars])
-        right, gaps = _lay_out_bars(bars, margin, omitted)
-    names = list(dict.fromkeys(format_process(bar.operation.process) for bar in bars))
-    tracks = _assign_tracks(bars, names)
+    bars = [
+        _Bar(
+            history.operation(row),
+            format_location(history, row),
+            formatter.format_call(row, _LABEL_CHARS, with_key=not is_one_key),
+        )
+        for row in rows
+    ]
+    positions = order.positions if order else {}
+    ordered = [bar for bar in bars if bar.operation.row in positions]
+    ordered.sort(key=lambda bar: positions[bar.operation.row])
+    tracks = _assign_tracks(bars, witness)
+    margin = max(map(text_width, tracks)) + 24
+    right, gaps = _lay_out_bars(
+        bars, ordered, margin, _count_omitted(history, rows) if witness.operations else {}
+    )
     height = _TOP_MARGIN_PX + _ROW_HEIGHT_PX * len(tracks) + 12
     parts = []
     for x, label in gaps:
@@ -98,14 +113,13 @@ def render(history: History, witness: Witness, rows: Sequence[int]) -> str:
     parts.append(_render_fault_bands(history, bars, right, height))
     middles = [_TOP_MARGIN_PX + _ROW_HEIGHT_PX * track + _BAR_HEIGHT_PX / 2 for track in range(len(tracks))]
     parts += [element("line", x1=margin, x2=right, y1=y, y2=y, class_="lane") for y in middles]
-    numbers = {row: number for number, row in enumerate(witness.order, 1)}
-    states_after = dict(zip(witness.order, witness.along, strict=False))
-    for bar in bars:
-        parts.append(_render_bar(formatter, bar, right, numbers, states_after))
-    labels = [
-        text(shorten(name, _NAME_CHARS), x=8, y=y + 4, class_="who")
-        for name, y in zip(tracks, middles, strict=True)
+    points = " ".join(f"{bar.dot:.0f},{bar.top + _BAR_HEIGHT_PX}" for bar in ordered)
+    parts.append(element("polyline", points=points, class_="order"))
+    # The keyboard visits the bars in this sequence.
+    parts += [
+        _render_bar(formatter, bar, order) for bar in ordered + [bar for bar in bars if bar.dot is None]
     ]
+    labels = [text(name, x=8, y=y + 4, class_="who") for name, y in zip(tracks, middles, strict=True)]
     # Drawn over the bars. page.js pins the labels to the left edge during scrolling.
     parts.append(
         element("g", element("rect", x=-12, y=0, width=margin + 6, height=height), *labels, class_="names")
@@ -122,23 +136,9 @@ def render(history: History, witness: Witness, rows: Sequence[int]) -> str:
     )
 
 
-def _find_spare_bar(bars: list[_Bar], witness: Witness) -> _Bar | None:
-    """If the witness is too wide for a page, return the middle one of the other bars that begin within it."""
-    needed = {*witness.operations, *witness.stuck}
-    shown = [bar for bar in bars if bar.operation.row in needed]
-    left = min((bar.left for bar in shown), default=0)
-    right = max((bar.left + text_width(bar.label) for bar in shown), default=0)
-    needed.update(witness.order)
-    last = max((bar.left for bar in shown), default=0)
-    spare = [bar for bar in bars if left < bar.left < last and bar.operation.row not in needed]
-    return spare[len(spare) // 2] if spare and right - left > _MAX_WITNESS_PX else None
-
-
 def _count_omitted(history: History, rows: Sequence[int]) -> dict[int, int]:
     """Count the omitted operations on the same keys that began between each row and the previous one."""
-    is_omitted = history.outcome != FAIL
-    if history.micro is None:
-        is_omitted &= np.isin(history.key, np.unique(history.key[list(rows)]))
+    is_omitted = _mark_same_keys(history, list(rows)) & (history.outcome != FAIL)
     is_omitted[list(rows)] = False
     others = np.sort(history.invoked[is_omitted])
     ordered = sorted(rows, key=lambda row: int(history.invoked[row]))
@@ -148,67 +148,66 @@ def _count_omitted(history: History, rows: Sequence[int]) -> dict[int, int]:
 
 
 def _lay_out_bars(
-    bars: list[_Bar], margin: float, omitted: Mapping[int, int]
+    bars: list[_Bar], ordered: list[_Bar], margin: float, omitted: Mapping[int, int]
 ) -> tuple[float, list[tuple[float, str]]]:
     """Set the x coordinates of the bars, in event order and wide enough for their labels.
 
     Returns the right edge, and the x coordinate and the label of each gap for omitted operations.
     """
-    events = [(bar.operation.invoked, bar, True) for bar in bars]
-    events += [(bar.operation.returned, bar, False) for bar in bars if bar.operation.returned is not None]
+    events = [(bar.operation.invoked, bar, "left") for bar in bars]
+    moment = 0
+    for bar in ordered:
+        moment = max(moment, bar.operation.invoked)
+        # An order that ignores real time may have an operation after its completion.
+        events.append((min(moment, bar.operation.returned or NEVER), bar, "dot"))
+    events += [(bar.operation.returned, bar, "right") for bar in bars if bar.operation.returned is not None]
     gaps: list[tuple[float, str]] = []
     x = margin
-    for _, bar, is_invocation in sorted(events, key=lambda event: event[0]):
+    for _, bar, part in sorted(events, key=lambda event: event[0]):
         x += _GAP_PX
-        if is_invocation:
+        if part == "dot":
+            bar.dot = x
+        elif part == "left":
             if count := omitted.get(bar.operation.row):
                 label = f"… {plural(count, 'operation')} …"
                 gaps.append((x, label))
                 x += text_width(label) + 12 + _GAP_PX
             bar.left = x
         else:
-            x = max(x, bar.left + text_width(bar.label) + 30)
+            x = max(x, bar.label_end)
             bar.right = x
     pending = [bar for bar in bars if bar.operation.returned is None]
-    right = max([x, *(bar.left + text_width(bar.label) + 30 for bar in pending)]) + _GAP_PX
+    right = max([x, *(bar.label_end for bar in pending)]) + _GAP_PX
     for bar in pending:
         bar.right = right
     return right, gaps
 
 
-def _assign_tracks(bars: list[_Bar], names: list[str]) -> list[str]:
-    """Give each process a track, or several if its bars overlap; return the label of each track."""
+def _assign_tracks(bars: list[_Bar], witness: Witness) -> list[str]:
+    """Give each process a track, or several if its bars overlap; return the label of each track.
+
+    Processes that have only timeouts outside the witness come last, since there can be hundreds.
+    """
+    lanes: dict[str, list[_Bar]] = {}
+    active = set()
+    for bar in sorted(bars, key=lambda bar: bar.operation.invoked):
+        name = format_process(bar.operation.process)
+        lanes.setdefault(name, []).append(bar)
+        if bar.operation.returned is not None or bar.operation.row in witness.operations:
+            active.add(name)
     tracks: list[str] = []
-    for name in names:
-        ends: list[float] = []
-        for bar in sorted(
-            (bar for bar in bars if format_process(bar.operation.process) == name), key=lambda bar: bar.left
-        ):
-            free = next((index for index, end in enumerate(ends) if end < bar.left), len(ends))
-            if free == len(ends):
-                ends.append(bar.right)
-            else:
-                ends[free] = bar.right
-            bar.track = len(tracks) + free
-        tracks += [name, *[""] * (len(ends) - 1)]
+    for name in sorted(lanes, key=lambda name: (name not in active, len(name), name)):
+        ends: dict[int, int] = {}
+        for bar in lanes[name]:
+            free = next((index for index, end in ends.items() if end < bar.operation.invoked), len(ends))
+            ends[free] = bar.operation.returned or NEVER
+            bar.top = _TOP_MARGIN_PX + _ROW_HEIGHT_PX * (len(tracks) + free)
+        tracks += [shorten(name, _NAME_CHARS)] * len(ends)
     return tracks
 
 
-def _render_bar(
-    formatter: WitnessFormatter,
-    bar: _Bar,
-    right: float,
-    numbers: dict[int, int],
-    states_after: dict[int, str],
-) -> str:
-    """Render one operation.
-
-    Args:
-        right: the right edge of the diagram, to which an operation without a completion extends.
-        numbers: by row, the place of an operation in the longest valid order.
-        states_after: by row, the state of the object after it in that order.
-    """
-    witness, row, top = formatter.witness, bar.operation.row, _TOP_MARGIN_PX + _ROW_HEIGHT_PX * bar.track
+def _render_bar(formatter: WitnessFormatter, bar: _Bar, order: Order | None) -> str:
+    history, witness, row, top = formatter.history, formatter.witness, bar.operation.row, bar.top
     # These are CSS classes. The class `stuck` marks the impossible operation, and not all of `witness.stuck`.
     role = "other"
     if row in witness.impossible:
@@ -216,22 +215,36 @@ def _render_bar(
     elif row in witness.operations:
         role = "proof"
     classes = f"bar {role} {bar.operation.outcome}"
-    tooltip = [formatter.format_line(row).strip(), _format_timing(formatter.history, row)]
-    if row in states_after:
-        tooltip.append(f"state after it: {states_after[row]}")
-    elif row in witness.stuck and witness.states:
-        tooltip.append(f"possible states before it: {', '.join(witness.states)}")
+    tooltip = [formatter.format_line(row).strip(), _format_timing(history, row)]
     parts = [
         element("rect", x=bar.left, y=top, width=bar.right - bar.left, height=_BAR_HEIGHT_PX, rx=5),
-        text(bar.label, x=bar.left + (24 if row in numbers else 8), y=top + 15),
+        element(
+            "text",
+            element("tspan", escape(bar.location)),
+            escape(f" {bar.label}"),
+            x=bar.left + 7,
+            y=top + 15,
+        ),
     ]
-    if row in numbers:
-        parts.append(element("circle", cx=bar.left + 12, cy=top + _BAR_HEIGHT_PX / 2, r=8.5, class_="number"))
-        parts.append(text(str(numbers[row] % 1000), x=bar.left + 12, y=top + 15, class_="number"))
+    if order and bar.dot is not None:
+        before, after = (abridge(state, _STATE_CHARS) for state in order.describe_states(row))
+        tooltip += [f"state before: {before}", f"state after:  {after}"]
+        parts.append(element("circle", cx=bar.dot, cy=top + _BAR_HEIGHT_PX, r=3.5))
+    elif row in witness.stuck and witness.states:
+        partial = "" if witness.states_complete else " (there may be others)"
+        tooltip.append(f"possible states before it: {'; '.join(witness.states)}{partial}")
+    elif order:
+        tooltip.append("it takes no effect in the order shown")
     if bar.operation.returned is None:
-        parts.append(text("?", x=right + 4, y=top + 16, class_="open"))
+        parts.append(text("?", x=bar.right + 4, y=top + 16, class_="open"))
     return element(
-        "g", *parts, class_=classes, data_tip="\n".join(filter(None, tooltip)), tabindex=0, data_row=row
+        "g",
+        *parts,
+        class_=classes,
+        data_tip="\n".join(filter(None, tooltip)),
+        tabindex=0,
+        data_row=row,
+        data_line=history.line[row],
     )
 
 

@@ -55,9 +55,9 @@ class WitnessFormatter:
         process = format_process(self.history.values.value(int(self.history.process[row])))
         return f"{format_location(self.history, row):<12} {process:<12} {self.format_call(row, _LINE_CHARS)}"
 
-    def format_call(self, row: int, max_chars: int) -> str:
+    def format_call(self, row: int, max_chars: int, *, with_key: bool = True) -> str:
         operation = self.history.operation(row)
-        full_text = format_call(operation)
+        full_text = format_call(operation if with_key else operation._replace(key=None))
         if len(full_text) <= max_chars:
             return full_text
         if operation.micro:

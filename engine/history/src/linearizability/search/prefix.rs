@@ -1,90 +1,82 @@
-//! Finds the longest linearizable prefix of one object's history, which explains a violation.
+//! Finds the longest linearizable prefix of one object's history, with its order.
 
+use super::best_first::BestFirst;
 use super::oracle::{SearchStop, StepOracle};
 use super::portfolio::{Search, Status, start_sweep};
 use super::sweep::{Sweep, Trail, TrailEntry, UNOBSERVED};
-use super::timeline::{SearchOperation, Timeline};
+use super::timeline::Timeline;
+
+/// The work of the best-first search, as a multiple of the sweep's.
+const BEST_FIRST_SHARE: u64 = 8;
 
 /// The longest linearization found for an object, and where it fails.
-#[derive(Default)]
 pub struct Explanation {
     /// The last rows of a valid linearization.
     pub order: Vec<u32>,
-    /// The number of linearized operations before those in `order`.
-    pub skipped: usize,
-    /// The states that are possible when `stuck_row` has to take effect.
-    pub states: Vec<u32>,
     /// The row of the operation that cannot be linearized, if there is one.
     pub stuck_row: Option<u32>,
-    /// The rows of the operations that are open at its completion.
-    pub open_rows: Vec<u32>,
 }
 
 /// Returns a linearization up to the first violation. Only the last `max_events` events are recorded.
 ///
-/// A first search finds the event at which it is stuck, so that the second knows where to start recording.
+/// A first sweep finds the event at which it is stuck, so that the second knows where to start recording.
+/// Without `max_events`, the history is likely to be linearizable, so the best-first search takes turns too.
 pub fn explain(
     timeline: &Timeline,
     initial: u32,
-    max_events: usize,
+    max_events: Option<usize>,
     oracle: &mut StepOracle,
 ) -> Result<Explanation, SearchStop> {
+    let row = |index: u32| timeline.operations[index as usize].row;
     let mut sweep = start_sweep(timeline, initial, false).ok_or(SearchStop::TooManyOpen)?;
-    while sweep.advance(oracle)? == Status::Running {}
-    let end = sweep.processed_events();
-    drop(sweep);
-    match timeline.width.div_ceil(64) {
-        0 | 1 => record_sweep::<1>(timeline, initial, end, max_events, oracle),
-        2..=4 => record_sweep::<4>(timeline, initial, end, max_events, oracle),
-        5..=16 => record_sweep::<16>(timeline, initial, end, max_events, oracle),
-        _ => record_sweep::<256>(timeline, initial, end, max_events, oracle),
+    let mut best_first =
+        max_events.is_none().then(|| BestFirst::new(timeline, initial, oracle)).transpose()?;
+    let mut turn_start = oracle.work;
+    while sweep.advance(oracle)? == Status::Running {
+        let turn_end = oracle.work + BEST_FIRST_SHARE * (oracle.work - turn_start);
+        while let Some(search) = best_first.as_mut().filter(|_| oracle.work < turn_end) {
+            match search.advance(oracle)? {
+                Status::Running => {}
+                Status::Complete => {
+                    let order = search.order(oracle)?.iter().map(|step| row(step.operation)).collect();
+                    return Ok(Explanation { order, stuck_row: None });
+                }
+                _ => best_first = None,
+            }
+        }
+        turn_start = oracle.work;
     }
+    let end = sweep.processed_events();
+    drop((sweep, best_first));
+    let start = end.saturating_sub(max_events.unwrap_or(end));
+    let order = match timeline.width.div_ceil(64) {
+        0 | 1 => record_sweep::<1>(timeline, initial, start, end, oracle),
+        2..=4 => record_sweep::<4>(timeline, initial, start, end, oracle),
+        5..=16 => record_sweep::<16>(timeline, initial, start, end, oracle),
+        _ => record_sweep::<256>(timeline, initial, start, end, oracle),
+    }?;
+    let stuck_row = timeline.events.get(end).map(|event| row(event.operation));
+    Ok(Explanation { order: order.into_iter().map(row).collect(), stuck_row })
 }
 
-/// Processes the events before `end`, and explains why the one at `end`, if there is any, fails.
+/// Processes the events before `end`, and returns the operations that take effect from `start` on.
 fn record_sweep<const W: usize>(
     timeline: &Timeline,
     initial: u32,
+    start: usize,
     end: usize,
-    max_events: usize,
     oracle: &mut StepOracle,
-) -> Result<Explanation, SearchStop> {
+) -> Result<Vec<u32>, SearchStop> {
     let mut sweep = Sweep::<W>::new(timeline, initial, false);
-    let mut explanation = Explanation::default();
-    let first_recorded = end.saturating_sub(max_events);
     while sweep.processed_events() < end {
-        if sweep.processed_events() == first_recorded {
+        if sweep.processed_events() == start {
             sweep.start_recording();
         }
         sweep.advance(oracle)?;
     }
-    let row = |index: u32| timeline.operations[index as usize].row;
     // Every configuration has a valid order. The one with the most open operations linearized is longest.
     let best = sweep.current.iter().max_by_key(|configuration| configuration.linearized.count());
-    let mut states: Vec<u32> = sweep.current.iter().map(|configuration| configuration.state).collect();
-    if let Some(best) = best {
-        explanation.order =
-            reconstruct_order(timeline, &sweep.trail, best.trail).into_iter().map(row).collect();
-        let returned = timeline.events[..end].iter().filter(|event| event.is_completion).count();
-        explanation.skipped =
-            (returned + best.linearized.count() as usize).saturating_sub(explanation.order.len());
-    }
-    if let Some(event) = timeline.events.get(end) {
-        // This event fails. It leaves in `waiting` the configurations that it reached by linearizing other
-        // open operations first. Their states are possible too.
-        while sweep.advance(oracle)? == Status::Running {}
-        states.extend(sweep.waiting.iter().map(|configuration| configuration.state));
-        explanation.stuck_row = Some(row(event.operation));
-        let is_open = |operation: &&SearchOperation| {
-            operation.invoked < event.position && operation.returned >= event.position
-        };
-        explanation.open_rows =
-            timeline.operations.iter().filter(is_open).map(|operation| operation.row).collect();
-    }
-    states.sort_unstable();
-    states.dedup();
-    explanation.states = states;
-    Ok(explanation)
+    Ok(reconstruct_order(timeline, &sweep.trail, best.map_or(0, |best| best.trail)))
 }
 
 /// Returns the operations of the trail that ends with the entry `last`, in order.
@@ -108,11 +100,9 @@ fn reconstruct_order(timeline: &Timeline, trail: &Trail, last: u32) -> Vec<u32> 
             continue;
         }
         let invoked = timeline.operations[(index & !UNOBSERVED) as usize].invoked;
-        let overwrites = |&(other, event): &(u32, u32)| {
-            timeline.operations[other as usize].is_blind()
-                && timeline.events[event as usize].position > invoked
-        };
-        if let Some(position) = order.iter().position(overwrites) {
+        let first = order.partition_point(|&(_, event)| timeline.events[event as usize].position <= invoked);
+        let is_blind = |&position: &usize| timeline.operations[order[position].0 as usize].is_blind();
+        if let Some(position) = (first..order.len()).find(is_blind) {
             let (_, event) = order[position];
             order.insert(position, (index & !UNOBSERVED, event));
         }

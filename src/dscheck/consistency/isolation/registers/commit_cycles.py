@@ -59,7 +59,10 @@ def build_weak_level_anomaly(
     details = simplest.witness.details
     if len(cases) > 1:
         assumed = (" and ".join(describe_writer_choices(explainer, writers)) for writers, _ in report.cases)
-        conclusions = (" ".join((case.witness.sentence, *case.witness.details)) for case in cases)
+        conclusions = (
+            " ".join((witness.sentence, *(edge.sentence for edge in witness.edges), *witness.details))
+            for witness in (case.witness for case in cases)
+        )
         details = tuple(
             f"Suppose that {assumption}: {conclusion}"
             for assumption, conclusion in zip(assumed, conclusions, strict=True)

@@ -176,8 +176,11 @@ def _format_proof(explainer: LinkExplainer, cases: Sequence[Case]) -> list[str]:
         if assumed:
             texts.append(f"Suppose that {' and '.join(assumed)}:")
         for order, opposite in lemmas:
-            # The last edge is the opposite order itself, which the sentence already mentions.
-            steps = _explain_path(explainer, opposite[:-1])
+            # The sentence mentions the opposite order itself. But the cycle may have a read in its place.
+            earlier, later, key = order
+            steps = _explain_path(
+                explainer, [one for one in opposite if one != Link(later, earlier, "ww", key)]
+            )
             texts.append(
                 f"{_describe_write_order(explainer, order)}, since the opposite order would create a cycle: "
                 f"{steps}"

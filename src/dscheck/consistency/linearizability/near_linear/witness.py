@@ -31,9 +31,9 @@ from dscheck.consistency.linearizability import explanations
 from dscheck.consistency.linearizability.near_linear.datatype import KeyResult, PerKeyAlgorithm
 from dscheck.consistency.linearizability.near_linear.sets_and_locks import explain_double_acquire
 from dscheck.consistency.linearizability.search import OPTIONAL, REQUIRED, HistorySearch, Rows
-from dscheck.consistency.linearizability.support import add_support, mark_impossible
+from dscheck.consistency.linearizability.support import add_support
 from dscheck.consistency.linearizability.transition_table import TransitionTable
-from dscheck.consistency.linearizability.witness import format_states
+from dscheck.consistency.linearizability.witness import add_stuck
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL
 from dscheck.specifications.meanings import PUTS_AND_TAKES, list_names
@@ -78,7 +78,7 @@ def build_witness(
     # The violation is established by the completion at `position`, so the prefix needs no later invocation.
     if result.position is not None:
         rows = rows[history.invoked[rows] <= result.position]
-    return mark_impossible(history, table, rows, _add_prefix(history, table, rows, witness, budget), budget)
+    return _add_prefix(history, table, rows, witness, budget)
 
 
 def _minimise(
@@ -164,13 +164,11 @@ def _add_prefix(
     if len(rows) > _MAX_PREFIX_OPERATIONS:
         return witness
     search = HistorySearch.prepare_rows(history, rows, table)
-    prefix = search.find_longest_prefix(budget.remaining(_PREFIX_SECONDS), object_=0)
-    if prefix is None or prefix.stuck is None:
+    prefixes = search.find_longest_prefixes(budget.remaining(_PREFIX_SECONDS))
+    if not prefixes or prefixes[0].stuck is None:
         return witness
-    order = tuple(int(rows[index]) for index in prefix.order)
-    stuck = int(rows[prefix.stuck])
-    states = explanations.abridge_states(history, stuck, format_states(search, prefix))
-    return replace(witness, order=order, states=states, stuck=(stuck,))
+    witness, stuck = replace(witness, order=tuple(rows[prefixes[0].order].tolist())), rows[prefixes[0].stuck]
+    return add_stuck(history, table, rows, witness, int(stuck), budget, _PREFIX_SECONDS)
 
 
 def _find_related(history: History, rows: Rows, witness_rows: Sequence[int]) -> Rows:

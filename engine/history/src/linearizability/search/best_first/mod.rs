@@ -35,7 +35,7 @@ use smallvec::SmallVec;
 use super::oracle::{SearchStop, StepOracle};
 use super::portfolio::{Search, Status};
 use super::timeline::Timeline;
-use super::validation::is_linearization;
+use super::validation::{Linearized, is_linearization};
 use moves::{Move, Moves, PendingMove};
 use path::{Path, Position};
 use schedule::{NONE, Schedule};
@@ -103,7 +103,7 @@ pub struct BestFirst<'t> {
 impl Search for BestFirst<'_> {
     fn advance(&mut self, oracle: &mut StepOracle) -> Result<Status, SearchStop> {
         if self.path.front().is_none() {
-            let order = self.path.to_order(&self.schedule, oracle)?;
+            let order = self.order(oracle)?;
             let is_valid = is_linearization(self.timeline, self.initial, &order, oracle)?;
             debug_assert!(is_valid, "the best-first search found an invalid order");
             return Ok(if is_valid { Status::Complete } else { Status::GivenUp });
@@ -160,6 +160,10 @@ impl<'t> BestFirst<'t> {
         search.linearize_reads(&mut root, oracle)?;
         search.extend_path(&root);
         Ok(search)
+    }
+
+    pub fn order(&self, oracle: &mut StepOracle) -> Result<Vec<Linearized>, SearchStop> {
+        self.path.to_order(&self.schedule, oracle)
     }
 
     fn moves_of(&self, node: u32) -> Moves<'_> {
