@@ -78,7 +78,7 @@ def _render_history(history: History, results: Sequence[LevelResult]) -> str:
         # Parts follow the order, since a call that timed out may take effect long after its invocation.
         ordered, moments = list(order.rows), history.invoked.copy()
         moments[ordered] = np.maximum.accumulate(moments[ordered])
-        rows = np.lexsort(([order.positions.get(row, -1) for row in rows.tolist()], moments))
+        rows = np.lexsort((np.array([order.positions.get(row, -1) for row in rows.tolist()]), moments))
         legend = _ORDER_LEGEND.format(f" ({order.level})")
     if order and order.level not in orders.REAL_TIME_LEVELS:
         legend += " The calls are placed by that order, and not by their times."
