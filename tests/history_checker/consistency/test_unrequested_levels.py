@@ -39,7 +39,6 @@ def test_session_levels_that_run_out_of_time_leave_the_violation(monkeypatch, in
 def test_searches_that_run_out_of_time_leave_the_levels_that_need_none(monkeypatch):
     assert verify(STALE_TRANSACTIONS).level_result("serializable").verdict is Verdict.HOLDS
     monkeypatch.setattr(search_budget, "UNREQUESTED_SECONDS", 0)
-    monkeypatch.setattr(search_budget.Budget, "elapsed", lambda _: 0)
     result = verify(STALE_TRANSACTIONS)
     assert "request it" in result.level_result("serializable").covered
     assert result.level_result("read-atomic").verdict is Verdict.HOLDS

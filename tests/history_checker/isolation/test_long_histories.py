@@ -149,9 +149,8 @@ def test_causality_passes_through_hundreds_of_sessions(read: int, verdict: Verdi
     assert result.verdict is verdict
 
 
-def test_unrequested_weak_levels_are_rationed_if_they_need_a_search(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unrequested_weak_levels_are_rationed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search_budget, "UNREQUESTED_SECONDS", 0)
-    monkeypatch.setattr(search_budget.SearchBudget, "elapsed", lambda _: 0)
     history = one_by_one((0, "x1"), (1, "x1"), (2, "x2"), (3, "x=1"))
     strict, causal = check(history, ["strict-serializable", "causal"], are_requested=False)
     assert (strict.verdict, causal.verdict) == (Verdict.VIOLATED, Verdict.UNDECIDED)

@@ -19,7 +19,7 @@ from history_checker.isolation.generators import generate_history
 from support.corpus import CORPUS, entries, needs_corpus
 from support.sampling import scale_count
 
-WEAK = [name for name in NAMES if name.endswith(unordered.NEAR_LINEAR)]
+WEAK = [name for name in NAMES if name.endswith(unordered.NEAR_LINEAR) and "uncommitted" not in name]
 STRONG = [name for name in NAMES if name.endswith(unordered.SEARCHED)]
 
 

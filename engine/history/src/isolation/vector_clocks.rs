@@ -81,7 +81,7 @@ impl VectorClocks {
         if self.shift == 0 { chain as usize } else { (chain >> shift) as usize % (1 << RADIX_BITS) }
     }
 
-    /// Returns the maximum of subtrees, with the node `own` added.
+    /// Returns the entry-wise maximum of subtrees, with the node `own` added.
     fn merge(&mut self, mut blocks: SmallVec<[u32; 16]>, shift: u32, own: Option<ChainPosition>) -> u32 {
         blocks.dedup();
         let merged = &mut [0; MAX_FLAT_CHAINS][..self.width];

@@ -303,7 +303,7 @@ def _search_levels(
 def _search_level(
     transactions: TransactionFacts, name: str, budget: SearchBudget, max_seconds: float | None = None
 ) -> LevelResult:
-    if LEVELS[name].base not in unordered.SEARCHED and not transactions.has_ambiguous_reads:
+    if LEVELS[name].base not in (*unordered.SEARCHED, "causal") and not transactions.has_ambiguous_reads:
         return check_unordered(transactions, name, budget.require_remaining(max_seconds))
     if (limits := budget.allot(max_seconds)) is None:
         return mark_unchecked(

@@ -15,18 +15,17 @@ class SearchBudget(Budget):
 
     def __init__(self, limits: Limits) -> None:
         super().__init__(limits)
-        self._ration: float | None = None
+        self._is_settled = False
         self._searches: Budget | None = None
 
     def settle(self) -> None:
-        if self._ration is None:
-            self._ration = max(UNREQUESTED_SECONDS, self.elapsed())
+        self._is_settled = True
 
     def allot(self, max_seconds: float | None = None) -> Limits | None:
         """Return the limits of the next search; None if the ration is used up. Raises TimeoutError."""
         limits = self.require_remaining(max_seconds)
-        if self._ration is None:
+        if not self._is_settled:
             return limits
-        self._searches = self._searches or Budget(Limits(seconds=self._ration))
+        self._searches = self._searches or Budget(Limits(seconds=UNREQUESTED_SECONDS))
         share = (self._searches.seconds_left or 0) / 2
         return self.remaining(min(share, limits.seconds or share)) if share else None
