@@ -20,7 +20,7 @@ def test_a_value_that_another_write_has_shows_no_order(third: str) -> None:
     assert result.verdict is Verdict.HOLDS
 
 
-@pytest.mark.parametrize(("second", "is_untested"), [("x2 y2", True), ("x=1 x2 y2", False)])
-def test_blind_writes_do_not_test_read_uncommitted(second: str, is_untested: bool) -> None:
+@pytest.mark.parametrize(("second", "is_untested"), [("x2 y2", True), ("x=1 x2 y2", False), ("x2", False)])
+def test_blind_writes_test_the_level_only_if_reads_are_atomic(second: str, is_untested: bool) -> None:
     [result] = check(overlapping(["x1 y1", "x=2 y=1"], [second]), ["read-uncommitted"])
     assert (result.verdict, result.vacuous) == (Verdict.HOLDS, is_untested)

@@ -86,7 +86,7 @@ pub struct Facts {
     pub writers: Vec<Vec<u32>>,
     /// The known version order, between adjacent versions where possible.
     pub version_order: Vec<VersionEdge>,
-    /// The (key, writer) of each version in `reads` whose value another write has too, such as an aborted one.
+    /// The (key, writer) of each version in `reads` whose value another write has too, even an aborted one.
     pub repeated_versions: FastSet<(u32, u32)>,
     /// Per transaction: the event position of its invocation; `i64::MIN` for the initial transaction.
     pub invoked: Vec<i64>,

@@ -105,7 +105,7 @@ pub fn narrow_by_time(facts: &Facts, readers: &[u32], base: BaseOrder) -> Facts 
     narrowed
 }
 
-/// Returns the sorted `transactions` with the initial one, and the possible writers of each read that has few.
+/// Returns the sorted `transactions` with the initial one, and the possible writers of reads that have few.
 pub fn add_sources(facts: &Facts, transactions: &[u32]) -> Vec<u32> {
     const MAX_CANDIDATES: usize = 64;
     let sources =

@@ -15,8 +15,8 @@
 //! overwrite the version that both read. The dependencies that are found are then still real, but some may be
 //! missing. Had T3 gone on with w(x, 3), there would be T3 -rw-> T2 and T2 -rw-> T3: a lost update.
 //!
-//! Read uncommitted permits reads of aborted and intermediate writes. So it counts such a ww dependency only if
-//! the value was written once, by a transaction that is known to have committed. The others are `INFERRED_WW`.
+//! Read uncommitted permits reads of aborted and intermediate writes. So it counts such a ww dependency only
+//! if the value was written once, by a transaction known to have committed. The others are `INFERRED_WW`.
 
 use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::hashing::FastMap;

@@ -256,8 +256,8 @@ impl<'a> WindowSearch<'a> {
         order
     }
 
-    /// Returns the facts of `ids` after the kept order, with transactions, sessions and keys renumbered. Those
-    /// from `end` on write nothing. Also returns the transactions that may depend on such writes.
+    /// Returns the facts of `ids` after the kept order, with transactions, sessions and keys renumbered.
+    /// Those from `end` on write nothing. Also returns the transactions that may depend on such writes.
     fn build_facts(&self, ids: &[u32], end: u32) -> (Facts, FastSet<u32>) {
         let (mut sessions, mut keys) = (FastMap::default(), FastMap::default());
         let member = |&txn: &u32| EffectiveTransaction {

@@ -28,7 +28,13 @@ from dscheck import _engine
 from dscheck.common.formatting import join_with_and, plural
 from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.definitions.isolation_levels import LEVELS, Level, Order, canonicalize
+from dscheck.consistency.definitions.isolation_levels import (
+    LEVELS,
+    Level,
+    Order,
+    canonicalize,
+    get_level_name,
+)
 from dscheck.consistency.isolation.registers.commit_cycles import (
     build_unexplained_anomaly,
     build_weak_level_anomaly,
@@ -119,10 +125,21 @@ def _check_level(transactions: TransactionFacts, name: str, limits: Limits) -> L
         seconds=time.process_time() - start,
     )
     if level.base == "read-uncommitted" and verdict is Verdict.HOLDS:
-        if not transactions.shows_write_order:
-            return replace(result, vacuous=True, untested_reason=_G0_UNTESTED)
-        return replace(result, warnings=("G0 was checked only for writes whose order a read shows",))
+        return _qualify_read_uncommitted(transactions, result, level.order, limits)
     return with_undecided_reasons(result, reasons)
+
+
+def _qualify_read_uncommitted(
+    transactions: TransactionFacts, result: LevelResult, order: Order, limits: Limits
+) -> LevelResult:
+    """Say how far G0 was tested. Read atomic excludes it, with an order of writes that suits all reads."""
+    if not transactions.has_ambiguous_reads:
+        atomic = _check_level(transactions, get_level_name("read-atomic", order), limits)
+        if atomic.verdict is Verdict.HOLDS:
+            return replace(result, implied_by=atomic.level)
+    if transactions.shows_write_order:
+        return replace(result, warnings=("G0 was checked only for writes whose order a read shows",))
+    return replace(result, vacuous=True, untested_reason=_G0_UNTESTED)
 
 
 def _select_direct_anomalies(transactions: TransactionFacts, level: str) -> tuple[Anomaly, ...]:

@@ -71,7 +71,7 @@ struct PolygraphSolver<'a, 'b> {
     conflicts: u64,
 }
 
-/// `order` is a topological order of the known edges. Using up `conflicts_left` counts as running out of time.
+/// `order` is a topological order of the known edges. Using up `conflicts_left` counts as a time limit.
 pub fn solve(
     polygraph: &Polygraph,
     base: BaseOrder,
