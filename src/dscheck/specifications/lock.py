@@ -10,14 +10,14 @@ to be the holder's own token. For a `FencedLock`:
     call                   held    greatest  is_exact
     acquire() -> 5         True    5         True
     release(5)             False   5         False
-    acquire() -> UNKNOWN   True    6         False      its token is 6 or more
+    acquire() -> UNKNOWN   True    6         None       its token is 6 or more
     release(9)             False   9         False      so it was 9, and the next must exceed that
 """
 
 from __future__ import annotations
 
 from collections.abc import Hashable
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.equality import same
@@ -30,6 +30,10 @@ from dscheck.specifications.specification import (
     Specification,
     format_literal,
 )
+
+_TIMED_OUT: Final = None
+"""Replaces `is_exact = False` after an acquire that timed out. Such an acquire uses up a token, and one that
+returns none does not. If they led to the same state, the search would take them to be interchangeable."""
 
 
 def _declare_functions(*, has_tokens: bool) -> tuple[Function, ...]:
@@ -142,7 +146,7 @@ class FencedLock(Specification):
         if result is False:
             return REFUSED
         if result is UNKNOWN:  # its token was at least greatest + 1
-            return (True, None if greatest is None else greatest + 1, False)
+            return (True, None if greatest is None else greatest + 1, _TIMED_OUT)
         if result is None or result is True:
             return (True, greatest, False)
         return (True, result, True) if greatest is None or result > greatest else REFUSED
@@ -231,8 +235,8 @@ class OwnedLock(Specification):
         _, depth, greatest, is_exact = state
         if _is_token(call.result):
             return (call.process, depth + 1, call.result, True)
-        if not depth and call.result is UNKNOWN and greatest is not None:
-            greatest += 1  # the unknown token was at least this
+        if not depth and call.result is UNKNOWN:  # its token was at least greatest + 1
+            return (call.process, 1, None if greatest is None else greatest + 1, _TIMED_OUT)
         # A repeated acquire keeps the holder's token. A new holder's token is not known here.
         return (call.process, depth + 1, greatest, is_exact and depth > 0)
 

@@ -12,7 +12,7 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.linearizability.check import check
 from dscheck.consistency.linearizability.search import HistorySearch
 from dscheck.consistency.linearizability.transition_table import TransitionTable
-from dscheck.histories.history import OK
+from dscheck.histories.history import INFO, NEVER, OK
 from dscheck.specifications.catalogue import SPECIFICATIONS, by_name
 from dscheck.specifications.specification import REFUSED, Call, Specification
 from history_checker.brute.orders import is_linearizable, is_sequentially_consistent
@@ -119,3 +119,17 @@ def test_stops_at_the_first_violated_key() -> None:
     [result] = check(history, Notes())
     assert result.verdict is Verdict.VIOLATED
     assert "1 key undecided" in result.covered
+
+
+@pytest.mark.parametrize("name", ["lock", "owned-lock", "reentrant-lock"])
+def test_an_acquire_that_timed_out_may_go_before_one_without_a_token(name: str) -> None:
+    calls = [
+        ("release", 1, None, OK),
+        ("acquire", None, None, INFO),
+        ("acquire", None, None, OK),
+        ("release", None, None, OK),
+        ("acquire", None, 2, OK),
+    ]
+    history = build_history(calls, [0, 1, 2, 5, 7], [4, NEVER, 3, 6, 8], [0] * 5)
+    assert is_linearizable(history, by_name(name))
+    assert check(history, by_name(name))[0].verdict is Verdict.HOLDS
