@@ -24,9 +24,11 @@ const RELAXED_SHARE: f64 = 0.1;
 /// The part of its work that the best-first search is refunded once that work has brought it further. The
 /// sweeps need many of the transitions that it has computed, and find them cached.
 const REFUND: f64 = 0.75;
-/// The best-first search stalls at a violation. So a relaxed sweep that is ahead of the exact one, and keeps
-/// advancing, may also spend this many times the work of that stall.
+/// The best-first search stalls at a violation. So a relaxed sweep that is twice as far as the exact one,
+/// and keeps advancing, may also spend this many times the work of that stall.
 const STALL_SHARE: f64 = 8.0;
+/// It no longer counts as advancing after so many turns on one event.
+const MAX_IDLE_TURNS: i64 = 16;
 /// A shortcut counts as at most this many times as far as the exact sweep, which so keeps getting turns.
 const MAX_LEAD: f64 = 40.0;
 
@@ -153,9 +155,9 @@ fn take_turns(
     let mut relaxed = start_sweep(&relaxed_timeline, initial, true).map(Member::new);
     // Without an exact sweep, the shortcuts take turns as if it did a turn in each round.
     let (mut round, mut refund) = (0.0, 0.0);
-    let (mut stalled_work, mut is_relaxed_leading) = (0.0, false);
+    let (mut stalled_work, mut leading_turns) = (0.0, 0);
     loop {
-        let allowance = if is_relaxed_leading { STALL_SHARE * stalled_work } else { 0.0 };
+        let allowance = if leading_turns > 0 { STALL_SHARE * stalled_work } else { 0.0 };
         round += 1.0;
         let has_turn = |member: &Member, share: f64, refund: f64| {
             let exact_work = exact.as_ref().map_or(round * TURN as f64, |exact| exact.extrapolate(member));
@@ -176,9 +178,12 @@ fn take_turns(
             relaxed.as_mut().filter(|member| has_turn(member, RELAXED_SHARE, allowance))
         {
             let exact_events = exact.as_ref().map_or(0, |exact| exact.search.processed_events());
-            let events = member.search.processed_events().max(exact_events);
+            let events = member.search.processed_events().max(2 * exact_events);
             match member.take_turn(oracle) {
-                Ok(Status::Running) => is_relaxed_leading = member.search.processed_events() > events,
+                Ok(Status::Running) if member.search.processed_events() > events => {
+                    leading_turns = MAX_IDLE_TURNS
+                }
+                Ok(Status::Running) => leading_turns -= 1,
                 Ok(Status::Stuck(row)) => return Ok(Status::Stuck(row)),
                 // It also reaches states that the object cannot have, in which the specification may raise.
                 Ok(_) | Err(SearchStop::Failed(_)) => relaxed = None,
