@@ -1,4 +1,4 @@
-"""The run that docs/benchmarks.md reports: `python -m benchmarks --into DIR`, in about 80 CPU minutes.
+"""The run that docs/benchmarks.md reports: `python -m benchmarks --into DIR`, in about 100 CPU minutes.
 
 Each part's output is saved as DIR/PART.txt. A part that has its file is not run again, so an interrupted run
 continues; delete the file to repeat a part. The exit code is 1 if that of a part was not 0, which for
@@ -81,7 +81,7 @@ PARTS: Final = {
     "symbolic": Part(f"symbolic --runs 1 {_only(*_SYMBOLIC_MODELS)} {_BOTH_ENGINES}"),
     "porcupine": Part("verify.whole_commands --runs 3", "go"),
     "general-search": Part("verify.general --seed 3", "go"),
-    "scaling": Part("verify.scaling"),
+    "scaling": Part("verify.scaling --seed 2 --only '/(none|bursts)/|/10000$'"),
     "porcupine-stores": Part("versioned_kv --up-to 20000", "go"),
     "checks": Part(f"verify --logs {{logs}} {_only(*_CHECKS)}", "go"),
     "spin": Part(f"explore --one-thread {_only(*_SPACES)}", "spin cc cargo"),

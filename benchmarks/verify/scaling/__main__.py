@@ -83,7 +83,7 @@ def main() -> None:
     add("--only", default="", metavar="REGEX", help="only the cells whose names contain a match")
     add("--list", action="store_true", help="only print the names of the cells")
     add("--calls", type=int, default=10_000, metavar="N", help="in a short run [default: 10000]")
-    add("--limit", type=int, default=4, metavar="S", help="CPU seconds, tripled for a long run [default: 4]")
+    add("--limit", type=int, default=3, metavar="S", help="CPU seconds, tripled for a long run [default: 3]")
     add("--seed", type=int, default=1, metavar="N", help="[default: 1]")
     add("--keep", type=Path, metavar="DIR", help="keep the histories here, and reuse those that it has")
     add("--program", help="another dscheck to measure")

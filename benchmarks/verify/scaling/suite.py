@@ -17,7 +17,7 @@ _UNIQUE, _REPEATED, _BOTH = (False,), (True,), (False, True)
 class Row(NamedTuple):
     label: str
     model: str | None
-    """None if it must be detected: a bank has isolation levels only then."""
+    """None to have it detected, together with the initial balances of a bank."""
     setup: Setup
     level: str
 
@@ -67,7 +67,8 @@ _USER_TYPE: Final = f"{ROOT}/benchmarks/verify/general/user_types.py:Cas"
 
 ROWS: Final = (
     *_make_rows("register", stores.Register, _BOTH, DEFAULT, "sequentially-consistent", "causal-consistency"),
-    *_make_rows("register", stores.Register, _UNIQUE, "cosmos-session", "bounded-staleness:k=1", "durable"),
+    *_make_rows("register", stores.Register, _UNIQUE, "cosmos-session", "bounded-staleness:k=1", "pram"),
+    *_make_rows("register", stores.Register, _UNIQUE, "durable"),
     *_make_rows("cas-register", stores.CasRegister, _BOTH),
     *_make_rows("own-type", stores.CasRegister, _REPEATED, model=_USER_TYPE),
     *_make_rows("kv", stores.KeyValue, _BOTH),
