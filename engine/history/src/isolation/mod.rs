@@ -64,7 +64,7 @@ mod stale_reads;
 mod subset;
 pub mod timestamps;
 mod transactions;
-mod vector_clocks;
+pub(crate) mod vector_clocks;
 pub mod versions;
 pub mod weak;
 mod writer_cases;
