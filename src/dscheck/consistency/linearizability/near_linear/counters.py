@@ -45,7 +45,7 @@ class _Call(NamedTuple):
 
 def find_violation(history: History, rows: Sequence[int]) -> Violation | None:
     initial = _Call(-1, -1, -1, 0, has_result=True, before=_require_integer(history.metadata.initial or 0))
-    calls = [_parse(history, row) for row in rows]
+    calls = sorted((_parse(history, row) for row in rows), key=lambda call: call.invoked)
     observers = [call for call in calls if call.has_result]
     for sign in (1, -1):
         if pair := _find_out_of_bounds(calls, initial, sign):
@@ -98,10 +98,8 @@ def _find_out_of_bounds(calls: Sequence[_Call], initial: _Call, sign: int) -> tu
     events = [(call.invoked, False, call) for call in calls]
     events += [(call.returned, True, call) for call in calls if call.returned != NEVER]
     begun = ended = 0  # the sums of the decrements
-    best = (
-        sign * initial.before,
-        initial,
-    )  # the greatest bound, before `begun` is subtracted, and its source
+    # The greatest bound, before `begun` is subtracted, and the call that it comes from.
+    best = (sign * initial.before, initial)
     at_invocation: dict[_Call, tuple[tuple[int, _Call], int]] = {}  # `best` and `ended`
     # For each open increment: the greatest bound from a call that ended before it began.
     bounds: dict[_Call, tuple[int, _Call]] = {}
