@@ -10,7 +10,7 @@ import pytest
 from dscheck import verify
 from dscheck.common.verdict import Verdict
 from dscheck.consistency import family_checks
-from dscheck.consistency.linearizability import realtime, sequential
+from dscheck.consistency.linearizability import realtime, recording_mistakes, sequential
 from dscheck.consistency.linearizability.check import check
 from dscheck.consistency.linearizability.transition_table import OutOfTimeError, SpecificationError
 from dscheck.histories.history import INFO, NEVER, OK
@@ -162,3 +162,10 @@ def test_session_guarantees_refute_only_what_brute_force_does(name, monkeypatch)
         history = generate_history(menu, random.randint(3, 7), random)
         verdict = verify(history, model=name, consistency="sequentially-consistent").verdict
         assert verdict is not Verdict.VIOLATED or not is_sequentially_consistent(history, by_name(name))
+
+
+def test_advice_does_not_scan_the_history_for_each_row_of_a_large_witness(monkeypatch):
+    monkeypatch.setattr(recording_mistakes, "explain_look_alike", scan := Mock(return_value=""))
+    history = build_sequential(*(("acquire", None, token) for token in range(500)))
+    recording_mistakes.suggest_cause(history, "lock", range(500))
+    assert 0 < scan.call_count < 100

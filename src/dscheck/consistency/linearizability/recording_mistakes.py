@@ -31,6 +31,8 @@ from dscheck.histories.values import ATOM, COMPOUND
 from dscheck.specifications.equality import typed_key
 
 _TYPES_WITH_INITIAL_VALUE: Final = ("register", "cas-register", "multi-register", "kv")
+_MAX_ROWS: Final = 50
+"""Only the last rows of a larger witness get advice, since each costs a pass over the history."""
 
 
 def suggest_cause(history: History, datatype: str, rows: Sequence[int]) -> tuple[str, ...]:
@@ -46,10 +48,10 @@ def suggest_cause(history: History, datatype: str, rows: Sequence[int]) -> tuple
             f"{cite(history, failed)} failed, so it is assumed to have had no effect. If its outcome is "
             "unknown, as after a timeout, record it with the type info",
             *suggest_initial_value(
-                history, datatype, [row for row in rows if not _follows_write(history, row)]
+                history, datatype, [row for row in rows[-_MAX_ROWS:] if not _follows_write(history, row)]
             ),
         )
-    for row in rows:
+    for row in rows[-_MAX_ROWS:]:
         for _, value in _list_observations(history.operation(row)):
             written = history.values.code(value) in history.argument
             if not written and (advice := explain_look_alike(history, value)):
@@ -67,7 +69,7 @@ def suggest_initial_value(history: History, datatype: str, rows: Sequence[int]) 
     """Suggest an initial value if one of these rows read it before any write could have produced it."""
     if datatype not in _TYPES_WITH_INITIAL_VALUE or INFERRED_INITIAL in history.hints:
         return ()
-    for row in rows:
+    for row in rows[-_MAX_ROWS:]:
         for key, value in _list_observations(history.operation(row)):
             is_explained = value is None or is_initial(history, value)
             if not is_explained and not _could_be_written(history, row, key, value):
@@ -95,7 +97,7 @@ def find_failed_writer(history: History, rows: Sequence[int]) -> int | None:
     failed_values = set(history.argument[failed].tolist())
     if not failed_values:
         return None
-    for row in rows:
+    for row in rows[-_MAX_ROWS:]:
         operation = history.operation(row)
         # `_list_observations` leaves out the read of a set, but a failed call may have added an element.
         set_reads = [(operation.key, operation.result)] if isinstance(operation.result, frozenset) else []
