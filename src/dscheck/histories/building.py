@@ -18,6 +18,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import INFO, MICRO_KINDS, NEVER, OK, Event, History, MicroOperations
 from dscheck.histories.simultaneous_calls import sort_calls
@@ -45,6 +46,7 @@ class _Row:
     result: int
     final: bool
     outcome: int = INFO
+    lacks_step: bool = False
     end: float = NEVER
     stamps: tuple[int, int] = (NEVER, NEVER)
     """The database's start and commit timestamps. NEVER means that they were not recorded."""
@@ -139,11 +141,12 @@ class Builder:
             result: the return value.
             outcome: OK, FAIL or INFO.
             at: the time.
-            micro: the invocation's micro-operations again, with the values that were read.
+            micro: the invocation's micro-operations again, with the values that were read. If an OK
+                completion lacks one, no level holds.
             stamps: the database's start and commit timestamps of a transaction.
 
         Raises:
-            HistoryError: the completion is earlier than the invocation, or is OK and has other steps.
+            HistoryError: the completion is earlier than the invocation.
         """
         row = self._rows[operation]
         time = self._next_time(at)
@@ -155,8 +158,7 @@ class Builder:
                 fix="check the times, and pass `at` either to every call or to none",
             )
         steps = row.micro if micro is None else tuple(micro)
-        if outcome == OK and micro is not None and (step := find_changed_step(row.micro, steps)):
-            raise HistoryError(f"{CHANGED_STEP} {step}", file=self.name, line=row.line, fix=CHANGED_STEP_FIX)
+        row.lacks_step = outcome == OK and micro is not None and bool(find_changed_step(row.micro, steps))
         row.outcome = outcome
         row.end = NEVER if outcome == INFO else time
         row.result = self.values.code(result)
@@ -180,7 +182,7 @@ class Builder:
         numbers = {name: number for number, name in enumerate(names)}
         has_stamps = any(row.stamps != (NEVER, NEVER) for row in rows)
         final = np.array([row.final for row in rows], np.bool_)
-        return History(
+        history = History(
             process=np.array([row.process for row in rows], np.int64),
             function=np.array([numbers[row.function] for row in rows], np.uint16),
             outcome=np.array([row.outcome for row in rows], np.uint8),
@@ -204,6 +206,11 @@ class Builder:
             hints=self.hints,
             final=final if final.any() else None,
         )
+        if not (lines := [row.line for row in rows if row.lacks_step]):
+            return history
+        reason = f"the completion lacks one of its steps, as in line {lines[0]}"
+        lost = count_omission(len(lines), "invocation", reason, remedy=CHANGED_STEP_FIX, may_hide=True)
+        return with_account(history, left_out=[lost])
 
     def _next_time(self, at: float | None) -> float:
         self._ticks += 1
@@ -224,19 +231,20 @@ class Builder:
 
 
 def find_changed_step(invoked: Sequence[Micro], completed: Sequence[Micro]) -> int | None:
-    """Return the number of the first step in which a completion differs from an invocation that has steps.
+    """Return the number of the first invoked step that a completion lacks, or has in another order.
 
-    A completion may fill in what was read, and any None.
+    A completion may add steps, and fill in what was read, and any None.
 
     >>> find_changed_step([("r", "x", None), ("w", "x", 2)], [("r", "x", 1)])
     2
     """
-    code = Values().code
-    for number, ((kind, key, value), step) in enumerate(zip(invoked, completed, strict=False), 1):
+    code, rest = Values().code, iter(completed)
+    for number, (kind, key, value) in enumerate(invoked, 1):
         given = (kind, key, None if kind in ("r", "scan") else value)
-        if any(old is not None and code(old) != code(new) for old, new in zip(given, step, strict=True)):
+        pairs = (zip(given, step, strict=True) for step in rest)
+        if not any(all(old is None or code(old) == code(new) for old, new in pair) for pair in pairs):
             return number
-    return min(len(invoked), len(completed)) + 1 if invoked and len(invoked) != len(completed) else None
+    return None
 
 
 def _to_nanoseconds(times: Sequence[float]) -> np.ndarray:

@@ -43,17 +43,16 @@ def pair(source: str, folder: Path, invoked: Any, completed: Any, outcome: str =
     return read(folder / "run")
 
 
-@pytest.mark.parametrize("source", SOURCES)
+@pytest.mark.parametrize("source", [source for source in SOURCES if source != "builder"])
 def test_other_steps_are_refused(source: str, tmp_path: Path) -> None:
     for completed, step in [
         ([], 1),
         ([READ], 2),
-        ([WRITE, READ], 1),
+        ([WRITE, READ], 2),
         ([("r", "y", 1), WRITE], 1),
         ([READ, ("w", "x", 3)], 2),
         ([READ, ("w", "x", None)], 2),
         ([READ, ("append", "x", 2)], 2),
-        ([READ, WRITE, WRITE], 3),
     ]:
         with pytest.raises(HistoryError, match=f"invocation at step {step}|values that it read are missing"):
             pair(source, tmp_path, INVOKED, completed)
@@ -68,6 +67,21 @@ def test_a_completion_fills_in_what_was_unknown(source: str, tmp_path: Path) -> 
 @pytest.mark.parametrize("source", SOURCES)
 def test_an_aborted_transaction_may_stop_early(source: str, tmp_path: Path) -> None:
     assert pair(source, tmp_path, INVOKED, [READ], "fail").operation(0).outcome == "fail"
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_a_completion_may_add_steps(source: str, tmp_path: Path) -> None:
+    history = pair(source, tmp_path, INVOKED, completed := (READ, ("w", "y", 1), WRITE))
+    assert history.operation(0).micro == completed
+    assert source in ("builder", "mapping") or "more steps" in str(history.hints["warnings"])
+
+
+@pytest.mark.parametrize(("count", "verdict"), [(2, Verdict.HOLDS), (1, Verdict.UNDECIDED)])
+def test_a_built_history_with_a_dropped_step_does_not_hold(count: int, verdict: Verdict) -> None:
+    builder, steps = Builder(), [("w", "x", 1), ("w", "y", 1)]
+    builder.respond(builder.invoke(0, "txn", micro=steps), micro=steps[:count])
+    builder.respond(builder.invoke(1, "txn", micro=[READ]))
+    assert verify(builder.build()).verdict is verdict
 
 
 def test_a_transaction_on_a_log_only_gains_offsets_and_records() -> None:

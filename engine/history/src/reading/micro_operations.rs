@@ -30,23 +30,22 @@ pub fn kind(name: &[u8]) -> Option<u8> {
     }
 }
 
-/// Checks that the completion in `line` repeats the micro-operations of its invocation, if that has any. It
-/// may fill in what was read, and any nil. `dscheck.histories.building` has the same rule.
+/// Checks that the completion in `line` has the micro-operations of its invocation, in order. It may add
+/// others, and fill in what was read, and any nil. `dscheck.histories.building` has the same rule.
 pub fn check_completion(
-    invoked: impl ExactSizeIterator<Item = MicroOp>,
+    mut invoked: impl Iterator<Item = MicroOp>,
     completed: &[MicroOp],
     line: u64,
 ) -> Result<(), ReadError> {
-    let count = invoked.len();
-    let repeats = |&((kind, key, value), &(new_kind, new_key, new_value)): &(MicroOp, &MicroOp)| {
+    let mut rest = completed.iter();
+    let is_missing = |(kind, key, value): MicroOp| {
         let is_open = value == NIL || kind == READ || kind == SCAN;
-        kind == new_kind && (key == NIL || key == new_key) && (is_open || value == new_value)
+        !rest.any(|&(new_kind, new_key, new_value)| {
+            kind == new_kind && (key == NIL || key == new_key) && (is_open || value == new_value)
+        })
     };
-    let repeated = invoked.zip(completed).take_while(repeats).count();
-    if count == 0 || repeated == count.max(completed.len()) {
-        return Ok(());
-    }
-    let message = format!("the transaction is ok, but differs from its invocation at step {}", repeated + 1);
+    let Some(missing) = invoked.position(is_missing) else { return Ok(()) };
+    let message = format!("the transaction is ok, but differs from its invocation at step {}", missing + 1);
     let fix = "if the system replied so, that is its bug; if the steps are not known in advance, \
                list them only in the completion";
     Err(ReadError::line(line, message).fix(fix))

@@ -164,7 +164,7 @@ class _Runner:
     def __init__(self, model: Model, original_attributes: dict[str, Any]) -> None:
         self._model, self._original_attributes, self._name = model, original_attributes, f"{model}.setup"
         self._created: list[Node] = []
-        self._shared: list[tuple[Model | Node, Variable]] = []
+        self._shared: list[tuple[object, Variable]] = []
         """A container may occur twice in a declared value. Assigning that value makes the sharing known."""
 
     def run_draft(self) -> SetupRun:

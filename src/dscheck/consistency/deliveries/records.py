@@ -166,9 +166,9 @@ class _Parser:
             self._add_poll(key, result)
 
     def _repeats(self, invoked: Sequence[int] | None, step: Sequence[int] | None) -> bool:
-        """Whether a completion's step only adds records, an offset or what was nil; or is a further poll."""
+        """Whether a completion's step only adds records, an offset or what was nil; or is a further one."""
         if invoked is None or step is None:
-            return step is not None and self.is_poll(step)
+            return step is not None
         if invoked[0] != step[0] or len(invoked) != 3 or len(step) != 3:  # not two well-formed sends
             return invoked[0] == step[0]
         _, old = self._parse_record(invoked[2]) or (None, invoked[2])

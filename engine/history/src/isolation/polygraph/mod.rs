@@ -104,7 +104,12 @@ pub fn check_in_windows(
     let replayable = if level == StrongLevel::ParallelSnapshot { StrongLevel::Snapshot } else { level };
     let polygraph = Polygraph::new(facts, replayable, base);
     let suspects = match WindowSearch::new(&polygraph).run(base, budget)? {
-        WindowResult::Order(order) => return Ok(Some(validate(&polygraph, &order))),
+        WindowResult::Order(order) => {
+            let verdict = validate(&polygraph, &order);
+            let is_valid = matches!(verdict, PolygraphVerdict::Holds(_));
+            debug_assert!(is_valid, "the windows gave an invalid order");
+            return Ok(is_valid.then_some(verdict));
+        }
         WindowResult::Stuck(suspects) => suspects,
     };
     let narrowed = narrow_by_time(facts, &suspects, base);

@@ -39,6 +39,7 @@ pub fn parse_payloads<S: Syntax>(
         let invoked = if has_two_lists { recorder.micro_ops.clone() } else { Vec::new() };
         let result = parse_payload::<S>(text, recorder, options, result, expected)?;
         if result == Payload::Micros && !matches!(fields.kind, Some("fail" | "info")) {
+            recorder.warn_of_added_steps(invoked.len());
             micro_operations::check_completion(invoked.into_iter(), &recorder.micro_ops, line)?;
         }
         return Ok((argument, result));

@@ -302,7 +302,7 @@ impl Recorder {
     ///
     /// ```text
     /// completion has   outcome   invocation has   effect
-    /// a list           OK        anything         the list is stored; an error if its steps are others
+    /// a list           OK        anything         the list is stored; an error if it lacks an invoked step
     /// a list           not OK    no list          the list is stored, since no other is known
     /// a value          OK        no list          the value is the result
     /// no list          OK        a list           that list stays; an error if it has a read or a scan
@@ -319,6 +319,7 @@ impl Recorder {
                     return Err(ReadError::line(event.line, message));
                 }
                 check_completion(self.invoked_micro_ops(row), &self.micro_ops, event.line)?;
+                self.warn_of_added_steps(count);
                 self.store_micro_ops(row);
             }
             Payload::Code(value) if outcome == OK && count == 0 => self.columns.result[row] = value,
@@ -343,12 +344,20 @@ impl Recorder {
             .map(|at| (micro_kind[at], micro_key[at], micro_value[at]))
     }
 
-    /// Stores `micro_ops` for a row. They overwrite those of its invocation, which are equally many or none.
+    pub(super) fn warn_of_added_steps(&mut self, invoked_count: usize) {
+        let warning = "some transactions completed with more steps than they were invoked with";
+        let warnings = &mut self.columns.warnings;
+        if (1..self.micro_ops.len()).contains(&invoked_count) && !warnings.iter().any(|old| old == warning) {
+            warnings.push(warning.into());
+        }
+    }
+
+    /// Stores `micro_ops` for a row. They overwrite those of its invocation, if these are equally many.
     fn store_micro_ops(&mut self, row: usize) {
         self.spans.resize(self.columns.process.len(), (0, 0));
         let columns = &mut self.columns;
         let (first, count) = self.spans[row];
-        let first = if count > 0 {
+        let first = if count > 0 && count as usize == self.micro_ops.len() {
             first as usize
         } else {
             let end = columns.micro_kind.len();
