@@ -30,11 +30,9 @@ def get_text(witness: Witness) -> str:
 
 
 def check_lines(history: History, witness: Witness) -> None:
-    """Each cited line has the stated process and call. It is listed, except in a note on a failed write."""
+    """Each cited line has the stated process and call, and is listed."""
     text = get_text(witness)
-    assert {int(line) - 1 for line in re.findall(r"line (\d+)\b(?!\) also wrote)", text)} <= set(
-        witness.operations
-    ), text
+    assert {int(line) - 1 for line in re.findall(r"line (\d+)", text)} <= set(witness.operations), text
     for process, call, line in re.findall(r"process (\d+)(?:'s `([^`]*)`)? \(line (\d+)\)", text):
         operation = history.operation(int(line) - 1)
         assert operation.process == int(process), text
@@ -45,10 +43,8 @@ def check_lines(history: History, witness: Witness) -> None:
 @pytest.mark.parametrize("name", sorted(set(MENUS) - {"versioned-kv"}))
 def test_states_and_lines_of_objects(name: str) -> None:
     specification, compared = SPECIFICATIONS[name](**OPTIONS.get(name, {})), 0
-    # A lock with tokens returns one from every acquire. The specification counts on that for timeouts.
-    menu = [call for call in MENUS[name] if not name.endswith("-lock") or call != ("acquire", None, None)]
     for seed in range(scale_count(600)):
-        history = generate_history(with_info(menu), 6, Random(seed))
+        history = generate_history(with_info(MENUS[name]), 6, Random(seed))
         [result] = check(history, specification)
         if not result.anomalies or result.warnings:  # with a warning, the results were read in another way
             continue

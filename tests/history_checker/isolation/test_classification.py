@@ -106,6 +106,7 @@ def test_cycle_that_an_aborted_append_explains_is_no_dirty_write() -> None:
     (result,) = check(history, ["read-committed"])
     assert result.verdict is Verdict.VIOLATED
     assert "process 0 (line 1) also wrote 3 to key x, and aborted" in result.anomalies[0].witness.details[0]
+    assert 0 in result.anomalies[0].witness.operations
 
 
 def test_lost_element_mentions_an_aborted_writer_of_the_same_value() -> None:
@@ -113,6 +114,7 @@ def test_lost_element_mentions_an_aborted_writer_of_the_same_value() -> None:
     history = build_overlapping([("append", "x", 3)], appends, [("r", "x", (3,))], failed=[0])
     (result,) = check(history, ["read-committed"])
     assert "process 0 (line 1) also wrote 3 to key x, and aborted" in result.anomalies[0].witness.details[0]
+    assert 0 in result.anomalies[0].witness.operations
 
 
 def test_duplicate_from_an_aborted_writer_is_an_aborted_read() -> None:

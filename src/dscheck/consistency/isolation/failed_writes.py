@@ -57,11 +57,13 @@ class FailedWrites:
         ]
         if anomaly.name in _WRITER_DEPENDENT_ANOMALIES:
             rows_and_keys = [(row, anomaly.key) for row in witness.operations]
-        notes = dict.fromkeys(note for row, key in rows_and_keys for note in self._build_notes(row, key))
-        witness = replace(witness, details=(*witness.details, *notes))
+        notes = dict(note for row, key in rows_and_keys for note in self._build_notes(row, key))
+        rows = tuple(sorted({*witness.operations, *notes.values()}))
+        minimal = witness.minimal and len(rows) == len(witness.operations)
+        witness = replace(witness, operations=rows, details=(*witness.details, *notes), minimal=minimal)
         return replace(anomaly, witness=witness) if notes else anomaly
 
-    def _build_notes(self, row: int, key: Any) -> Iterator[str]:
+    def _build_notes(self, row: int, key: Any) -> Iterator[tuple[str, int]]:
         micro, value = self._micro, self._history.values.value
         indices = range(int(micro.offsets[row]), int(micro.offsets[row + 1]))
         same_key = self._indices[np.isin(micro.key[self._indices], micro.key[indices.start : indices.stop])]
@@ -79,4 +81,4 @@ class FailedWrites:
                     f"{writer} also wrote {format_value(written)} to key {format_value(written_key)}, "
                     "and aborted"
                 )
-                yield f"{write}. If the read saw that write, it is an aborted read (G1a)."
+                yield f"{write}. If the read saw that write, it is an aborted read (G1a).", aborted_row
