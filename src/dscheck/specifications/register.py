@@ -153,6 +153,9 @@ class MultiRegister(Specification):
                 return f"inc needs an integer, not {format_literal(value)}"
         reads = sum(kind in _READS for kind, _, _ in steps)
         result = call.result
+        returned_steps = [step[:2] for step in result if _is_step(step)] if isinstance(result, tuple) else []
+        if any(step[:2] in returned_steps for step in steps) and (reads or result != steps):
+            return f"{call.function} returned steps: record only the values read, or the steps as `micro`"
         if result is UNKNOWN or not reads or (isinstance(result, tuple) and len(result) == reads):
             return None
         return f"{call.function} must return a list of its {reads} read values, not {format_literal(result)}"

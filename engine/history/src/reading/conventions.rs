@@ -22,8 +22,8 @@ use std::collections::{HashMap, HashSet};
 ///
 /// The history must have no keys yet. Either the file has marked values as such pairs (`is_tagged`), or the
 /// arguments must imply keys. Also, every argument must be a pair, and every result a pair with the same key.
-/// If one is not, a tagged history is invalid, and any other is left as it is. Returns whether the keys were
-/// split.
+/// If one is not, the history is invalid if it is tagged or only a key differs, and any other is left as it
+/// is. Returns whether the keys were split.
 pub fn split_keys(
     columns: &mut Columns,
     is_tagged: bool,
@@ -43,7 +43,12 @@ pub fn split_keys(
                 || pair(pool, columns.result[row]).is_some_and(|(result_key, _)| result_key == key)
         })
     };
+    let has_key = |&code: &i64| pair(pool, code).is_some_and(|(key, _)| key != NIL);
     if let Some(row) = (0..rows).find(|&row| !is_keyed(row)) {
+        let results = (0..rows).filter(|&row| has_result(row)).map(|row| &columns.result[row]);
+        if results.chain(&columns.argument).all(has_key) {
+            return Err(ReadError::line(columns.line[row] as u64, "this call returns under another key"));
+        }
         if !is_tagged {
             return Ok(false);
         }

@@ -82,3 +82,11 @@ APPLIED_REPLIES: Final = (True, 1, "OK", "ok", "STORED")
 """The condition was true."""
 REFUSED_REPLIES: Final = (False, 0, "NOT_STORED")
 """The condition was false."""
+_ACKNOWLEDGEMENTS: Final = frozenset({"ok", "done", "success", "succeeded", "stored", "acknowledged", "ack"})
+"""Results that only say that a call succeeded."""
+
+
+def is_acknowledgement(value: object) -> bool:
+    return isinstance(value, bool) or (
+        isinstance(value, str) and value.lower().strip(":+ ") in _ACKNOWLEDGEMENTS
+    )

@@ -17,8 +17,8 @@ from dataclasses import replace
 import numpy as np
 
 from dscheck.common.account import Doubt
+from dscheck.common.lexicon.outcomes import is_acknowledgement
 from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle, UncheckedResults
-from dscheck.consistency.interpretation.success_words import is_acknowledgement
 from dscheck.consistency.linearizability.near_linear import payments
 from dscheck.consistency.linearizability.near_linear.datatype import PerKeyAlgorithm
 from dscheck.consistency.operation_formatting import format_value

@@ -13,7 +13,6 @@
     shapes              refuses malformed arguments
     initial_values      sets the initial value; initial_puts turns initial contents into calls
     acknowledgements    decides what the results of updates mean, with these for particular types:
-      success_words     words such as "OK"
       counter_results   a counter's values, row counts and revisions
       delete_results    whether a deleted key existed
     locks               distinguishes the kinds of locks

@@ -31,9 +31,9 @@ import numpy.typing as npt
 
 from dscheck._compat import aliases
 from dscheck.common.account import Account, Doubt, Guess, Omission
+from dscheck.common.lexicon.outcomes import is_acknowledgement
 from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.delete_results import drop_uncertain_deletes
-from dscheck.consistency.interpretation.success_words import is_acknowledgement
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import COMPOUND, NIL, Codes
@@ -56,6 +56,7 @@ _ALWAYS_SUCCESSFUL: Final = (ResultKind.ACKNOWLEDGEMENT, ResultKind.CHANGED)
 """The kinds of results that cannot report a failure."""
 _REPORTING_CHANGES: Final = (ResultKind.CHANGED, ResultKind.NUMBER)
 """The kinds of results that can say whether the call changed the object."""
+_CHANGED_ECHO: Final = Doubt("most repeat the argument, but some differ", "record the argument, or null")
 
 
 def list_result_kinds(model: str | Specification) -> dict[str, ResultKind]:
@@ -114,6 +115,9 @@ def normalise_results(
         unchecked = [value for value in values if not is_acknowledgement(value)]
         if unchecked and kinds[function] in _ALWAYS_SUCCESSFUL:
             note, doubt = data_type.explain_unchecked(history, function, rows)
+            repeats = 0 if history.echoed is None else (history.echoed & history.calls(function)).sum()
+            if repeats and not note and len(others) <= 1 + repeats // 10:
+                doubt = doubt or _CHANGED_ECHO
             example = f"results of {function}, such as {format_value(unchecked[0])}"
             warnings.append(f"{example}, are not checked; {note}" if note else f"{example}, are not checked")
             left_out.append(_describe_unchecked(function, len(rows), doubt))

@@ -38,7 +38,7 @@ from dscheck.histories.values import Codes, Values
 
 VALUE_ROLES: Final = ("argument", "result", "value")
 ID_ROLES: Final = ("process", "transaction", "call")
-_NULL_SPELLINGS: Final = AMBIGUOUS_NULLS | NOT_AVAILABLE | {"-", "N/A"}
+NULL_SPELLINGS: Final = AMBIGUOUS_NULLS | NOT_AVAILABLE | {"-", "N/A"}
 """As a result, each of these means nil, unless some row writes it as a value."""
 _WORDS: Final = {*NULLS, *ALL_BOOLEANS}
 _NUMBER_OR_JSON: Final = re.compile(r'[-0-9][-+.e0-9]*|[\[{"].*', re.DOTALL)
@@ -121,7 +121,7 @@ def infer_syntax(fields: Mapping[str, Field], functions: Functions, *, is_canoni
     floats = [text for text in texts if text.endswith(".0") and isinstance(parse_value(text), float)]
     # The candidates for `Syntax.results`: the spellings of nil, which map to None, and PostgreSQL's `t` and
     # `f`. Those that some row writes are stored values, and are removed below.
-    results: dict[str, Any] = dict.fromkeys(texts & _NULL_SPELLINGS)
+    results: dict[str, Any] = dict.fromkeys(texts & NULL_SPELLINGS)
     if texts.intersection(POSTGRES_BOOLEANS) and not is_canonical and not _reads_letters(fields, functions):
         results |= POSTGRES_BOOLEANS
     written = _collect_arguments(fields, functions) if floats or results else set()

@@ -13,20 +13,24 @@ Without an event column, the first row of each id is the call.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 import numpy as np
 
+from dscheck.common.lexicon.outcomes import is_acknowledgement
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.fields import Rows, check_rows, combine
 from dscheck.histories.formats.columns.functions import Functions
 from dscheck.histories.formats.columns.inference.schema import Schema
 from dscheck.histories.formats.columns.parsing.typed_cells import Cells
+from dscheck.histories.formats.columns.parsing.values import NULL_SPELLINGS
 from dscheck.histories.formats.columns.rows.operations import Operations, resolve_calls
 from dscheck.histories.formats.columns.status.resolution import Evidence, OutcomeResolver
 from dscheck.histories.formats.columns.table import Table
-from dscheck.histories.history import NEVER
+from dscheck.histories.history import NEVER, OK
 from dscheck.histories.sources.column import Mask
+from dscheck.histories.values import NIL
 
 OVERLAP_FIX: Final = "if its calls may overlap, name the column of their ids: {columns=call=...}"
 
@@ -55,9 +59,13 @@ def read_event_rows(schema: Schema, cells: Cells, resolver: OutcomeResolver) -> 
         cells.evidence.take(returns),
         returned,
     )
-    resolved = resolve_calls(cells, functions, returns, evidence, returned, resolver)
     owners = np.arange(len(order))
     owners[returns] = calls
+    if not table.has("result"):  # a return's value is its result, unless it repeats the argument
+        is_result = (cells.value != NIL) & (cells.value != cells.argument[owners])
+        cells = replace(cells, result=np.where(is_result, cells.value, NIL), has_result=is_result)
+    resolved = resolve_calls(cells, functions, returns, evidence, returned, resolver)
+    _check_repeated_cells(table, cells, calls, returns, resolved.outcome == OK)
     if times is None:  # the row numbers give the real-time order
         return Operations(calls, owners, resolved, None, order=(calls, returns))
     return Operations(calls, owners, resolved, (times[calls], times[returns]))
@@ -121,6 +129,35 @@ def _check_pairs(table: Table, calls: Rows, completed: Rows, returns: Rows) -> N
     fix = "name the column that distinguishes calls from returns: {columns=event=...}"
     problem = f"two rows of {_format_caller(table, row)} have a function"
     raise HistoryError(problem, line=table.lines[row], fix=fix)
+
+
+def _check_repeated_cells(table: Table, cells: Cells, calls: Rows, returns: Rows, is_ok: Mask) -> None:
+    """Raise HistoryError if a return has another key or argument than its call. It may omit them.
+
+    A range or a watch may be called with a prefix, and return a key.
+    """
+    for role in filter(table.has, ("key", "argument" if table.has("argument") else "value")):
+        field, codes = table.fields[role], table.codes(role, cells.values)
+        is_given = (codes != NIL) & ~field.cells.map(lambda cell: str(cell) in NULL_SPELLINGS, np.bool_)
+        differs = is_given[returns] & (codes[returns] != codes[calls])
+        if role == "key":  # keys that only the returns have would be merged into one
+            differs &= is_given[calls] | (len(np.unique(codes[is_given])) > 1)
+            differs &= ~table.calls.names.map(lambda name: name in ("range", "watch"), np.bool_)[calls]
+        else:
+            differs &= is_given[calls] & is_ok
+        if role == "value":
+            # Writes may return "OK", a row count of 1, a revision or the previous value. So a value counts as
+            # changed only if nearly all other writes repeat theirs.
+            writes = table.calls.mark_writes()[calls] & is_ok
+            echoes = (writes & (codes[returns] == codes[calls])).sum()
+            differs &= writes & (writes.sum() - echoes <= 1 + echoes // 10)
+            differs &= (codes[returns] != 1) | (echoes > 0)
+            values = map(cells.values.value, codes[returns[differs]].tolist())
+            differs[differs] = [not is_acknowledgement(value) for value in values]
+        if differs.any():
+            call, row = calls[differs][0], returns[differs][0]
+            problem = f"a return with another {role}: {field.cells[row]}, not {field.cells[call]}"
+            raise HistoryError(problem, line=table.lines[row], fix="repeat the cell, or leave it empty")
 
 
 def _format_caller(table: Table, row: int) -> str:
