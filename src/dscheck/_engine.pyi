@@ -1210,11 +1210,11 @@ def near_linear(
         initial: The code of the initial value. The next two are those of True and False.
         items: The contents of lists and sets. Those of number i are `items[offsets[i]:offsets[i + 1]]`.
         evidence: Whether to build a witness for each violation.
-        seconds: The time limit. Objects that remain after it are not applicable (obstacle 7). Up to a
+        seconds: The time limit. Objects that remain after it are not applicable. Up to a
             million operations are checked between polls of the clock and of signals.
 
     Returns:
-        A tuple per key, in order of appearance: (key, operation count, verdict, rule or obstacle, rows
+        A tuple per key, in order of appearance: (key, operation count, verdict, rule, rows
         involved, witness rows, whether the witness is minimal, first violating row). The verdict is 0
         (accepted), 1 (violated) or 2 (not applicable). The first violating row is the operation whose
         completion causes the violation, or 2**32 - 1 if unknown.

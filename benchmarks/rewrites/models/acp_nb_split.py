@@ -22,7 +22,7 @@ class Participant(Node):
 class Coordinator(Node):
     request: dict[Pid, bool] = var(each(False))
     vote: dict[Pid, str] = var(each(WAITING))
-    told: dict[Pid, str] = var(each(NOTSENT))
+    announced: dict[Pid, str] = var(each(NOTSENT))
     decision: str = var(UNDECIDED)
     alive: bool = var(True)
     faulty: bool = var(False)
@@ -80,8 +80,8 @@ class AcpNb(Model):
     @action
     def broadcast_decision(self, i: Pid):
         c = self.live_coordinator()
-        require(c.decision != UNDECIDED and c.told[i] == NOTSENT)
-        c.told[i] = c.decision
+        require(c.decision != UNDECIDED and c.announced[i] == NOTSENT)
+        c.announced[i] = c.decision
 
     @action
     def coordinator_dies(self):
@@ -126,7 +126,7 @@ class AcpNb(Model):
     @action
     def predecide(self, i: Pid):
         p = self.live_participant(i)
-        sent = self.coordinator.told[i]
+        sent = self.coordinator.announced[i]
         require(p.forward[i] == NOTSENT and sent != NOTSENT)
         p.forward[i] = sent
 
@@ -142,7 +142,7 @@ class AcpNb(Model):
         require(p.decision == UNDECIDED and not self.coordinator.alive)
         alive = [j for j, q in enumerate(self.participants) if q.alive]
         dead = [q for q in self.participants if not q.alive]
-        require(all(self.coordinator.told[j] == NOTSENT for j in alive))
+        require(all(self.coordinator.announced[j] == NOTSENT for j in alive))
         require(all(q.forward[k] == NOTSENT for q in dead for k in alive))
         p.decision = ABORT
 
@@ -172,7 +172,7 @@ class AcpNb(Model):
 
     @always
     def coordinator_types_2(self, c: Coordinator):
-        return set(c.told.values()) <= {NOTSENT, COMMIT, ABORT}
+        return set(c.announced.values()) <= {NOTSENT, COMMIT, ABORT}
 
     @always
     def coordinator_types_3(self, c: Coordinator):

@@ -144,8 +144,12 @@ def _select_unwritten(history: History, is_wanted: Callable[[Any], bool]) -> Wor
         return {}
     written = set(map(str, [*_decode_stored(history), *iter_scalars(history.metadata.initial)]))
     # A read may also return several appended strings.
-    starts = tuple(filter(None, written)) if "append" in history.functions else ()
-    return {code: word for code, word in words.items() if word not in written and not word.startswith(starts)}
+    lengths = set(map(len, written)) - {0} if "append" in history.functions else set()
+    return {
+        code: word
+        for code, word in words.items()
+        if word not in written and not any(word[:length] in written for length in lengths)
+    }
 
 
 def _select(history: History, codes: Codes, is_wanted: Callable[[Any], bool]) -> Words:

@@ -151,7 +151,7 @@ fn role(number: i8) -> Option<Role> {
 fn result_to_tuple(key: i64, count: usize, result: ObjectResult) -> ResultTuple {
     let (verdict, reason, rows) = match result {
         ObjectResult::Accepted => (0, 0, Vec::new()),
-        ObjectResult::NotApplicable(obstacle, rows) => (2, obstacle as u8, rows),
+        ObjectResult::NotApplicable => (2, 0, Vec::new()),
         ObjectResult::Violated(violation) => {
             let rule = violation.rule as u8;
             return (

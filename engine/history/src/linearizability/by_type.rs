@@ -13,7 +13,7 @@
 
 pub use super::collections::{Compounds, Discipline};
 use super::history::{CodeIds, Operation, Response, Role, assign_positions};
-use super::verdict::{Unsupported, Verdict};
+use super::verdict::Verdict;
 use super::witness::{self, Checker, Grouping, HasTime, Witness};
 use super::{collections, grouping, registers};
 use crate::reading::NIL;
@@ -62,8 +62,7 @@ pub struct ObjectHistory {
     operations: Vec<Operation>,
     /// Per operation: its `invoked` and `returned`, until `check` numbers the object's own events.
     times: Vec<(i64, i64)>,
-    /// The reason why the first unsupported operation cannot be checked, and its row.
-    unsupported: Option<(Unsupported, u32)>,
+    has_unsupported_call: bool,
 }
 
 /// Groups rows by key, in order of first appearance.
@@ -84,9 +83,7 @@ pub fn partition_by_key(
                 object.operations.push(operation);
                 object.times.push((row.invoked, row.returned));
             }
-            None => {
-                object.unsupported.get_or_insert((Unsupported::Function, row.number));
-            }
+            None => object.has_unsupported_call = true,
         }
     }
     objects
@@ -140,11 +137,8 @@ impl ObjectHistory {
 
     /// `has_time` returns false after the time limit.
     pub fn check(&mut self, options: &CheckOptions, has_time: HasTime) -> ObjectResult {
-        if let Some((reason, row)) = self.unsupported {
-            return ObjectResult::NotApplicable(reason, vec![row]);
-        }
-        if !has_time() {
-            return ObjectResult::NotApplicable(Unsupported::Time, Vec::new());
+        if self.has_unsupported_call || !has_time() {
+            return ObjectResult::NotApplicable;
         }
         assign_positions(&mut self.operations, &std::mem::take(&mut self.times));
         let checker: Checker = &|operations| match options.data_type {
@@ -163,7 +157,7 @@ impl ObjectHistory {
         };
         match checker(&self.operations) {
             Verdict::Accepted => ObjectResult::Accepted,
-            Verdict::NotApplicable(reason, rows) => ObjectResult::NotApplicable(reason, rows),
+            Verdict::NotApplicable => ObjectResult::NotApplicable,
             Verdict::Violated(rule, rows) if !options.build_witness => {
                 ObjectResult::Violated(Witness::unminimized(rule, rows))
             }
@@ -178,6 +172,6 @@ impl ObjectHistory {
 pub enum ObjectResult {
     Accepted,
     Violated(Witness),
-    /// The algorithm cannot decide the object, for this reason and because of these rows.
-    NotApplicable(Unsupported, Vec<u32>),
+    /// The algorithm cannot decide the object.
+    NotApplicable,
 }

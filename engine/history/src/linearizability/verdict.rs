@@ -59,37 +59,13 @@ pub enum Rule {
     MissingElement = 17,
 }
 
-/// The reason why a type-specific check does not apply.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[repr(u8)]
-pub enum Unsupported {
-    /// The algorithm does not support one of the functions.
-    Function = 0,
-    /// An observed value was written more than once.
-    Duplicate = 1,
-    /// A compare-and-set failed its comparison, a constraint that zones cannot express.
-    FailedCompare = 2,
-    /// Nil was inserted, which is indistinguishable from an empty result.
-    Nil = 3,
-    /// The verdict depends on what the takes with an unknown outcome removed.
-    PendingTakes = 4,
-    /// A priority queue holds a value with no numeric priority, such as a string.
-    Unranked = 5,
-    /// An add or remove did not report whether the element was present.
-    UnreportedResult = 6,
-    /// Whole-set reads occur together with operations other than adds.
-    WholeSetRead = 8,
-    /// The time limit expired before the object was checked.
-    Time = 7,
-}
-
 /// The verdict for one object, with the history rows involved.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
     Accepted,
     Violated(Rule, Vec<u32>),
     /// The algorithm cannot decide it, so the general search must.
-    NotApplicable(Unsupported, Vec<u32>),
+    NotApplicable,
 }
 
 impl Verdict {

@@ -98,7 +98,10 @@ pub fn check_in_windows(
     base: BaseOrder,
     budget: &Budget,
 ) -> Result<Option<PolygraphVerdict>, StopReason> {
-    if !facts.has_real_time || facts.count <= 2 * windows::STEP as usize {
+    // A short history is hard only if it has ambiguous reads, and nothing keeps the search close to real time.
+    let is_short = facts.count <= 2 * windows::STEP as usize;
+    let is_easy = is_short && (facts.ambiguous_reads.is_empty() || base == BaseOrder::RealTime);
+    if !facts.has_real_time || is_easy {
         return Ok(None);
     }
     let replayable = if level == StrongLevel::ParallelSnapshot { StrongLevel::Snapshot } else { level };
@@ -110,6 +113,7 @@ pub fn check_in_windows(
             debug_assert!(is_valid, "the windows gave an invalid order");
             return Ok(is_valid.then_some(verdict));
         }
+        WindowResult::Stuck(_) if is_short => return Ok(None),
         WindowResult::Stuck(suspects) => suspects,
     };
     let narrowed = narrow_by_time(facts, &suspects, base);

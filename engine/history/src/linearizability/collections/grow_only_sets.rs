@@ -31,7 +31,7 @@
 use dscheck_util::sorting::SharedSort;
 
 use crate::linearizability::history::{CodeIds, Event, OPEN, Operation, Response, Role};
-use crate::linearizability::verdict::{Rule, Unsupported, Verdict};
+use crate::linearizability::verdict::{Rule, Verdict};
 use crate::reading::{COMPOUND_BASE, NIL};
 
 /// No operation, or no read.
@@ -58,11 +58,9 @@ struct SetRead {
 /// Checks a history of adds and whole-set reads, in O(n log n) for n operations and read elements.
 pub fn check(operations: &[Operation], compounds: Compounds) -> Verdict {
     // A pending removal may have made the set shrink. Pending reads show nothing, and are ignored.
-    let is_unsupported = |operation: &&Operation| !matches!(operation.role, Role::Put | Role::Scan);
-    if let Some(unsupported) =
-        operations.iter().filter(|o| o.role == Role::Take || !o.is_pending()).find(is_unsupported)
-    {
-        return Verdict::NotApplicable(Unsupported::WholeSetRead, vec![unsupported.row]);
+    let is_unsupported = |operation: &Operation| !matches!(operation.role, Role::Put | Role::Scan);
+    if operations.iter().filter(|o| o.role == Role::Take || !o.is_pending()).any(is_unsupported) {
+        return Verdict::NotApplicable;
     }
     match GrowOnlySetChecker::new(operations, compounds).and_then(|mut checker| checker.linearize()) {
         Ok(()) => Verdict::Accepted,
@@ -157,7 +155,7 @@ impl<'a> GrowOnlySetChecker<'a> {
         compounds: Compounds,
     ) -> Result<Vec<u32>, Verdict> {
         let Some(codes) = compounds.items(operation.value) else {
-            return Err(Verdict::NotApplicable(Unsupported::Function, vec![operation.row]));
+            return Err(Verdict::NotApplicable);
         };
         let mut elements = Vec::with_capacity(codes.len());
         for &code in codes {
@@ -168,7 +166,7 @@ impl<'a> GrowOnlySetChecker<'a> {
         }
         elements.sort_unstable();
         if elements.windows(2).any(|pair| pair[0] == pair[1]) {
-            return Err(Verdict::NotApplicable(Unsupported::Function, vec![operation.row]));
+            return Err(Verdict::NotApplicable);
         }
         Ok(elements)
     }

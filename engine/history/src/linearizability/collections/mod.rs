@@ -38,7 +38,7 @@ mod stack;
 mod values;
 
 use super::history::{Operation, Role};
-use super::verdict::{Unsupported, Verdict};
+use super::verdict::Verdict;
 pub use grow_only_sets::Compounds;
 pub use sets_and_locks::check_lock;
 use values::{PendingTakes, Values};
@@ -87,11 +87,7 @@ pub fn check(operations: &[Operation], discipline: Discipline) -> Verdict {
             return Verdict::Accepted;
         }
     }
-    let first_pending = operations.iter().find(|o| o.is_pending() && o.role == Role::Take);
-    Verdict::NotApplicable(
-        Unsupported::PendingTakes,
-        first_pending.iter().map(|operation| operation.row).collect(),
-    )
+    Verdict::NotApplicable
 }
 
 /// Checks a set: element by element, or as a grow-only set if a read of the whole set completed.

@@ -25,7 +25,7 @@ use dscheck_util::sorting::SharedSort;
 
 use super::bag::Gaps;
 use super::values::{Value, Values, Window};
-use crate::linearizability::verdict::{Rule, Unsupported, Verdict};
+use crate::linearizability::verdict::{Rule, Verdict};
 use crate::reading::COMPOUND_BASE;
 
 /// Checks a priority queue whose values are their own priorities, in O(n log n).
@@ -35,8 +35,8 @@ pub fn check(values: &Values, least_first: bool) -> Verdict {
     let entries = &values.values;
     // An integer of ordinary size is its own code. Codes from `COMPOUND_BASE` on stand for other values, such
     // as lists and strings, and do not show their order. This checker then does not apply.
-    if let Some(value) = entries.iter().find(|value| value.code >= COMPOUND_BASE) {
-        return Verdict::NotApplicable(Unsupported::Unranked, vec![values.row(value.put)]);
+    if entries.iter().any(|value| value.code >= COMPOUND_BASE) {
+        return Verdict::NotApplicable;
     }
     let mut by_priority: Vec<(i64, u32)> = entries.iter().map(|value| value.code).zip(0_u32..).collect();
     by_priority.sort_by_integer(|&(code, _)| if least_first { code } else { -code });

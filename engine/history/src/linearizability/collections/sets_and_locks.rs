@@ -26,7 +26,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use crate::linearizability::history::{CodeIds, OPEN, Operation, Response, Role};
-use crate::linearizability::verdict::{Rule, Unsupported, Verdict};
+use crate::linearizability::verdict::{Rule, Verdict};
 
 /// The effect that an operation must have on the state.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -81,9 +81,7 @@ pub fn check_set(operations: &[Operation]) -> Verdict {
         let has_put_and_take =
             [Role::Put, Role::Take].iter().all(|&role| element.iter().any(|other| other.role == role));
         match unreported {
-            Some(operation) if has_put_and_take => {
-                verdict = Verdict::NotApplicable(Unsupported::UnreportedResult, vec![operation.row])
-            }
+            Some(_) if has_put_and_take => verdict = Verdict::NotApplicable,
             _ => {
                 if let Some(violation) = BooleanSweep::new(element).find_violation() {
                     return violation;

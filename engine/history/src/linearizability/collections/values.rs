@@ -18,7 +18,7 @@ use dscheck_util::csr::RowOffsets;
 use dscheck_util::sorting::SharedSort;
 
 use crate::linearizability::history::{CodeIds, Event, OPEN, Operation, Role};
-use crate::linearizability::verdict::{Rule, Unsupported, Verdict};
+use crate::linearizability::verdict::{Rule, Verdict};
 use crate::reading::NIL;
 
 /// No operation.
@@ -162,7 +162,7 @@ impl<'a> Values<'a> {
             if operation.value == NIL {
                 // If nil is inserted, a result of nil no longer shows that the collection was empty.
                 if !is_observer {
-                    return Err(Verdict::NotApplicable(Unsupported::Nil, vec![operation.row]));
+                    return Err(Verdict::NotApplicable);
                 }
                 self.empty_results.push(op_index);
                 continue;
@@ -192,7 +192,7 @@ impl<'a> Values<'a> {
     /// one put for each value. So it is reported last, if no other value shows a violation. Further pending
     /// puts of a value that nothing observed do not count, because they are dropped.
     fn collect_values(&mut self, code_ids: &CodeIds, groups: &mut [CodeOperations]) -> Result<(), Verdict> {
-        let mut duplicate = None;
+        let mut has_duplicate = false;
         for (code_id, group) in groups.iter_mut().enumerate() {
             let observer = group.observer;
             if group.completed_puts + group.pending_puts == 0 {
@@ -200,7 +200,7 @@ impl<'a> Values<'a> {
             }
             let observed = observer != NONE;
             if group.completed_puts > 1 || (observed && group.completed_puts + group.pending_puts > 1) {
-                duplicate.get_or_insert(if observed { observer } else { group.put });
+                has_duplicate = true;
             } else if group.second_take != NONE {
                 return Err(self.violation(Rule::TakenTwice, &[group.take, group.second_take]));
             }
@@ -219,10 +219,7 @@ impl<'a> Values<'a> {
                 last_observed: Event::new(0, NONE),
             });
         }
-        match duplicate {
-            Some(op_index) => Err(Verdict::NotApplicable(Unsupported::Duplicate, vec![self.row(op_index)])),
-            None => Ok(()),
-        }
+        if has_duplicate { Err(Verdict::NotApplicable) } else { Ok(()) }
     }
 
     /// Enforces that a value is put before it is read or taken, and read before it is taken. A window that

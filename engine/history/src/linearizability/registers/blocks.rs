@@ -17,7 +17,7 @@
 
 use super::zones::{INITIAL, NONE, Zone};
 use crate::linearizability::history::{CodeIds, Event, Operation, Response, Role};
-use crate::linearizability::verdict::{Rule, Unsupported, Verdict};
+use crate::linearizability::verdict::{Rule, Verdict};
 
 /// The operations on one value, as indices into the register's operations.
 #[derive(Clone)]
@@ -147,7 +147,7 @@ impl<'a> RegisterHistory<'a> {
     /// A value without a writer is a violation in any case. Two replacements of a value are one only if it
     /// was written once, so `replaced_twice` is reported last, when no observed value has several writers.
     fn resolve_pending(&mut self) -> Result<(), Verdict> {
-        let mut ambiguous = None;
+        let mut is_ambiguous = false;
         let mut worklist: Vec<usize> =
             (0..self.values.len()).filter(|&value_id| self.values[value_id].observer != NONE).collect();
         while let Some(value_id) = worklist.pop() {
@@ -156,7 +156,7 @@ impl<'a> RegisterHistory<'a> {
                 return Err(Verdict::Violated(Rule::Unwritten, vec![self.row(observer)]));
             }
             if writer_count > 1 {
-                ambiguous.get_or_insert(observer);
+                is_ambiguous = true;
                 continue;
             }
             if writer < INITIAL && self.operations[writer as usize].is_pending() {
@@ -170,8 +170,8 @@ impl<'a> RegisterHistory<'a> {
                 }
             }
         }
-        if let Some(observer) = ambiguous {
-            return Err(Verdict::NotApplicable(Unsupported::Duplicate, vec![self.row(observer)]));
+        if is_ambiguous {
+            return Err(Verdict::NotApplicable);
         }
         match self.replaced_twice {
             Some((value_id, op_index)) => {

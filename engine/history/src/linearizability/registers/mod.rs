@@ -23,7 +23,7 @@ mod blocks;
 mod zones;
 
 use super::history::Operation;
-use super::verdict::{Unsupported, Verdict};
+use super::verdict::Verdict;
 
 pub fn check(operations: &[Operation], initial: i64) -> Verdict {
     let zones = match blocks::compute_zones(operations, initial) {
@@ -34,8 +34,9 @@ pub fn check(operations: &[Operation], initial: i64) -> Verdict {
         return violation;
     }
     // Zones ignore failed compare-and-sets. A violation stands without them, but "accepted" does not.
-    match operations.iter().find(|operation| operation.is_failed_compare()) {
-        Some(operation) => Verdict::NotApplicable(Unsupported::FailedCompare, vec![operation.row]),
-        None => Verdict::Accepted,
+    if operations.iter().any(Operation::is_failed_compare) {
+        Verdict::NotApplicable
+    } else {
+        Verdict::Accepted
     }
 }
