@@ -1057,31 +1057,25 @@ class LinearizabilityMonitor:
 _Cycle: TypeAlias = tuple[list[tuple[int, int, int, int]], bool, int, bool]
 """See `Dependencies.cycle`."""
 
-@final
-class Transactions:
-    """The transactions of a history, built from its columns."""
+_Rows: TypeAlias = tuple[_Integers, _Bytes, _Integers, _Integers]
+"""The process, outcome, invoked and returned columns of transactions."""
+_Micro: TypeAlias = tuple[_Integers, _Bytes, _Integers, _Integers]
+"""The offsets, kind, key and value columns of their micro-operations."""
 
-    def __new__(
-        cls,
-        process: Buffer,
-        outcome: Buffer,
-        invoked: Buffer,
-        returned: Buffer,
-        micro: tuple[Buffer, Buffer, Buffer, Buffer],
-        values: tuple[Buffer, Buffer],
-        *,
-        timed: bool,
-    ) -> Self:
-        """Copy the columns.
+def infer_from_appends(
+    rows: _Rows,
+    micro: _Micro,
+    values: tuple[Buffer, Buffer],
+    *,
+    timed: bool,
+    seconds: float | None,
+    memory: int | None,
+) -> Dependencies:
+    """Infer the dependency graph of a list-append history. `values` is (offsets, items) of compounds.
 
-        `micro` is (offsets, kind, key, value), `values` (offsets, items) of compounds.
-        """
-    def appends(self, *, seconds: float | None = None, memory: int | None = None) -> Dependencies:
-        """Infer the dependency graph of a list-append history.
-
-        Raises:
-            TimeoutError, MemoryError: A limit was reached.
-        """
+    Raises:
+        TimeoutError, MemoryError: A limit was reached.
+    """
 
 @final
 class Facts:
@@ -1443,35 +1437,20 @@ _Bytes: TypeAlias = npt.NDArray[np.uint8]
 class Registers:
     """The analysis of a history of read-write register transactions."""
 
+    facts: Facts
+    keys: list[int]
+    """Value codes of the keys, indexed by key number."""
+    findings: list[tuple[str, int, int, int]]
+    """Read anomalies, as (kind, reader's row, index of the micro-operation, writer's row or -1)."""
+    counts: list[tuple[str, int]]
+    """The number of anomalies of each kind, including those that `findings` omits."""
+    unknown: int
+    """In a partial history, the number of reads whose value may have been written outside it."""
+    external_reads: int
+    """The number of external reads by committed transactions."""
     def __new__(
-        cls,
-        process: _Integers,
-        outcome: _Bytes,
-        invoked: _Integers,
-        returned: _Integers,
-        micro: tuple[_Integers, _Bytes, _Integers, _Integers, _Integers],
-        *,
-        initial: int,
-        timed: bool,
-        partial: bool,
+        cls, rows: _Rows, micro: _Micro, position: _Integers, *, initial: int, timed: bool, partial: bool
     ) -> Self: ...
-    @property
-    def facts(self) -> Facts: ...
-    @property
-    def keys(self) -> list[int]:
-        """Value codes of the keys, indexed by key number."""
-    @property
-    def findings(self) -> list[tuple[str, int, int, int]]:
-        """Read anomalies, as (kind, reader's row, index of the micro-operation, writer's row or -1)."""
-    @property
-    def counts(self) -> list[tuple[str, int]]:
-        """The number of anomalies of each kind, including those that `findings` omits."""
-    @property
-    def unknown(self) -> int:
-        """In a partial history, the number of reads whose value may have been written outside it."""
-    @property
-    def external_reads(self) -> int:
-        """The number of external reads by committed transactions."""
 
 _WriterChoices: TypeAlias = list[tuple[int, int, int]]
 """(reader, key, writer) of reads whose value several transactions wrote."""
@@ -1558,7 +1537,7 @@ def check_strong_level(
 
 def replay_timestamps(
     rows: tuple[_Integers, _Bytes, _Integers, _Integers, _Integers, _Integers],
-    micro: tuple[_Integers, _Bytes, _Integers, _Integers],
+    micro: _Micro,
     values: tuple[_Integers, _Integers],
     *,
     initial: int,

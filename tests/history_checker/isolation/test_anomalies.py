@@ -9,7 +9,7 @@ from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.isolation_levels import LEVELS
 from dscheck.consistency.isolation.check import check
-from dscheck.consistency.isolation.transactions import build_engine_transactions
+from dscheck.consistency.isolation.transactions import infer_from_appends
 from dscheck.consistency.level_result import Anomaly, LevelResult
 from dscheck.consistency.levels import list_implied, select_strongest, select_weakest
 from dscheck.histories.building import Builder
@@ -143,7 +143,7 @@ def test_cycle_is_reported_after_the_time_limit() -> None:
     ]
     for operation in [builder.invoke(index, "txn", micro=micro) for index, micro in enumerate(ring)]:
         builder.respond(operation)
-    cycle = build_engine_transactions(builder.build()).appends().cycle("G1c", "", seconds=0.0)
+    cycle = infer_from_appends(builder.build()).cycle("G1c", "", seconds=0.0)
     assert cycle is not None
     steps, is_shortest, _, _ = cycle
     assert len(steps) == size

@@ -7,7 +7,6 @@
 //! codes.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
 
 use dscheck_history::isolation::{
     self, Cycle, CycleClass, CycleShape, DependencyChecker, Inference, OrderEdges, Visibility,
@@ -103,7 +102,7 @@ impl Dependencies {
 
     #[getter]
     fn facts(&self) -> Facts {
-        Facts(Arc::new(self.checker.inference.facts.clone()))
+        Facts(self.checker.inference.facts.clone())
     }
 
     /// `element` is the code of the offending element of a list. `value` is that of the value read, or of a

@@ -104,7 +104,7 @@ pub fn check_weak_level(
         "causal" => WeakLevel::Causal,
         _ => return Err(PyValueError::new_err(format!("unknown weak level: {level}"))),
     };
-    let fact_set = &*facts.get().0;
+    let fact_set = &facts.get().0;
     let signals = Signals::default();
     let outcome: Result<_, StopReason> = run_with_budget(facts.py(), &signals, (seconds, memory), |budget| {
         // Without ambiguous reads, one cycle is the whole proof.
@@ -198,7 +198,7 @@ pub fn check_strong_level(
         "serializable" => polygraph::StrongLevel::Serializable,
         _ => return Err(PyValueError::new_err(format!("unknown strong level: {level}"))),
     };
-    let fact_set = &*facts.get().0;
+    let fact_set = &facts.get().0;
     let signals = Signals::default();
     let (verdict, proof) = run_with_budget(facts.py(), &signals, (seconds, memory), |budget| {
         let verdict = polygraph::check(fact_set, level, base, budget);

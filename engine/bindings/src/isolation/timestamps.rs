@@ -1,23 +1,13 @@
 //! Bindings for replaying transactions in the order of the database's own start and commit timestamps.
 
-use dscheck_history::isolation::timestamps;
+use dscheck_history::isolation::{TransactionColumns, timestamps};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
-use super::column;
+use super::{column, read_columns};
 
 type AnomalyTuple = (&'static str, u32, i64, i64);
 
-/// Returns the name by which Python knows a kind of anomaly:
-///
-/// ```text
-/// external   a read does not return the last committed value
-/// internal   a read does not return the transaction's own last write
-/// conflict   two overlapping transactions write the same key
-/// session    the timestamps contradict the order of a client's transactions
-/// time       the timestamps contradict real-time order
-/// stamps     a transaction commits before it starts
-/// ```
 fn anomaly_name(kind: timestamps::TimestampAnomalyKind) -> &'static str {
     match kind {
         timestamps::TimestampAnomalyKind::External => "external",
@@ -30,46 +20,31 @@ fn anomaly_name(kind: timestamps::TimestampAnomalyKind) -> &'static str {
 }
 
 /// With `sessions` or `time`, the timestamps must also respect session order or real time. `micro` and
-/// `values` are as for `Transactions`. The list of anomalies has a limit for each kind.
+/// `values` are as for `infer_from_appends`. The list of anomalies has a limit for each kind.
 #[pyfunction]
 #[pyo3(signature = (rows, micro, values, *, initial, serializable, sessions, time))]
 #[allow(clippy::type_complexity)]
 pub fn replay_timestamps(
-    rows: (
-        Bound<'_, PyAny>,
-        Bound<'_, PyAny>,
-        Bound<'_, PyAny>,
-        Bound<'_, PyAny>,
-        Bound<'_, PyAny>,
-        Bound<'_, PyAny>,
-    ),
-    micro: (Bound<'_, PyAny>, Bound<'_, PyAny>, Bound<'_, PyAny>, Bound<'_, PyAny>),
-    values: (Bound<'_, PyAny>, Bound<'_, PyAny>),
+    rows: [Bound<'_, PyAny>; 6],
+    micro: [Bound<'_, PyAny>; 4],
+    values: [Bound<'_, PyAny>; 2],
     initial: i64,
     serializable: bool,
     sessions: bool,
     time: bool,
 ) -> PyResult<(Vec<AnomalyTuple>, Vec<(&'static str, u64)>, (u64, u64, u64, u64))> {
-    let (process, outcome, invoked, returned, begin, commit) = rows;
-    let (offsets, kind, key, value) = micro;
-    let (bounds, items) = values;
-    let stamped = timestamps::TimestampedColumns {
-        process: column(&process)?,
-        outcome: column(&outcome)?,
-        invoked: column(&invoked)?,
-        returned: column(&returned)?,
+    let [process, outcome, invoked, returned, begin, commit] = rows;
+    let [bounds, items] = values;
+    let stamped = TransactionColumns {
         begin: column(&begin)?,
         commit: column(&commit)?,
-        offsets: column(&offsets)?,
-        kind: column(&kind)?,
-        key: column(&key)?,
-        value: column(&value)?,
         bounds: column(&bounds)?,
         items: column(&items)?,
         initial,
+        ..read_columns([process, outcome, invoked, returned], micro)?
     };
     let mode = if serializable { timestamps::Mode::Serializable } else { timestamps::Mode::Snapshot };
-    let py = process.py();
+    let py = begin.py();
     let replay =
         py.detach(|| timestamps::replay(&stamped, mode, sessions, time)).map_err(PyValueError::new_err)?;
     let tuple = |finding: &timestamps::TimestampAnomaly| {

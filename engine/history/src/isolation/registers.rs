@@ -19,34 +19,13 @@
 use dscheck_util::hashing::FastMap;
 
 use super::facts::{AmbiguousRead, EffectiveTransaction, Facts, Read};
+use super::transactions::{DenseIds, TransactionColumns};
 use crate::reading::{FAIL, INFO, READ, WRITE};
 
 /// No history row or no write. As the row of a writer, it stands for the initial transaction.
 const NONE: u32 = u32::MAX;
 /// Further anomalies of a kind are only counted.
 const MAX_ANOMALIES_PER_KIND: usize = 100;
-
-/// The columns of a history, as in `dscheck.histories.history`.
-pub struct RegisterColumns {
-    pub process: Vec<i64>,
-    /// `OK` if the transaction committed, `FAIL` if it aborted, or `INFO` if it is indeterminate.
-    pub outcome: Vec<u8>,
-    pub invoked: Vec<i64>,
-    pub returned: Vec<i64>,
-    /// Row i has the micro-operations `offsets[i]..offsets[i + 1]`, which index the four columns below.
-    pub offsets: Vec<i64>,
-    pub kind: Vec<u8>,
-    pub key: Vec<i64>,
-    pub value: Vec<i64>,
-    /// Per micro-operation: its position in program order. Reads made by one multi-key operation share it.
-    pub position: Vec<i64>,
-    /// The initial value of every key.
-    pub initial: i64,
-    /// Whether `invoked` and `returned` reflect real-time order.
-    pub has_real_time: bool,
-    /// Whether the history is incomplete, so that values may come from unrecorded writes.
-    pub is_partial: bool,
-}
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ReadAnomalyKind {
@@ -129,7 +108,7 @@ struct RawAmbiguousRead {
 
 /// The state of `analyze`. Transactions are identified by their row until `finish` numbers them.
 struct Analyzer<'a> {
-    columns: &'a RegisterColumns,
+    columns: &'a TransactionColumns,
     keys: Vec<i64>,
     /// The key id of each micro-operation.
     key: Vec<u32>,
@@ -148,17 +127,17 @@ struct Analyzer<'a> {
 }
 
 /// Fails if the columns are malformed.
-pub fn analyze(columns: &RegisterColumns) -> Result<RegisterAnalysis, String> {
-    validate(columns)?;
-    let mut key = Vec::with_capacity(columns.key.len());
-    let mut keys = Vec::new();
-    let mut key_ids: FastMap<i64, u32> = FastMap::default();
-    for &code in &columns.key {
-        key.push(*key_ids.entry(code).or_insert_with(|| {
-            keys.push(code);
-            keys.len() as u32 - 1
-        }));
+pub fn analyze(columns: &TransactionColumns) -> Result<RegisterAnalysis, String> {
+    columns.validate()?;
+    if columns.position.len() != columns.kind.len() {
+        return Err("every micro-operation needs a position".into());
     }
+    if columns.kind.iter().any(|&kind| kind != READ && kind != WRITE) {
+        return Err("transactions of registers only read and write".into());
+    }
+    let mut key_ids = DenseIds::default();
+    let key = columns.key.iter().map(|&code| key_ids.intern(code)).collect();
+    let keys = key_ids.codes;
     let mut analyzer = Analyzer {
         columns,
         last_writes: vec![(NONE, 0); keys.len()],
@@ -186,33 +165,7 @@ pub fn analyze(columns: &RegisterColumns) -> Result<RegisterAnalysis, String> {
     Ok(analyzer.finish())
 }
 
-fn validate(columns: &RegisterColumns) -> Result<(), String> {
-    let rows = columns.process.len();
-    let micro_op_count = columns.kind.len();
-    let lengths_match =
-        [columns.outcome.len(), columns.invoked.len(), columns.returned.len()].iter().all(|&n| n == rows)
-            && [columns.key.len(), columns.value.len(), columns.position.len()] == [micro_op_count; 3]
-            && columns.offsets.len() == rows + 1;
-    let offsets_valid = columns.offsets.first() == Some(&0)
-        && columns.offsets.last() == Some(&(micro_op_count as i64))
-        && columns.offsets.windows(2).all(|pair| pair[0] <= pair[1]);
-    if !lengths_match || !offsets_valid {
-        return Err("the columns of transactions have inconsistent lengths or offsets".into());
-    }
-    if micro_op_count >= NONE as usize || rows >= NONE as usize - 1 {
-        return Err("more than four billion micro-operations".into());
-    }
-    if columns.kind.iter().any(|&kind| kind != READ && kind != WRITE) {
-        return Err("transactions of registers only read and write".into());
-    }
-    Ok(())
-}
-
 impl Analyzer<'_> {
-    fn micro_ops(&self, row: u32) -> std::ops::Range<usize> {
-        self.columns.offsets[row as usize] as usize..self.columns.offsets[row as usize + 1] as usize
-    }
-
     fn collect_writes(&mut self) {
         let write_count = self.columns.kind.iter().filter(|&&kind| kind == WRITE).count();
         self.writes.reserve(write_count);
@@ -221,8 +174,7 @@ impl Analyzer<'_> {
         for row in 0..self.columns.process.len() as u32 {
             let failed = self.columns.outcome[row as usize] == FAIL;
             // Backwards, so that the first write of a key that is seen is the transaction's last.
-            for micro_op in self.micro_ops(row).rev().filter(|&micro_op| self.columns.kind[micro_op] == WRITE)
-            {
+            for micro_op in self.columns.writes(row).rev() {
                 let key = self.key[micro_op];
                 let is_last = last_writers[key as usize] != row;
                 last_writers[key as usize] = row;
@@ -251,7 +203,7 @@ impl Analyzer<'_> {
     }
 
     fn analyze_reads(&mut self, row: u32) {
-        for micro_op in self.micro_ops(row) {
+        for micro_op in self.columns.micro_ops(row) {
             let (key, value) = (self.key[micro_op], self.columns.value[micro_op]);
             if self.columns.kind[micro_op] == WRITE {
                 self.last_writes[key as usize] = (row, value);
@@ -432,9 +384,7 @@ impl Analyzer<'_> {
         facts.repeated_versions = repeated.collect();
         facts.writers = vec![Vec::new(); self.keys.len()];
         for (member, txn) in members.iter().zip(1u32..) {
-            for micro_op in
-                self.micro_ops(member.row).filter(|&micro_op| self.columns.kind[micro_op] == WRITE)
-            {
+            for micro_op in self.columns.writes(member.row) {
                 let writers = &mut facts.writers[self.key[micro_op] as usize];
                 if writers.last() != Some(&txn) {
                     writers.push(txn);

@@ -20,34 +20,11 @@
 use dscheck_util::hashing::{FastMap, FastSet};
 use dscheck_util::sorting::SharedSort;
 
+use super::transactions::TransactionColumns;
 use crate::reading::{APPEND, ATOM_BASE, COMPOUND_BASE, FAIL, NEVER, NIL, OK, READ, WRITE};
 
 /// Further anomalies of a kind are only counted.
 const MAX_ANOMALIES_PER_KIND: u64 = 100;
-
-/// The columns of a history, as in `dscheck.histories.history`, with rows in invocation order.
-pub struct TimestampedColumns {
-    pub process: Vec<i64>,
-    /// `OK` if it committed, `FAIL` if it aborted. With any other outcome it is indeterminate.
-    pub outcome: Vec<u8>,
-    /// Event positions, as the clients saw them. `returned` is `NEVER` if it is indeterminate.
-    pub invoked: Vec<i64>,
-    pub returned: Vec<i64>,
-    /// The database's start and commit timestamps; `NEVER` if there is none.
-    pub begin: Vec<i64>,
-    pub commit: Vec<i64>,
-    /// Row i has the micro-operations `offsets[i]..offsets[i + 1]`, which index the three columns below.
-    pub offsets: Vec<i64>,
-    pub kind: Vec<u8>,
-    pub key: Vec<i64>,
-    pub value: Vec<i64>,
-    /// The codes from `COMPOUND_BASE` up to `ATOM_BASE` stand for lists, and all others for scalars. The list
-    /// with the code `COMPOUND_BASE + i` has the items `items[bounds[i]..bounds[i + 1]]`.
-    pub bounds: Vec<i64>,
-    pub items: Vec<i64>,
-    /// The initial value of every register. Lists are empty at first.
-    pub initial: i64,
-}
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Mode {
@@ -65,7 +42,9 @@ pub enum TimestampAnomalyKind {
     Internal,
     /// Two overlapping transactions write the same key.
     Conflict,
+    /// The timestamps contradict the order of a client's transactions.
     Session,
+    /// The timestamps contradict real-time order.
     RealTime,
     CommitBeforeStart,
 }
@@ -111,7 +90,7 @@ struct KeyState {
 }
 
 struct Replay<'a> {
-    columns: &'a TimestampedColumns,
+    columns: &'a TransactionColumns,
     mode: Mode,
     /// Maps the code of a key to its id, which indexes `key_states` and `own_writes`.
     keys: FastMap<i64, u32>,
@@ -154,7 +133,7 @@ impl OwnWrites {
 /// An indeterminate transaction with a commit timestamp is replayed as committed, but its reads are not
 /// checked. The two flags also compare the timestamps with session order and with real-time order.
 pub fn replay(
-    columns: &TimestampedColumns,
+    columns: &TransactionColumns,
     mode: Mode,
     check_sessions: bool,
     check_real_time: bool,
@@ -196,28 +175,10 @@ pub fn replay(
     Ok(replayer.report)
 }
 
-fn validate(columns: &TimestampedColumns) -> Result<(), String> {
-    let rows = columns.process.len();
-    let micro_op_count = columns.kind.len();
-    let lengths_match = [
-        columns.outcome.len(),
-        columns.invoked.len(),
-        columns.returned.len(),
-        columns.begin.len(),
-        columns.commit.len(),
-    ]
-    .iter()
-    .all(|&length| length == rows)
-        && columns.key.len() == micro_op_count
-        && columns.value.len() == micro_op_count
-        && columns.offsets.len() == rows + 1
-        && columns.offsets.first() == Some(&0)
-        && columns.offsets.last() == Some(&(micro_op_count as i64))
-        && columns.offsets.windows(2).all(|pair| pair[0] <= pair[1]);
-    if !lengths_match || micro_op_count >= u32::MAX as usize || rows >= u32::MAX as usize {
-        return Err(
-            "the columns of transactions have inconsistent lengths or offsets, or are too long".into()
-        );
+fn validate(columns: &TransactionColumns) -> Result<(), String> {
+    columns.validate()?;
+    if [columns.begin.len(), columns.commit.len()] != [columns.process.len(); 2] {
+        return Err("the columns of timestamps do not fit the transactions".into());
     }
     let compounds = columns.bounds.len() as i64 - 1;
     let lists_valid = columns.bounds.windows(2).all(|pair| 0 <= pair[0] && pair[0] <= pair[1])
@@ -236,10 +197,6 @@ fn validate(columns: &TimestampedColumns) -> Result<(), String> {
 }
 
 impl Replay<'_> {
-    fn micro_ops(&self, row: u32) -> std::ops::Range<usize> {
-        self.columns.offsets[row as usize] as usize..self.columns.offsets[row as usize + 1] as usize
-    }
-
     fn intern_key(&mut self, key: i64) -> usize {
         let key_states = &mut self.key_states;
         let own_writes = &mut self.own_writes;
@@ -257,7 +214,7 @@ impl Replay<'_> {
     }
 
     fn record_unstamped_writes(&mut self, row: u32) {
-        for micro_op in self.micro_ops(row).filter(|&micro_op| self.columns.kind[micro_op] != READ) {
+        for micro_op in self.columns.writes(row) {
             self.unstamped_writes.insert((self.columns.key[micro_op], self.columns.value[micro_op]));
         }
     }
@@ -301,7 +258,7 @@ impl Replay<'_> {
     }
 
     fn has_writes(&self, row: u32) -> bool {
-        self.micro_ops(row).any(|micro_op| self.columns.kind[micro_op] != READ)
+        self.columns.micro_ops(row).any(|micro_op| self.columns.kind[micro_op] != READ)
     }
 
     /// Replays whole transactions by commit timestamp. Among equal timestamps the writers come first, because
@@ -317,7 +274,7 @@ impl Replay<'_> {
     }
 
     fn check_reads(&mut self, row: u32) {
-        for micro_op in self.micro_ops(row) {
+        for micro_op in self.columns.micro_ops(row) {
             let (key, value) = (self.columns.key[micro_op], self.columns.value[micro_op]);
             let key_id = self.intern_key(key);
             if self.own_writes[key_id].row != row && self.columns.kind[micro_op] != READ {
@@ -404,7 +361,7 @@ impl Replay<'_> {
         let (begin, commit) = (self.columns.begin[row as usize], self.columns.commit[row as usize]);
         // The other transaction of the last report, so that a conflict on several keys in a row counts once.
         let mut reported_conflict = None;
-        for micro_op in self.micro_ops(row).filter(|&micro_op| self.columns.kind[micro_op] != READ) {
+        for micro_op in self.columns.writes(row) {
             let key_id = self.intern_key(self.columns.key[micro_op]);
             let stored = &mut self.key_states[key_id];
             let other = stored.writer.filter(|&other| other != row && Some(other) != reported_conflict);

@@ -1,4 +1,4 @@
-//! The input of the list-append checker: transactions in columns, as in `dscheck.histories.history`.
+//! The input of the isolation checks: transactions in columns, as in `dscheck.histories.history`.
 //!
 //! The micro-operations of all history rows are concatenated:
 //!
@@ -8,28 +8,71 @@
 //!                                      key:     x, y, x
 //! ```
 
-use std::collections::HashMap;
+use dscheck_util::hashing::FastMap;
 
-use crate::reading::{ATOM_BASE, COMPOUND_BASE, FAIL, OK};
+use crate::reading::{ATOM_BASE, COMPOUND_BASE, FAIL, OK, READ};
 
-/// The columns passed from Python, with rows in invocation order.
+/// The columns passed from Python, with rows in invocation order. Those that a check does not use are empty.
 #[derive(Default)]
 pub struct TransactionColumns {
     pub process: Vec<i64>,
     /// `OK` if it committed, `FAIL` if it aborted, or `INFO` if it is indeterminate.
     pub outcome: Vec<u8>,
+    /// Event positions, as the clients saw them. `returned` is `NEVER` if it is indeterminate.
     pub invoked: Vec<i64>,
     pub returned: Vec<i64>,
+    /// The database's start and commit timestamps; `NEVER` if there is none.
+    pub begin: Vec<i64>,
+    pub commit: Vec<i64>,
     /// Micro-operations of row i: `offsets[i]..offsets[i + 1]`.
     pub offsets: Vec<i64>,
     pub kind: Vec<u8>,
     pub key: Vec<i64>,
     pub value: Vec<i64>,
+    /// Per micro-operation: its position in program order. Reads made by one multi-key operation share it.
+    pub position: Vec<i64>,
     /// The list with the code `COMPOUND_BASE + i` has the items `items[bounds[i]..bounds[i + 1]]`.
     pub bounds: Vec<i64>,
     pub items: Vec<i64>,
     /// Whether `invoked` and `returned` reflect real-time order.
     pub has_real_time: bool,
+    /// The initial value of every register. Lists are empty at first.
+    pub initial: i64,
+    /// Whether the history is incomplete, so that values may come from unrecorded writes.
+    pub is_partial: bool,
+}
+
+impl TransactionColumns {
+    pub(super) fn micro_ops(&self, row: u32) -> std::ops::Range<usize> {
+        self.offsets[row as usize] as usize..self.offsets[row as usize + 1] as usize
+    }
+
+    pub(super) fn writes(&self, row: u32) -> impl DoubleEndedIterator<Item = usize> {
+        self.micro_ops(row).filter(|&micro_op| self.kind[micro_op] != READ)
+    }
+
+    /// Checks the columns that all checks use.
+    pub(super) fn validate(&self) -> Result<(), &'static str> {
+        let rows = self.process.len();
+        let lengths = [self.outcome.len(), self.invoked.len(), self.returned.len()];
+        let micro_op_count = self.kind.len();
+        if rows >= u32::MAX as usize - 1 || micro_op_count >= u32::MAX as usize {
+            return Err("more than four billion transactions or micro-operations");
+        }
+        if lengths != [rows; 3] || self.offsets.len() != rows + 1 {
+            return Err("the columns of a history have different lengths");
+        }
+        if self.key.len() != micro_op_count || self.value.len() != micro_op_count {
+            return Err("the columns of micro-operations have different lengths");
+        }
+        if !self.offsets.windows(2).all(|pair| 0 <= pair[0] && pair[0] <= pair[1]) {
+            return Err("the offsets of the micro-operations are negative or decrease");
+        }
+        if self.offsets.last().is_some_and(|&last| last as usize > micro_op_count) {
+            return Err("the last offset is beyond the end of the micro-operations");
+        }
+        Ok(())
+    }
 }
 
 /// A table of transactions in invocation order. Sessions and keys are numbered densely from 0.
@@ -93,29 +136,12 @@ impl TransactionHistory {
 
 /// Fails if the columns are malformed.
 pub fn split_by_outcome(columns: TransactionColumns) -> Result<TransactionHistory, &'static str> {
-    let rows = columns.process.len();
-    let lengths = [columns.outcome.len(), columns.invoked.len(), columns.returned.len()];
-    let micro_op_count = columns.kind.len();
-    if rows >= u32::MAX as usize || micro_op_count >= u32::MAX as usize {
-        return Err("more than four billion transactions or micro-operations");
-    }
-    if lengths != [rows; 3] || columns.offsets.len() != rows + 1 {
-        return Err("the columns of a history have different lengths");
-    }
-    if columns.key.len() != micro_op_count || columns.value.len() != micro_op_count {
-        return Err("the columns of micro-operations have different lengths");
-    }
-    if !columns.offsets.windows(2).all(|pair| 0 <= pair[0] && pair[0] <= pair[1]) {
-        return Err("the offsets of the micro-operations are negative or decrease");
-    }
-    if columns.offsets.last().is_some_and(|&last| last as usize > micro_op_count) {
-        return Err("the last offset is beyond the end of the micro-operations");
-    }
+    columns.validate()?;
     let mut history =
         TransactionHistory { has_real_time: columns.has_real_time, ..TransactionHistory::default() };
     let mut keys = DenseIds::default();
     let mut sessions = DenseIds::default();
-    for row in 0..rows {
+    for row in 0..columns.process.len() {
         let table = if columns.outcome[row] == FAIL { &mut history.aborted } else { &mut history.unaborted };
         table.row.push(row as u32);
         table.session.push(sessions.intern(columns.process[row]));
@@ -123,7 +149,7 @@ pub fn split_by_outcome(columns: TransactionColumns) -> Result<TransactionHistor
         table.invoked.push(columns.invoked[row]);
         table.returned.push(columns.returned[row]);
         table.offsets.push(table.kind.len() as u32);
-        let micro_ops = columns.offsets[row] as usize..columns.offsets[row + 1] as usize;
+        let micro_ops = columns.micro_ops(row as u32);
         table.kind.extend_from_slice(&columns.kind[micro_ops.clone()]);
         table.key.extend(columns.key[micro_ops.clone()].iter().map(|&code| keys.intern(code)));
         table.value.extend_from_slice(&columns.value[micro_ops]);
@@ -139,13 +165,13 @@ pub fn split_by_outcome(columns: TransactionColumns) -> Result<TransactionHistor
 }
 
 #[derive(Default)]
-struct DenseIds {
-    codes: Vec<i64>,
-    ids: HashMap<i64, u32>,
+pub(super) struct DenseIds {
+    pub codes: Vec<i64>,
+    ids: FastMap<i64, u32>,
 }
 
 impl DenseIds {
-    fn intern(&mut self, code: i64) -> u32 {
+    pub fn intern(&mut self, code: i64) -> u32 {
         *self.ids.entry(code).or_insert_with(|| {
             self.codes.push(code);
             self.codes.len() as u32 - 1

@@ -46,9 +46,9 @@ from dscheck.consistency.isolation.search_budget import SearchBudget
 from dscheck.consistency.isolation.transactions import (
     LIST_KINDS,
     REGISTER_KINDS,
-    build_engine_transactions,
     get_micro_kinds,
     has_read_of_kind,
+    infer_from_appends,
     validate_list_reads,
 )
 from dscheck.consistency.level_result import (
@@ -91,7 +91,7 @@ def find_serial_order(history: History, level: str, limits: Limits) -> list[int]
     reduced = reduce_to_registers(history)
     if _has_only_lists(reduced.history):
         stripped, _ = initial_elements.strip_initial_elements(history)
-        facts = build_engine_transactions(stripped).appends().facts
+        facts = infer_from_appends(stripped).facts
     else:
         facts = extract_facts(reduced.history, reduced.positions, is_set=reduced.is_set).facts
     base, rows = unordered.ENGINE_ORDERS[LEVELS[level].order], facts.rows
@@ -204,7 +204,7 @@ def _check_lists(
 ) -> Iterator[LevelResult]:
     """A search decides the levels that depend on the order of appends that no read shows."""
     limits = budget.remaining()
-    dependencies = build_engine_transactions(history).appends(seconds=limits.seconds, memory=limits.memory)
+    dependencies = infer_from_appends(history, seconds=limits.seconds, memory=limits.memory)
     graph = DependencyGraph.build(
         history, dependencies, budget, EdgeExplainer(history, dependencies.evidence), lost_initial
     )

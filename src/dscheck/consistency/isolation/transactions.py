@@ -16,16 +16,17 @@ LIST_KINDS: Final = frozenset({READ, APPEND})
 REGISTER_KINDS: Final = frozenset({READ, WRITE})
 
 
-def build_engine_transactions(history: History) -> _engine.Transactions:
+def infer_from_appends(
+    history: History, *, seconds: float | None = None, memory: int | None = None
+) -> _engine.Dependencies:
     micro = require_micro_operations(history)
-    return _engine.Transactions(
-        history.process.data,
-        history.outcome.data,
-        history.invoked.data,
-        history.returned.data,
-        (micro.offsets.data, micro.kind.data, micro.key.data, micro.value.data),
+    return _engine.infer_from_appends(
+        (history.process, history.outcome, history.invoked, history.returned),
+        (micro.offsets, micro.kind, micro.key, micro.value),
         (_to_buffer(history.values.offsets), _to_buffer(history.values.items)),
         timed=history.ordered_in_time,
+        seconds=seconds,
+        memory=memory,
     )
 
 

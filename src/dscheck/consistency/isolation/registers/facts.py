@@ -108,11 +108,9 @@ def extract_facts(
     if positions is None:
         positions = np.arange(len(micro.kind))
     registers = Registers(
-        history.process,
-        history.outcome,
-        history.invoked,
-        history.returned,
-        (micro.offsets, micro.kind, micro.key, micro.value, positions),
+        (history.process, history.outcome, history.invoked, history.returned),
+        (micro.offsets, micro.kind, micro.key, micro.value),
+        positions,
         initial=history.values.code(history.metadata.initial),
         timed=history.ordered_in_time,
         # A partial history lacks some writers, so a value that it never writes is no anomaly.
