@@ -16,10 +16,4 @@
 //! This crate only links them. Cargo starts on a shared library once all its dependencies are compiled, so
 //! code in it would not be compiled in parallel with them.
 
-use pyo3::prelude::*;
-
-/// The engine relies on the GIL, so a free-threaded Python enables it on import.
-#[pymodule(gil_used = true)]
-fn _engine(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    dscheck_bindings::register(module)
-}
+extern crate dscheck_bindings;

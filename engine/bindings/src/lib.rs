@@ -31,38 +31,64 @@ mod supervisor;
 mod symbolic;
 mod values;
 
-use pyo3::prelude::*;
+/// The engine relies on the GIL, so a free-threaded Python enables it on import.
+#[pyo3::pymodule(gil_used = true)]
+mod _engine {
+    use pyo3::prelude::*;
 
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    dscheck_util::memory::limit_arenas();
-    module.add_class::<rules::Rules>()?;
-    module.add_class::<search::Search>()?;
-    module.add_class::<search::Report>()?;
-    module.add_function(wrap_pyfunction!(search::read_level_sizes, module)?)?;
-    module.add("NodeBase", node_base::create(module.py())?)?;
-    module.add_class::<cluster::Worker>()?;
-    module.add_class::<liveness::LivenessReport>()?;
-    module.add_function(wrap_pyfunction!(liveness::accepts_only_by_prefixes, module)?)?;
-    module.add_class::<interrupts::KeepInterrupts>()?;
-    module.add_function(wrap_pyfunction!(interrupts::limit_memory, module)?)?;
-    module.add_function(wrap_pyfunction!(interrupts::resident_bytes, module)?)?;
-    module.add_function(wrap_pyfunction!(interrupts::address_space_left, module)?)?;
-    module.add_function(wrap_pyfunction!(interrupts::address_space_ran_out, module)?)?;
-    module.add_function(wrap_pyfunction!(interrupts::has_room, module)?)?;
-    module.add_function(wrap_pyfunction!(interrupts::set_last_resort, module)?)?;
-    module.add("Contradiction", module.py().get_type::<rules::Contradiction>())?;
-    module.add("ModelChanged", module.py().get_type::<host::ModelChanged>())?;
-    module.add("LevelDiffers", module.py().get_type::<host::LevelDiffers>())?;
-    module.add("WorkerLost", module.py().get_type::<cluster::WorkerLost>())?;
-    values::register(module)?;
-    direct::register(module)?;
-    compiler::register(module)?;
-    histories::register(module)?;
-    linearizability::register(module)?;
-    isolation::register(module)?;
-    monitors::register(module)?;
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    supervisor::register(module)?;
-    symbolic::register(module)?;
-    sessions::register(module)
+    #[pymodule_export]
+    use crate::supervisor::{
+        Supervisor, enter_namespaces, mount_aliases, set_up_namespaces, share_code_searches,
+    };
+    #[pymodule_export]
+    use crate::{
+        cluster::{Worker, WorkerLost},
+        compiler::{Compiler, NotCompiled},
+        direct::access::call_with_states,
+        direct::dispatcher::Dispatcher,
+        direct::state::DirectState,
+        direct::{DirectBatch, NeedsTracking},
+        histories::foreign::read_foreign,
+        histories::out_of_core::{Partitioner, cut_records, restore_records},
+        histories::reader::{ParseError, Reader, count_object_lines},
+        histories::records::RecordParser,
+        histories::sources::{Cells, TableSplitter},
+        host::{LevelDiffers, ModelChanged},
+        interrupts::{
+            KeepInterrupts, address_space_left, address_space_ran_out, has_room, limit_memory,
+            resident_bytes, set_last_resort,
+        },
+        isolation::dependency_graph::Dependencies,
+        isolation::levels::{StrongLevelReport, WeakLevelReport, check_strong_level, check_weak_level},
+        isolation::timestamps::replay_timestamps,
+        isolation::transactions::{Facts, Registers, infer_from_appends},
+        linearizability::by_type::near_linear,
+        linearizability::search::{LinearizationReport, Operations, Prefix, SequentialReport, StepCache},
+        linearizability::values::{ValueNumbers, have_same_key},
+        linearizability::versioned_kv::{InvalidCallError, StoreConflict, StoreHistory},
+        liveness::{LivenessReport, accepts_only_by_prefixes},
+        monitors::LinearizabilityMonitor,
+        rules::{Contradiction, Rules},
+        search::{Report, Search, read_level_sizes},
+        sessions::Accesses,
+        symbolic::Diagrams,
+        symbolic::roots::StateSet,
+        symbolic::work::Aborted,
+        values::InvalidValue,
+        values::classes::{configure_codec, list_children, set_singleton},
+        values::encoder::{encode_key, freeze, list_containers, list_repeated, take_encountered},
+        values::heap::Heap,
+        values::packed::Packed,
+        values::sharing::Sharing,
+    };
+
+    #[pymodule_init]
+    fn init(module: &Bound<'_, PyModule>) -> PyResult<()> {
+        dscheck_util::memory::limit_arenas();
+        module.add("SAMPLING_INTERVAL", dscheck_model::rules::SAMPLING_INTERVAL)?;
+        module.add("NodeBase", crate::node_base::create(module.py())?)?;
+        module.add("SortedSetBase", crate::values::sorted_set::create(module.py())?)?;
+        module.add("VariableBase", crate::direct::access::create(module.py())?)
+    }
 }

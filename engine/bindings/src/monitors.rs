@@ -112,7 +112,3 @@ impl LinearizabilityMonitor {
         if known { Ok(()) } else { Err(PyValueError::new_err(format!("there is no value {value}"))) }
     }
 }
-
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_class::<LinearizabilityMonitor>()
-}

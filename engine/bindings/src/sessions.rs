@@ -419,7 +419,3 @@ impl Accesses {
         result.collect()
     }
 }
-
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_class::<Accesses>()
-}

@@ -18,7 +18,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyDict;
 
 #[pyclass(unsendable, module = "dscheck._engine")]
-struct Supervisor(supervisor::Supervisor);
+pub struct Supervisor(supervisor::Supervisor);
 
 #[pymethods]
 impl Supervisor {
@@ -151,32 +151,24 @@ fn to_c_strings(words: Vec<Vec<u8>>) -> Result<Vec<CString>, NulError> {
 }
 
 #[pyfunction]
-fn enter_namespaces() -> PyResult<()> {
+pub fn enter_namespaces() -> PyResult<()> {
     isolation::enter_namespaces().map_err(to_error)
 }
 
 #[pyfunction]
-fn set_up_namespaces(folders: Vec<PathBuf>, visible: Vec<PathBuf>) -> PyResult<()> {
+pub fn set_up_namespaces(folders: Vec<PathBuf>, visible: Vec<PathBuf>) -> PyResult<()> {
     isolation::set_up_namespaces(&folders, &visible).map_err(to_error)
 }
 
 #[pyfunction]
-fn mount_aliases(aliases: Vec<(PathBuf, PathBuf)>) -> PyResult<()> {
+pub fn mount_aliases(aliases: Vec<(PathBuf, PathBuf)>) -> PyResult<()> {
     isolation::mount_aliases(aliases).map_err(to_error)
 }
 
 /// Lets the supervisors that are forked from this process search each program for `rdrand` and for busy
 /// loops only once.
 #[pyfunction]
-fn share_code_searches() -> PyResult<()> {
+pub fn share_code_searches() -> PyResult<()> {
     supervisor::share_loops()?;
     Ok(supervisor::rdrand::share_code_searches()?)
-}
-
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_class::<Supervisor>()?;
-    module.add_function(wrap_pyfunction!(share_code_searches, module)?)?;
-    module.add_function(wrap_pyfunction!(enter_namespaces, module)?)?;
-    module.add_function(wrap_pyfunction!(mount_aliases, module)?)?;
-    module.add_function(wrap_pyfunction!(set_up_namespaces, module)?)
 }

@@ -11,7 +11,6 @@ mod linking;
 mod replies;
 
 use pyo3::exceptions::PyException;
-use pyo3::prelude::*;
 
 pub use ahead::Ahead;
 pub use replies::{Answer, Compiler};
@@ -22,9 +21,3 @@ pyo3::create_exception!(
     PyException,
     "Only CPython can do this. The argument says why."
 );
-
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add("NotCompiled", module.py().get_type::<NotCompiled>())?;
-    module.add("SAMPLING_INTERVAL", dscheck_model::rules::SAMPLING_INTERVAL)?;
-    module.add_class::<Compiler>()
-}

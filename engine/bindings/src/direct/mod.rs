@@ -19,27 +19,17 @@
 //! The *version* of a cell is the value code in its slot or, if it has several slots, a number for their
 //! contents. The *reply* of a tree is the list of its results in one state.
 
-mod access;
+pub mod access;
 mod batch;
 mod commit;
-mod dispatcher;
+pub mod dispatcher;
 mod objects;
 mod reads;
 mod slots;
 pub mod state;
 
 use pyo3::exceptions::PyException;
-use pyo3::prelude::*;
 
 pub use batch::DirectBatch;
 
 pyo3::create_exception!(_engine, NeedsTracking, PyException, "Only a tracked run can do or report this.");
-
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add("NeedsTracking", module.py().get_type::<NeedsTracking>())?;
-    module.add_class::<DirectBatch>()?;
-    module.add_class::<state::DirectState>()?;
-    module.add_class::<dispatcher::Dispatcher>()?;
-    module.add("VariableBase", access::create(module.py())?)?;
-    module.add_function(wrap_pyfunction!(access::call_with_states, module)?)
-}

@@ -11,12 +11,8 @@ use pyo3::types::{PyBytes, PyDict};
 
 use super::reader::{columns_to_dict, to_python_error};
 
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_function(wrap_pyfunction!(read_foreign, module)?)
-}
-
 #[pyfunction]
-fn read_foreign<'py>(
+pub fn read_foreign<'py>(
     py: Python<'py>,
     format: &str,
     files: Vec<Bound<'py, PyBytes>>,

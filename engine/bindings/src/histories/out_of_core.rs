@@ -11,18 +11,12 @@ use pyo3::prelude::*;
 use pyo3::types::PyDict;
 use std::path::PathBuf;
 
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_class::<Partitioner>()?;
-    module.add_function(wrap_pyfunction!(cut_records, module)?)?;
-    module.add_function(wrap_pyfunction!(restore_records, module)?)
-}
-
 /// The least and the greatest value, both included.
 type Range = (i64, i64);
 type Bucket = (PathBuf, usize, usize, Range, Range, bool, i64);
 
 #[pyclass(module = "dscheck._engine")]
-struct Partitioner(out_of_core::Partitioner);
+pub struct Partitioner(out_of_core::Partitioner);
 
 #[pymethods]
 impl Partitioner {
@@ -65,7 +59,12 @@ impl Partitioner {
 /// `blind` has the numbers of the functions that set the state whatever it was, and `pure` those of the
 /// functions that only read.
 #[pyfunction]
-fn cut_records(py: Python<'_>, records: &[u8], blind: Vec<u16>, pure: Vec<u16>) -> (Vec<u8>, Vec<u8>, usize) {
+pub fn cut_records(
+    py: Python<'_>,
+    records: &[u8],
+    blind: Vec<u16>,
+    pure: Vec<u16>,
+) -> (Vec<u8>, Vec<u8>, usize) {
     let [before, after] = py.detach(|| out_of_core::cut(records, &blind, &pure));
     let weight = out_of_core::weight(&after);
     (before, after, weight)
@@ -86,7 +85,7 @@ fn cut_records(py: Python<'_>, records: &[u8], blind: Vec<u16>, pure: Vec<u16>) 
 #[pyfunction]
 #[pyo3(signature = (metadata, records, functions, *, jepsen, exact, paired, is_set))]
 #[allow(clippy::too_many_arguments)]
-fn restore_records<'py>(
+pub fn restore_records<'py>(
     py: Python<'py>,
     metadata: &[u8],
     records: &[u8],

@@ -17,12 +17,6 @@ use pyo3::types::PyDict;
 
 pyo3::create_exception!(_engine, ParseError, PyException, "A history that cannot be read.");
 
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_class::<Reader>()?;
-    module.add_function(wrap_pyfunction!(count_object_lines, module)?)?;
-    module.add("ParseError", module.py().get_type::<ParseError>())
-}
-
 /// Once this much unparsed input is buffered, the memory check allows for the copies that parsing makes.
 const LARGE_BUFFER_BYTES: usize = 1 << 26;
 
@@ -32,7 +26,7 @@ type VocabularyTuple = (Vec<(String, String)>, Vec<(String, String)>, FunctionTa
 
 /// The names of the built-in functions, grouped by how their calls are read.
 #[derive(FromPyObject)]
-pub(super) struct FunctionTable {
+pub struct FunctionTable {
     /// Their only value is their result, as for `read`.
     without_argument: Vec<String>,
     /// They take `[old, new]`.
@@ -70,7 +64,7 @@ fn to_vocabulary((functions, outcomes, table): VocabularyTuple) -> PyResult<Voca
 /// A chunk that passes has no log prefixes, such as `12:00 INFO`, that Python must strip. `opener` is `#` for
 /// a file of `#jepsen.history.Op{...}`.
 #[pyfunction]
-fn count_object_lines(chunk: &[u8], opener: u8) -> Option<usize> {
+pub fn count_object_lines(chunk: &[u8], opener: u8) -> Option<usize> {
     dscheck_history::reading::count_object_lines(chunk, opener)
 }
 

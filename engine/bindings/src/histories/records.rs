@@ -8,10 +8,6 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyString};
 
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_class::<RecordParser>()
-}
-
 #[pyclass(module = "dscheck._engine")]
 pub struct RecordParser {
     /// Python's parser, for lists and uncommon numbers.

@@ -22,11 +22,6 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyInt, PyList, PyMemoryView, PyString};
 use std::fmt::Write;
 
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_class::<TableSplitter>()?;
-    module.add_class::<Cells>()
-}
-
 /// An array of numbers, which Python reads without copying it.
 type Buffer<'py> = Bound<'py, PyMemoryView>;
 /// The codes of the rows, and the distinct cells.

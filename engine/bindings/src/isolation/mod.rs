@@ -5,26 +5,14 @@
 //! * `levels`: weak levels, and strong levels with an unknown version order;
 //! * `timestamps`: replay in the order of the database's timestamps.
 
-mod dependency_graph;
-mod levels;
-mod timestamps;
-mod transactions;
+pub mod dependency_graph;
+pub mod levels;
+pub mod timestamps;
+pub mod transactions;
 
 use dscheck_history::isolation::TransactionColumns;
 use pyo3::buffer::{Element, PyBuffer};
 use pyo3::prelude::*;
-
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_function(wrap_pyfunction!(transactions::infer_from_appends, module)?)?;
-    module.add_class::<transactions::Registers>()?;
-    module.add_class::<transactions::Facts>()?;
-    module.add_class::<dependency_graph::Dependencies>()?;
-    module.add_class::<levels::StrongLevelReport>()?;
-    module.add_class::<levels::WeakLevelReport>()?;
-    module.add_function(wrap_pyfunction!(levels::check_weak_level, module)?)?;
-    module.add_function(wrap_pyfunction!(levels::check_strong_level, module)?)?;
-    module.add_function(wrap_pyfunction!(timestamps::replay_timestamps, module)?)
-}
 
 fn column<T: Element>(array: &Bound<'_, PyAny>) -> PyResult<Vec<T>> {
     PyBuffer::<T>::get(array)?.to_vec(array.py())

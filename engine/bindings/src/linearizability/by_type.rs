@@ -30,14 +30,10 @@ type ResultTuple = (i64, usize, u8, u8, Vec<u32>, Vec<u32>, bool, u32);
 type ColumnBuffers =
     (PyBuffer<u16>, PyBuffer<u8>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>);
 
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_function(wrap_pyfunction!(near_linear, module)?)
-}
-
 #[pyfunction]
 #[pyo3(signature = (data_type, columns, roles, *, rows=None, initial, true_code, false_code, items, offsets, evidence=true, seconds=None))]
 #[expect(clippy::too_many_arguments)]
-fn near_linear(
+pub fn near_linear(
     py: Python<'_>,
     data_type: &str,
     columns: ColumnBuffers,

@@ -15,14 +15,6 @@ use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError, PyRuntimeError, PyVal
 use pyo3::prelude::*;
 use pyo3::types::PyTuple;
 
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_class::<Operations>()?;
-    module.add_class::<StepCache>()?;
-    module.add_class::<LinearizationReport>()?;
-    module.add_class::<SequentialReport>()?;
-    module.add_class::<Prefix>()
-}
-
 /// Copies a column, which must have `count` items.
 fn column<T: Element>(py: Python<'_>, buffer: &PyBuffer<T>, count: usize) -> PyResult<Vec<T>> {
     if buffer.item_count() != count {

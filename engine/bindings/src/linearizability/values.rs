@@ -14,11 +14,6 @@ const MAX_DEPTH: u32 = 32;
 
 type Object<'py> = Bound<'py, PyAny>;
 
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_function(wrap_pyfunction!(have_same_key, module)?)?;
-    module.add_class::<ValueNumbers>()
-}
-
 /// Returns whether `==` and `hash` can be used on the value and one of the same type.
 fn is_atom(value: &Object) -> bool {
     value.is_exact_instance_of::<PyInt>()
@@ -112,7 +107,7 @@ fn compare_unordered(first: &Object, second: &Object, typed_key: &Object, depth:
 }
 
 #[pyfunction]
-fn have_same_key(first: &Object, second: &Object, typed_key: &Object) -> PyResult<bool> {
+pub fn have_same_key(first: &Object, second: &Object, typed_key: &Object) -> PyResult<bool> {
     is_same(first, second, typed_key, 0)
 }
 

@@ -25,14 +25,8 @@ pyo3::create_exception!(dscheck._engine, InvalidCallError, PyValueError);
 /// In one second.
 const NANOSECONDS: f64 = 1e9;
 
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add("InvalidCallError", module.py().get_type::<InvalidCallError>())?;
-    module.add_class::<StoreConflict>()?;
-    module.add_class::<StoreHistory>()
-}
-
 #[pyclass(frozen, module = "dscheck._engine")]
-struct StoreHistory(Compiled);
+pub struct StoreHistory(Compiled);
 
 #[pymethods]
 impl StoreHistory {
@@ -144,7 +138,7 @@ impl StoreHistory {
 /// Suppose that row 0 put 1 in x, and that row 1 got 2 from x. The `kind` is then "WrongEntry", `subject` is
 /// row 1, `other` is row 0, `cell` is x, and `code` is 1.
 #[pyclass(frozen, get_all, module = "dscheck._engine")]
-struct StoreConflict {
+pub struct StoreConflict {
     kind: String,
     subject: Option<(u32, bool)>,
     /// The operation that it contradicts.

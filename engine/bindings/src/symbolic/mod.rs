@@ -17,8 +17,8 @@
 //! * `work` runs an operation so that a limit, Ctrl-C or a violation can abort it. Most methods go through
 //!   it.
 
-mod roots;
-mod work;
+pub mod roots;
+pub mod work;
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -424,10 +424,4 @@ fn probe_kind_name(kind: ProbeKind) -> &'static str {
         ProbeKind::Raised => "raised",
         ProbeKind::Reached => "reached",
     }
-}
-
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add("Aborted", module.py().get_type::<work::Aborted>())?;
-    module.add_class::<Diagrams>()?;
-    module.add_class::<StateSet>()
 }

@@ -27,22 +27,5 @@ pub mod sharing;
 pub mod sorted_set;
 
 use pyo3::exceptions::PyValueError;
-use pyo3::prelude::*;
 
 pyo3::create_exception!(_engine, InvalidValue, PyValueError, "A state cannot hold this object.");
-
-pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_class::<packed::Packed>()?;
-    module.add_class::<heap::Heap>()?;
-    module.add_class::<sharing::Sharing>()?;
-    module.add("SortedSetBase", sorted_set::create(module.py())?)?;
-    module.add("InvalidValue", module.py().get_type::<InvalidValue>())?;
-    module.add_function(wrap_pyfunction!(classes::configure_codec, module)?)?;
-    module.add_function(wrap_pyfunction!(classes::set_singleton, module)?)?;
-    module.add_function(wrap_pyfunction!(classes::list_children, module)?)?;
-    module.add_function(wrap_pyfunction!(encoder::freeze, module)?)?;
-    module.add_function(wrap_pyfunction!(encoder::list_repeated, module)?)?;
-    module.add_function(wrap_pyfunction!(encoder::take_encountered, module)?)?;
-    module.add_function(wrap_pyfunction!(encoder::encode_key, module)?)?;
-    module.add_function(wrap_pyfunction!(encoder::list_containers, module)?)
-}
