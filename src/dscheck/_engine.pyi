@@ -1613,12 +1613,7 @@ class Accesses:
         behind derived edges).
         """
     def staleness(
-        self,
-        measure: str,
-        *,
-        budget: int = ...,
-        seconds: float | None = None,
-        memory: int | None = None,
+        self, measure: str, *, seconds: float | None = None, memory: int | None = None
     ) -> tuple[list[tuple[int, int, int, str, list[list[int]]]], str | None]:
         """Return staleness bounds for each key that was read, and the stop reason, if any.
 
@@ -1626,13 +1621,7 @@ class Accesses:
         its first access to complete, its last read], with -1 for none.
         """
     def check_both_bounds(
-        self,
-        versions: int,
-        time: int,
-        *,
-        budget: int = ...,
-        seconds: float | None = None,
-        memory: int | None = None,
+        self, versions: int, time: int, *, seconds: float | None = None, memory: int | None = None
     ) -> tuple[list[tuple[int, bool]], str | None]:
         """Return the keys that fail the combined version and time bound, and the stop reason, if any.
 

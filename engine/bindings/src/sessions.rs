@@ -46,6 +46,9 @@ type RangeTuple = (u32, i64, i64, &'static str, Vec<[i64; 3]>);
 
 type KeyTuple = (u32, bool);
 
+/// Limits the search for the staleness of one key.
+const MAX_WORK_PER_KEY: u64 = 2_000_000;
+
 #[pyclass(frozen, module = "dscheck._engine")]
 pub struct Accesses {
     inner: sessions::Accesses,
@@ -290,14 +293,12 @@ impl Accesses {
     }
 
     /// `measure` is `versions` or `time`. A bound of `i64::MAX` means that no finite staleness is sufficient,
-    /// or is known to be. `budget` limits the work of the search for each key, whereas `seconds` and `memory`
-    /// limit the whole call.
-    #[pyo3(signature = (measure, *, budget=2_000_000, seconds=None, memory=None))]
+    /// or is known to be.
+    #[pyo3(signature = (measure, *, seconds=None, memory=None))]
     fn staleness(
         &self,
         py: Python<'_>,
         measure: &str,
-        budget: u64,
         seconds: Option<f64>,
         memory: Option<u64>,
     ) -> PyResult<(Vec<RangeTuple>, Option<&'static str>)> {
@@ -313,7 +314,7 @@ impl Accesses {
                     continue;
                 }
                 let measure_key = if by_time { sessions::refine_delta } else { sessions::compute_k };
-                let range = measure_key(object, budget, resources)?;
+                let range = measure_key(object, MAX_WORK_PER_KEY, resources)?;
                 let (kind, shown) = proof(inner, object, &range);
                 result.push((key as u32, range.lower, range.upper, kind, shown));
             }
@@ -323,13 +324,12 @@ impl Accesses {
         Ok((result, stop))
     }
 
-    #[pyo3(signature = (versions, time, *, budget=2_000_000, seconds=None, memory=None))]
+    #[pyo3(signature = (versions, time, *, seconds=None, memory=None))]
     fn check_both_bounds(
         &self,
         py: Python<'_>,
         versions: i64,
         time: i64,
-        budget: u64,
         seconds: Option<f64>,
         memory: Option<u64>,
     ) -> PyResult<(Vec<KeyTuple>, Option<&'static str>)> {
@@ -340,7 +340,8 @@ impl Accesses {
             {
                 resources.poll()?;
                 if !object.reads.is_empty() {
-                    let holds = sessions::check_both_bounds(object, (versions, time), budget, resources)?;
+                    let holds =
+                        sessions::check_both_bounds(object, (versions, time), MAX_WORK_PER_KEY, resources)?;
                     if holds != Some(true) {
                         result.push((key, holds.is_some()));
                     }

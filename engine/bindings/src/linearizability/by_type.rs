@@ -10,11 +10,13 @@ use dscheck_history::linearizability::by_type::{
     CheckOptions, Compounds, DataType, Discipline, HistoryRow, ObjectHistory, ObjectResult, partition_by_key,
 };
 use dscheck_history::linearizability::history::{OPEN, Role};
+use dscheck_history::linearizability::search::OperationColumns;
 use dscheck_history::reading::{FAIL, INFO};
 use pyo3::buffer::PyBuffer;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
+use super::search::{ColumnBuffers, read_columns};
 use crate::interrupts::check_memory;
 
 /// Time between checks for signals.
@@ -26,9 +28,6 @@ const MEMORY_CHECK_ROWS: usize = 4096;
 const RESULT_BYTES: usize = 500;
 
 type ResultTuple = (i64, usize, u8, u8, Vec<u32>, Vec<u32>, bool, u32);
-
-type ColumnBuffers =
-    (PyBuffer<u16>, PyBuffer<u8>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>);
 
 #[pyfunction]
 #[pyo3(signature = (data_type, columns, roles, *, rows=None, initial, true_code, false_code, items, offsets, evidence=true, seconds=None))]
@@ -59,12 +58,13 @@ pub fn near_linear(
         compounds: Compounds { items: &items, offsets: &offsets },
         build_witness: evidence,
     };
-    let columns = Columns::new(py, &columns)?;
+    let columns = read_columns(py, &columns)?;
+    let row_count = columns.outcome.len();
     let rows = rows.map(|rows| rows.to_vec(py)).transpose()?;
     if rows
         .iter()
         .flatten()
-        .any(|&row_number| usize::try_from(row_number).map_or(true, |row_number| row_number >= columns.len()))
+        .any(|&row_number| usize::try_from(row_number).map_or(true, |row_number| row_number >= row_count))
     {
         return Err(PyValueError::new_err("a row that the history does not have"));
     }
@@ -86,11 +86,11 @@ pub fn near_linear(
         };
         let objects = match rows {
             None => partition_within_memory(
-                (0..columns.len()).filter_map(|row_number| columns.row(row_number)),
+                (0..row_count).filter_map(|row_number| read_row(&columns, row_number)),
                 &options,
             )?,
             Some(rows) => partition_within_memory(
-                rows.iter().filter_map(|&row_number| columns.row(row_number as usize)),
+                rows.iter().filter_map(|&row_number| read_row(&columns, row_number as usize)),
                 &options,
             )?,
         };
@@ -165,53 +165,17 @@ fn result_to_tuple(key: i64, count: usize, result: ObjectResult) -> ResultTuple 
     (key, count, verdict, reason, rows, Vec::new(), false, OPEN)
 }
 
-/// The columns of a history, all of the same length.
-struct Columns {
-    function: Vec<u16>,
-    outcome: Vec<u8>,
-    key: Vec<i64>,
-    argument: Vec<i64>,
-    result: Vec<i64>,
-    invoked: Vec<i64>,
-    returned: Vec<i64>,
-}
-
-impl Columns {
-    fn new(py: Python<'_>, buffers: &ColumnBuffers) -> PyResult<Columns> {
-        let (function, outcome, key, argument, result, invoked, returned) = buffers;
-        let columns = Columns {
-            function: function.to_vec(py)?,
-            outcome: outcome.to_vec(py)?,
-            key: key.to_vec(py)?,
-            argument: argument.to_vec(py)?,
-            result: result.to_vec(py)?,
-            invoked: invoked.to_vec(py)?,
-            returned: returned.to_vec(py)?,
-        };
-        let lengths = [columns.outcome.len(), columns.key.len(), columns.argument.len()];
-        let others = [columns.result.len(), columns.invoked.len(), columns.returned.len()];
-        if lengths.iter().chain(&others).any(|&length| length != columns.len()) {
-            return Err(PyValueError::new_err("columns of different lengths"));
-        }
-        Ok(columns)
-    }
-
-    fn len(&self) -> usize {
-        self.function.len()
-    }
-
-    /// Returns a row, or `None` if its operation failed.
-    fn row(&self, row_number: usize) -> Option<HistoryRow> {
-        let outcome = self.outcome[row_number];
-        (outcome != FAIL).then(|| HistoryRow {
-            number: row_number as u32,
-            function: self.function[row_number],
-            is_pending: outcome == INFO,
-            key: self.key[row_number],
-            argument: self.argument[row_number],
-            result: self.result[row_number],
-            invoked: self.invoked[row_number],
-            returned: if outcome == INFO { i64::MAX } else { self.returned[row_number] },
-        })
-    }
+/// Returns a row, or `None` if its operation failed.
+fn read_row(columns: &OperationColumns, row_number: usize) -> Option<HistoryRow> {
+    let outcome = columns.outcome[row_number];
+    (outcome != FAIL).then(|| HistoryRow {
+        number: row_number as u32,
+        function: columns.function[row_number],
+        is_pending: outcome == INFO,
+        key: columns.key[row_number],
+        argument: columns.argument[row_number],
+        result: columns.result[row_number],
+        invoked: columns.invoked[row_number],
+        returned: if outcome == INFO { i64::MAX } else { columns.returned[row_number] },
+    })
 }

@@ -15,6 +15,25 @@ use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError, PyRuntimeError, PyVal
 use pyo3::prelude::*;
 use pyo3::types::PyTuple;
 
+pub type ColumnBuffers =
+    (PyBuffer<u16>, PyBuffer<u8>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>, PyBuffer<i64>);
+
+/// Copies the columns of a history, except for `process`.
+pub fn read_columns(py: Python<'_>, buffers: &ColumnBuffers) -> PyResult<orders::OperationColumns> {
+    let (function, outcome, key, argument, result, invoked, returned) = buffers;
+    let count = function.item_count();
+    Ok(orders::OperationColumns {
+        process: Vec::new(),
+        function: column(py, function, count)?,
+        outcome: column(py, outcome, count)?,
+        key: column(py, key, count)?,
+        argument: column(py, argument, count)?,
+        result: column(py, result, count)?,
+        invoked: column(py, invoked, count)?,
+        returned: column(py, returned, count)?,
+    })
+}
+
 /// Copies a column, which must have `count` items.
 fn column<T: Element>(py: Python<'_>, buffer: &PyBuffer<T>, count: usize) -> PyResult<Vec<T>> {
     if buffer.item_count() != count {
@@ -57,17 +76,9 @@ impl Operations {
         returned: PyBuffer<i64>,
         keyed: bool,
     ) -> PyResult<Operations> {
-        let count = process.item_count();
-        let columns = orders::OperationColumns {
-            process: column(py, &process, count)?,
-            function: column(py, &function, count)?,
-            outcome: column(py, &outcome, count)?,
-            key: column(py, &key, count)?,
-            argument: column(py, &argument, count)?,
-            result: column(py, &result, count)?,
-            invoked: column(py, &invoked, count)?,
-            returned: column(py, &returned, count)?,
-        };
+        let mut columns = read_columns(py, &(function, outcome, key, argument, result, invoked, returned))?;
+        let count = columns.outcome.len();
+        columns.process = column(py, &process, count)?;
         if u32::try_from(count).is_err() {
             return Err(PyValueError::new_err("a history has at most 2**32 - 1 operations"));
         }
