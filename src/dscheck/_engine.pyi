@@ -9,7 +9,7 @@ A gap or miss is a case that no footprint covers, so that Python must run the me
 
 For histories, the terms are those of `dscheck.histories`, and the arguments are the columns of a `History`.
 
-Limits are in `seconds` and in bytes of `memory`. `progress` is called at most once in `pause` seconds.
+Limits are in `seconds` and in bytes of `memory`. `progress` is called at most once in 0.2 seconds.
 """
 
 import pathlib
@@ -610,7 +610,6 @@ class Search:
         max_in_memory: int | None = None,
         pool: Transport | None = None,
         progress: Callable[[dict[str, Any]], None] | None = None,
-        pause: float = 0.2,
         pause_states: int | None = None,
         expected_levels: Sequence[int] = ...,
     ) -> Report:
@@ -648,7 +647,6 @@ class Search:
         deadlock: bool = False,
         pool: Transport | None = None,
         progress: Callable[[dict[str, int]], None] | None = None,
-        pause: float = 0.2,
     ) -> Report:
         """Run the random walks with the numbers from `first` up to `walks`.
 
@@ -668,7 +666,6 @@ class Search:
         seconds: float | None = None,
         memory: int | None = None,
         progress: Callable[[dict[str, int]], None] | None = None,
-        pause: float = 0.2,
     ) -> LivenessReport:
         """Check liveness properties on the states that `breadth_first` stored.
 
@@ -727,7 +724,6 @@ class Diagrams:
         seconds: float | None = None,
         memory: int | None = None,
         progress: Callable[[int], None] | None = None,
-        pause: float = 0.2,
         steps: int | None = None,
     ) -> None:
         """Set the limits for later operations. `progress` is called with the node count.
@@ -1096,12 +1092,6 @@ class Facts:
     @property
     def writers(self) -> list[list[int]]:
         """The writers of each key."""
-    @property
-    def order(self) -> list[tuple[int, int, int]]:
-        """The known version order, as (key, earlier writer, later writer)."""
-    @property
-    def sessions(self) -> list[list[int]]:
-        """Each session's transactions in order."""
 
 @final
 class Dependencies:
@@ -1583,9 +1573,8 @@ class Accesses:
     def counts(self) -> list[tuple[str, int]]:
         """Return statistics of the history as (name, count) pairs.
 
-        Besides "accesses", "reads", "writes", "sessions" and "keys", "evidence" counts the pairs of writes
-        with a known order, and "maybe" the indeterminate writes that no read saw. "total", "partial" and
-        "contradictory" count the keys with such a version order.
+        Besides "reads", "writes", "sessions" and "keys", "evidence" counts the pairs of writes with a known
+        order, and "contradictory" the keys whose version order is contradictory.
         """
     def unknown(self) -> tuple[bytes, bytes]:
         """Return the thin-air reads and the reads with several possible writers, as 64-bit arrays."""

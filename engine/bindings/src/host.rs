@@ -17,6 +17,9 @@ use pyo3::types::{IntoPyDict, PyBytes, PyDict};
 
 use super::direct::DirectBatch;
 
+/// The least time between two reports of progress.
+pub const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
+
 pub struct PythonHost<'a> {
     pub learner: &'a Py<PyAny>,
     /// The learner of the abstract model, in a check of refinement.
@@ -27,8 +30,6 @@ pub struct PythonHost<'a> {
     pub view: Option<&'a Py<PyAny>>,
     /// A callback, which gets a dict of counts, or one with the key `journal_error`.
     pub progress: Option<Py<PyAny>>,
-    /// The least time between two calls of `progress`.
-    pub pause: Duration,
     pub last_progress: Mutex<Instant>,
 }
 
@@ -117,7 +118,7 @@ impl Host for PythonHost<'_> {
             py.check_signals().map_err(|error| to_search_error(py, error))?;
             let Some(callback) = &self.progress else { return Ok(()) };
             let mut last = self.last_progress.lock().expect("a time is not poisoned");
-            if last.elapsed() < self.pause {
+            if last.elapsed() < PROGRESS_INTERVAL {
                 return Ok(());
             }
             *last = Instant::now();

@@ -9,10 +9,11 @@
 use std::ffi::c_int;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
 
-use dscheck_util::budget::Budget;
+use dscheck_util::budget::{Budget, Limits};
 use dscheck_util::memory;
-use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError};
+use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError, PyValueError};
 use pyo3::prelude::*;
 
 /// A `sys.unraisablehook` that re-raises interrupts which Python would discard, such as those in finalisers.
@@ -78,6 +79,15 @@ impl Signals {
     }
 }
 
+pub fn to_duration(seconds: f64) -> PyResult<Duration> {
+    Duration::try_from_secs_f64(seconds).map_err(|error| PyValueError::new_err(error.to_string()))
+}
+
+/// Starts the time limit now.
+pub fn limits(seconds: Option<f64>, memory: Option<u64>) -> PyResult<Limits> {
+    Ok(Limits::new(seconds.map(to_duration).transpose()?, memory))
+}
+
 /// Runs a long computation with the GIL released, under a time and memory budget.
 ///
 /// The limits are in seconds and bytes. `work` must poll the `Budget`, and stop once that reports a limit or
@@ -113,7 +123,6 @@ pub fn has_room(limit: u64) -> bool {
 }
 
 #[pyfunction]
-#[pyo3(signature = (exit))]
 pub fn set_last_resort(exit: Option<(String, i32)>) {
     memory::set_out_of_memory_exit(exit);
 }
@@ -122,7 +131,6 @@ pub fn set_last_resort(exit: Option<(String, i32)>) {
 static MEMORY_LIMIT: AtomicU64 = AtomicU64::new(u64::MAX);
 
 #[pyfunction]
-#[pyo3(signature = (most))]
 pub fn limit_memory(most: Option<u64>) {
     MEMORY_LIMIT.store(most.unwrap_or(u64::MAX), Ordering::Relaxed);
 }

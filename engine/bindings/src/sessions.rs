@@ -184,15 +184,11 @@ impl Accesses {
         let count_keys = |wanted| self.orders.kinds.iter().filter(|&&kind| kind == wanted).count();
         let (inner, reads) = (&self.inner, self.inner.is_write.iter().filter(|&&write| !write).count());
         vec![
-            ("accesses", inner.len()),
             ("reads", reads),
             ("writes", inner.len() - reads),
             ("sessions", inner.session_count),
             ("keys", inner.key_count),
             ("evidence", inner.write_order.len()),
-            ("maybe", inner.unobserved_writes.len()),
-            ("total", count_keys(sessions::OrderKind::Total)),
-            ("partial", count_keys(sessions::OrderKind::Partial)),
             ("contradictory", count_keys(sessions::OrderKind::Contradictory)),
         ]
     }

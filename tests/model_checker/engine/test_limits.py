@@ -86,6 +86,6 @@ SEARCHES = {
 @pytest.mark.parametrize("name", SEARCHES)
 def test_stops_on_ctrl_c(name: str) -> None:
     with ctrl_c_trigger() as press:
-        report = SEARCHES[name](Counting().search(2), progress=press, pause=0.01)
+        report = SEARCHES[name](Counting().search(2), progress=press)
     assert report.stop == "interrupted"
     assert report.finding is None

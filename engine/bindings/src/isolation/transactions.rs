@@ -62,16 +62,6 @@ impl Facts {
     fn writers(&self) -> Vec<Vec<u32>> {
         self.0.writers.clone()
     }
-
-    #[getter]
-    fn order(&self) -> Vec<(u32, u32, u32)> {
-        self.0.version_order.iter().map(|edge| (edge.key, edge.earlier, edge.later)).collect()
-    }
-
-    #[getter]
-    fn sessions(&self) -> Vec<Vec<u32>> {
-        self.0.sessions.clone()
-    }
 }
 
 #[pyclass(frozen, get_all, module = "dscheck._engine")]

@@ -17,7 +17,7 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
 use super::search::{ColumnBuffers, read_columns};
-use crate::interrupts::check_memory;
+use crate::interrupts::{check_memory, limits};
 
 /// Time between checks for signals.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -68,7 +68,7 @@ pub fn near_linear(
     {
         return Err(PyValueError::new_err("a row that the history does not have"));
     }
-    let deadline = deadline(seconds)?;
+    let deadline = limits(seconds, None)?.deadline;
     py.detach(|| {
         // The exception of a signal handler, such as KeyboardInterrupt. It stops the checks, and is raised at
         // the end.
@@ -117,12 +117,6 @@ fn partition_within_memory(
     });
     let objects = partition_by_key(rows.map(|(_, row)| row), options);
     memory_check.map(|()| objects)
-}
-
-fn deadline(seconds: Option<f64>) -> PyResult<Option<Instant>> {
-    let Some(seconds) = seconds else { return Ok(None) };
-    let invalid = |_| PyValueError::new_err("seconds: not a span of time");
-    Ok(Instant::now().checked_add(Duration::try_from_secs_f64(seconds).map_err(invalid)?))
 }
 
 fn data_type_of(name: &str) -> PyResult<DataType> {

@@ -5,7 +5,6 @@
 //! operations to the cache's.
 
 use std::sync::{Mutex, MutexGuard};
-use std::time::Duration;
 
 use dscheck_history::linearizability::search as orders;
 use dscheck_history::linearizability::search::{Projection, SearchStop, SpecCallback, StepOracle};
@@ -186,9 +185,7 @@ fn stop_name(stop: Option<SearchStop>) -> PyResult<&'static str> {
 }
 
 fn limits(seconds: Option<f64>, memory: Option<u64>) -> PyResult<Limits> {
-    let span = seconds.map(|seconds| Duration::try_from_secs_f64(seconds.max(0.0))).transpose();
-    let span = span.map_err(|error| PyValueError::new_err(error.to_string()))?;
-    Ok(Limits::new(span, memory))
+    crate::interrupts::limits(seconds.map(|seconds| seconds.max(0.0)), memory)
 }
 
 impl StepCache {

@@ -46,7 +46,6 @@ pub enum Scope {
     Unfinished,
 }
 
-/// `reporting` is the callback for progress, and the least number of seconds between its calls.
 pub fn check(
     search: &Search,
     py: Python<'_>,
@@ -54,12 +53,12 @@ pub fn check(
     fairness: &[u32],
     scope: Scope,
     options: SearchOptions,
-    reporting: (Option<Py<PyAny>>, f64),
+    progress: Option<Py<PyAny>>,
 ) -> PyResult<LivenessReport> {
     let fairness: Vec<_> = fairness.iter().map(|&number| Fairness::from_number(number)).collect();
     let predicates: Vec<u32> = properties.iter().flat_map(Question::trees).collect();
     let (deadline, memory) = (options.limits.deadline, options.limits.memory);
-    let graph_or_limit = search.in_session(py, options, reporting, |session, search| {
+    let graph_or_limit = search.in_session(py, options, progress, |session, search| {
         let search =
             search.as_ref().ok_or("only breadth_first keeps the states that liveness checking needs")?;
         match LabelledGraph::build(session, search, scope, &predicates) {

@@ -13,19 +13,20 @@ use std::error::Error;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use dscheck_model::search::{
     self, BreadthFirst, Coordinator, DistributedWalks, Journal, LocalBackend, RandomWalks, Refinement,
     SearchOptions, Session, StateBackend, StateSpace, Termination,
 };
 use dscheck_model::symmetry::{self, Asymmetry, MissingRule};
-use dscheck_util::budget::{Limits, StopReason};
+use dscheck_util::budget::StopReason;
 use pyo3::exceptions::{PyKeyboardInterrupt, PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
 
 use super::cluster::make_transport;
 use super::host::{PythonHost, python_error, to_search_error};
+use super::interrupts::{limits, to_duration};
 use super::liveness::{self, LivenessReport, Scope};
 use super::rules::Rules;
 
@@ -105,7 +106,7 @@ impl Search {
 
     #[pyo3(signature = (*, depth = None, states = None, seconds = None, memory = None, deadlock = false,
                         journal = None, sync_seconds = 600.0, disk = None, max_in_memory = None, pool = None,
-                        progress = None, pause = 0.2, pause_states = None, expected_levels = Vec::new()))]
+                        progress = None, pause_states = None, expected_levels = Vec::new()))]
     #[allow(clippy::too_many_arguments)] // Python keyword arguments
     fn breadth_first(
         &self,
@@ -121,7 +122,6 @@ impl Search {
         max_in_memory: Option<usize>,
         pool: Option<Py<PyAny>>,
         progress: Option<Py<PyAny>>,
-        pause: f64,
         pause_states: Option<u64>,
         expected_levels: Vec<u64>,
     ) -> PyResult<Report> {
@@ -134,9 +134,8 @@ impl Search {
             check_deadlock: deadlock,
             expected_levels,
         };
-        let sync_seconds = Duration::try_from_secs_f64(sync_seconds)
-            .map_err(|error| PyValueError::new_err(error.to_string()))?;
-        self.run_search(py, options, (progress, pause), |session, paused| {
+        let sync_seconds = to_duration(sync_seconds)?;
+        self.run_search(py, options, progress, |session, paused| {
             if let Some(paused) = paused {
                 return paused.resume(session).map(|(search, report)| (Some(search), report));
             }
@@ -154,7 +153,7 @@ impl Search {
 
     #[pyo3(signature = (*, walks, length, seed, first = 0, guided = false, liveness = Vec::new(),
                         max_cache_bytes = None, should_stop = None, seconds = None, memory = None, deadlock = false,
-                        pool = None, progress = None, pause = 0.2))]
+                        pool = None, progress = None))]
     #[allow(clippy::too_many_arguments)] // Python keyword arguments
     fn walks(
         &self,
@@ -172,14 +171,13 @@ impl Search {
         deadlock: bool,
         pool: Option<Py<PyAny>>,
         progress: Option<Py<PyAny>>,
-        pause: f64,
     ) -> PyResult<Report> {
         let options = SearchOptions {
             limits: limits(seconds, memory)?,
             check_deadlock: deadlock,
             ..SearchOptions::default()
         };
-        self.run_search(py, options, (progress, pause), |session, _| {
+        self.run_search(py, options, progress, |session, _| {
             let liveness = liveness.into_iter().map(liveness::Question::into_walk_property).collect();
             let initial = self.initial.clone();
             let random_walks =
@@ -198,7 +196,7 @@ impl Search {
         })
     }
 
-    #[pyo3(signature = (properties, fairness, *, bounded = false, seconds = None, memory = None, progress = None, pause = 0.2))]
+    #[pyo3(signature = (properties, fairness, *, bounded = false, seconds = None, memory = None, progress = None))]
     #[allow(clippy::too_many_arguments)] // Python keyword arguments
     fn check_liveness(
         &self,
@@ -209,11 +207,10 @@ impl Search {
         seconds: Option<f64>,
         memory: Option<u64>,
         progress: Option<Py<PyAny>>,
-        pause: f64,
     ) -> PyResult<LivenessReport> {
         let options = SearchOptions { limits: limits(seconds, memory)?, ..SearchOptions::default() };
         let scope = if bounded { Scope::Bounded } else { Scope::Complete };
-        liveness::check(self, py, &properties, &fairness, scope, options, (progress, pause))
+        liveness::check(self, py, &properties, &fairness, scope, options, progress)
     }
 
     #[pyo3(signature = (formulas, *, seconds = None, memory = None))]
@@ -225,7 +222,7 @@ impl Search {
         memory: Option<u64>,
     ) -> PyResult<LivenessReport> {
         let options = SearchOptions { limits: limits(seconds, memory)?, ..SearchOptions::default() };
-        liveness::check(self, py, &formulas, &[], Scope::Unfinished, options, (None, 0.0))
+        liveness::check(self, py, &formulas, &[], Scope::Unfinished, options, None)
     }
 
     fn state(&self, index: u64) -> PyResult<Vec<u32>> {
@@ -298,11 +295,6 @@ fn poll_late_interrupt() -> PyResult<bool> {
     })
 }
 
-fn limits(seconds: Option<f64>, memory: Option<u64>) -> PyResult<Limits> {
-    let timeout = seconds.map(Duration::try_from_secs_f64).transpose();
-    Ok(Limits::new(timeout.map_err(|error| PyValueError::new_err(error.to_string()))?, memory))
-}
-
 impl Search {
     pub fn with_data<T>(&self, inspect: impl FnOnce(&SearchData) -> PyResult<T>) -> PyResult<T> {
         let mut data = self.data.lock().expect("the state is not poisoned");
@@ -317,18 +309,14 @@ impl Search {
     ///
     /// The data is moved into the session, and is put back only if `run` succeeds. Meanwhile the mutex holds
     /// `None` and is unlocked, so another call fails at once instead of blocking.
-    ///
-    /// `progress` is called at most once in `interval` seconds.
     pub fn in_session<T: Send>(
         &self,
         py: Python<'_>,
         options: SearchOptions,
-        (progress, interval): (Option<Py<PyAny>>, f64),
+        progress: Option<Py<PyAny>>,
         run: impl FnOnce(&mut Session, &mut Option<BreadthFirst>) -> Result<T, Box<dyn Error + Send + Sync>>
         + Send,
     ) -> PyResult<T> {
-        let interval = Duration::try_from_secs_f64(interval)
-            .map_err(|error| PyValueError::new_err(error.to_string()))?;
         let taken = self.data.lock().expect("the state is not poisoned").take();
         let data =
             taken.ok_or_else(|| PyRuntimeError::new_err("the search is still running, or has failed"))?;
@@ -339,7 +327,6 @@ impl Search {
                 direct_runner: self.direct_runner.as_ref(),
                 view: self.view.as_ref(),
                 progress,
-                pause: interval,
                 last_progress: Mutex::new(Instant::now()),
             };
             let mut search = data.search;
@@ -362,7 +349,7 @@ impl Search {
         &self,
         py: Python<'_>,
         options: SearchOptions,
-        reporting: (Option<Py<PyAny>>, f64),
+        progress: Option<Py<PyAny>>,
         run: impl FnOnce(
             &mut Session,
             Option<BreadthFirst>,
@@ -377,7 +364,7 @@ impl Search {
         if self.with_data(has_ended)? {
             return Err(PyRuntimeError::new_err("this search has already run; create a new one"));
         }
-        self.in_session(py, options, reporting, |session, search| {
+        self.in_session(py, options, progress, |session, search| {
             let (finished, mut report) = run(session, search.take())?;
             if poll_late_interrupt()?
                 && matches!(

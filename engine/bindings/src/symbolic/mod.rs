@@ -33,6 +33,7 @@ use pyo3::prelude::*;
 
 use self::roots::{Roots, StateSet};
 use self::work::Supervision;
+use super::interrupts::limits;
 use super::rules::Rules;
 
 /// Smaller MDDs are not worth sifting.
@@ -92,29 +93,27 @@ impl Diagrams {
         })
     }
 
-    #[pyo3(signature = (*, seconds = None, memory = None, progress = None, pause = 0.2, steps = None))]
+    #[pyo3(signature = (*, seconds = None, memory = None, progress = None, steps = None))]
     fn limit(
         &self,
         seconds: Option<f64>,
         memory: Option<u64>,
         progress: Option<Py<PyAny>>,
-        pause: f64,
         steps: Option<u64>,
     ) -> PyResult<()> {
         self.abort.set_step_limit(steps);
         *self.supervision.lock().expect("the lock is not poisoned") =
-            Supervision::new(seconds, memory, progress, pause)?;
+            Supervision { limits: limits(seconds, memory)?, progress, last_progress: None };
         Ok(())
     }
 
     fn states(&self, py: Python<'_>, states: Vec<Vec<u32>>) -> PyResult<StateSet> {
-        let output = self.work(py, [], move |space, []| {
+        self.compute_set(py, [], move |space, []| {
             states.iter().fold(EMPTY, |set, values| {
                 let state = space.mdd.singleton(values);
                 space.union(set, state)
             })
-        })?;
-        Ok(self.hold(output))
+        })
     }
 
     #[pyo3(signature = (*, properties_only = false, stops_at_findings = true))]
@@ -226,8 +225,7 @@ impl Diagrams {
     }
 
     fn successors(&self, py: Python<'_>, set: &StateSet) -> PyResult<StateSet> {
-        let output = self.work(py, [set], |space, [set]| space.successors(set, 0))?;
-        Ok(self.hold(output))
+        self.compute_set(py, [set], |space, [set]| space.successors(set, 0))
     }
 
     #[pyo3(signature = (within, target, tree = None))]
@@ -238,17 +236,14 @@ impl Diagrams {
         target: &StateSet,
         tree: Option<u32>,
     ) -> PyResult<StateSet> {
-        let output = self.work(py, [within, target], |space, [within, target]| match tree {
+        self.compute_set(py, [within, target], |space, [within, target]| match tree {
             Some(tree) => space.preimage_by_tree(within, target, tree),
             None => space.preimage(within, target),
-        })?;
-        Ok(self.hold(output))
+        })
     }
 
     fn states_reaching(&self, py: Python<'_>, within: &StateSet, part: &StateSet) -> PyResult<StateSet> {
-        let output =
-            self.work(py, [within, part], |space, [within, part]| space.states_reaching(within, part))?;
-        Ok(self.hold(output))
+        self.compute_set(py, [within, part], |space, [within, part]| space.states_reaching(within, part))
     }
 
     fn find_fair_states(
@@ -267,17 +262,13 @@ impl Diagrams {
     }
 
     fn enabled(&self, py: Python<'_>, set: &StateSet) -> PyResult<StateSet> {
-        let output =
-            self.work(
-                py,
-                [set],
-                |space, [set]| if space.is_always_enabled() { set } else { space.enabled_states(set, 0) },
-            )?;
-        Ok(self.hold(output))
+        self.compute_set(py, [set], |space, [set]| {
+            if space.is_always_enabled() { set } else { space.enabled_states(set, 0) }
+        })
     }
 
     fn select(&self, py: Python<'_>, set: &StateSet, trees: Vec<u32>, leaf: u32) -> PyResult<StateSet> {
-        let output = self.work(py, [set], |space, [set]| {
+        self.compute_set(py, [set], |space, [set]| {
             let mut output = EMPTY;
             for tree in trees {
                 let paths = space.trees.get(tree as usize).map(|tree| tree.paths.clone()).unwrap_or_default();
@@ -287,23 +278,19 @@ impl Diagrams {
                 }
             }
             output
-        })?;
-        Ok(self.hold(output))
+        })
     }
 
     fn union(&self, py: Python<'_>, a: &StateSet, b: &StateSet) -> PyResult<StateSet> {
-        let output = self.work(py, [a, b], |space, [a, b]| space.union(a, b))?;
-        Ok(self.hold(output))
+        self.compute_set(py, [a, b], |space, [a, b]| space.union(a, b))
     }
 
     fn difference(&self, py: Python<'_>, a: &StateSet, b: &StateSet) -> PyResult<StateSet> {
-        let output = self.work(py, [a, b], |space, [a, b]| space.difference(a, b))?;
-        Ok(self.hold(output))
+        self.compute_set(py, [a, b], |space, [a, b]| space.difference(a, b))
     }
 
     fn intersection(&self, py: Python<'_>, a: &StateSet, b: &StateSet) -> PyResult<StateSet> {
-        let output = self.work(py, [a, b], |space, [a, b]| space.intersection(a, b))?;
-        Ok(self.hold(output))
+        self.compute_set(py, [a, b], |space, [a, b]| space.intersection(a, b))
     }
 
     fn count(&self, py: Python<'_>, set: &StateSet) -> PyResult<Py<PyAny>> {
@@ -353,23 +340,19 @@ impl Diagrams {
     }
 
     fn apply_mapping(&self, py: Python<'_>, set: &StateSet, side: u32) -> PyResult<StateSet> {
-        let output = self.work(py, [set], |space, [set]| space.apply_mapping(set, side.min(1)))?;
-        Ok(self.hold(output))
+        self.compute_set(py, [set], |space, [set]| space.apply_mapping(set, side.min(1)))
     }
 
     fn changes(&self, py: Python<'_>, set: &StateSet) -> PyResult<StateSet> {
-        let output = self.work(py, [set], |space, [set]| space.abstract_changes(set))?;
-        Ok(self.hold(output))
+        self.compute_set(py, [set], |space, [set]| space.abstract_changes(set))
     }
 
     fn with_pair(&self, py: Python<'_>, set: &StateSet, pair: Vec<u32>) -> PyResult<StateSet> {
-        let output = self.work(py, [set], |space, [set]| space.select_pair(set, &pair))?;
-        Ok(self.hold(output))
+        self.compute_set(py, [set], |space, [set]| space.select_pair(set, &pair))
     }
 
     fn subtract_abstract_steps(&self, py: Python<'_>, changes: &StateSet) -> PyResult<StateSet> {
-        let output = self.work(py, [changes], |space, [changes]| space.subtract_abstract_steps(changes))?;
-        Ok(self.hold(output))
+        self.compute_set(py, [changes], |space, [changes]| space.subtract_abstract_steps(changes))
     }
 
     fn values(&self, py: Python<'_>, set: &StateSet) -> PyResult<Vec<Vec<u32>>> {

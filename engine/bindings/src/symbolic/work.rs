@@ -17,6 +17,7 @@ use pyo3::prelude::*;
 
 use super::roots::StateSet;
 use super::{Diagrams, abort_reason_name};
+use crate::host::PROGRESS_INTERVAL;
 
 /// MDD operations recurse once per variable of the state, so they need a large stack.
 const STACK_BYTES: usize = 1 << 28;
@@ -32,26 +33,9 @@ const GC_MIN_NODES: usize = 1 << 18;
 
 #[derive(Default)]
 pub struct Supervision {
-    limits: Limits,
-    progress: Option<Py<PyAny>>,
-    pause: Duration,
-    last_progress: Option<Instant>,
-}
-
-impl Supervision {
-    /// Starts the time limit now. `pause` is the time between progress reports, in seconds.
-    pub fn new(
-        seconds: Option<f64>,
-        memory: Option<u64>,
-        progress: Option<Py<PyAny>>,
-        pause: f64,
-    ) -> PyResult<Supervision> {
-        let span = |seconds| {
-            Duration::try_from_secs_f64(seconds).map_err(|error| PyValueError::new_err(error.to_string()))
-        };
-        let limits = Limits::new(seconds.map(span).transpose()?, memory);
-        Ok(Supervision { limits, progress, pause: span(pause)?, last_progress: None })
-    }
+    pub limits: Limits,
+    pub progress: Option<Py<PyAny>>,
+    pub last_progress: Option<Instant>,
 }
 
 pyo3::create_exception!(_engine, Aborted, PyException, "An MDD operation was aborted.");
@@ -68,6 +52,16 @@ impl Diagrams {
             (result, None) => Ok(result),
             (_, Some(reason)) => Err(Aborted::new_err(abort_reason_name(reason))),
         }
+    }
+
+    /// Like `work`, for a job whose result is a set.
+    pub(super) fn compute_set<const N: usize>(
+        &self,
+        py: Python<'_>,
+        sets: [&StateSet; N],
+        job: impl FnOnce(&mut SymbolicSpace, [SetId; N]) -> SetId + Send,
+    ) -> PyResult<StateSet> {
+        Ok(self.hold(self.work(py, sets, job)?))
     }
 
     /// Runs `job`. Returns its possibly partial result and the abort reason, if any.
@@ -145,7 +139,7 @@ impl Diagrams {
         if supervision.limits.check_memory(0).is_err() {
             self.abort.raise(AbortReason::Memory);
         }
-        let is_due = supervision.last_progress.is_none_or(|last| last.elapsed() >= supervision.pause);
+        let is_due = supervision.last_progress.is_none_or(|last| last.elapsed() >= PROGRESS_INTERVAL);
         Python::attach(|py| {
             let mut outcome = py.check_signals();
             if let (Some(callback), true, Ok(())) = (&supervision.progress, is_due, &outcome) {
