@@ -2,14 +2,13 @@
 //!
 //! Each reader takes the bytes of whole files, and returns the same dict of columns as `Reader`.
 
-use std::sync::{Mutex, PoisonError};
-
 use dscheck_history::reading::foreign::{self, InterruptPoller};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyDict};
 
 use super::reader::{columns_to_dict, to_python_error};
+use crate::interrupts::Signals;
 
 #[pyfunction]
 pub fn read_foreign<'py>(
@@ -19,16 +18,9 @@ pub fn read_foreign<'py>(
 ) -> PyResult<Bound<'py, PyDict>> {
     let parts: Vec<&[u8]> = files.iter().map(|file| file.as_bytes()).collect();
     let first = parts.first().copied().unwrap_or_default();
-    // The reader runs without the GIL, and calls `should_continue` now and then. If Ctrl-C has raised an
-    // exception, that stops the reader, and `signal` keeps the exception until it can be returned.
-    let signal: Mutex<Option<PyErr>> = Mutex::new(None);
+    let signals = Signals::default();
     let read = py.detach(|| {
-        let should_continue = || {
-            let raised = Python::attach(|py| py.check_signals()).err();
-            let may_continue = raised.is_none();
-            *signal.lock().unwrap_or_else(PoisonError::into_inner) = raised;
-            may_continue
-        };
+        let should_continue = || !signals.poll();
         let poller = InterruptPoller::new(&should_continue);
         match format {
             "dbcop" => Some(foreign::dbcop(first, &poller)),
@@ -40,8 +32,8 @@ pub fn read_foreign<'py>(
             _ => None,
         }
     });
-    if let Some(raised) = signal.into_inner().unwrap_or_else(PoisonError::into_inner) {
-        return Err(raised);
+    if signals.poll() {
+        return Err(signals.error());
     }
     let read = read.ok_or_else(|| PyValueError::new_err(format!("no reader of {format}")))?;
     columns_to_dict(py, read.map_err(to_python_error)?)
