@@ -11,6 +11,7 @@ from dscheck import Verdict, verify
 from dscheck.histories.errors import HistoryError
 
 HEADER = "type;op;key;value"
+ECHOES = "invoke;put;x;7 ok;;;7 " * 4
 READ = "invoke;get;x; ok;get;x;5"
 
 
@@ -41,11 +42,15 @@ def write_events(path: Path, *calls: tuple[str, object, object]) -> Path:
         ("invoke;get;x; ok;;y;5", HEADER, "another key"),
         ("invoke;put;;5 ok;put;x;5 invoke;get;; ok;get;y;5", HEADER, "another key"),
         ("invoke;put;x;5 ok;get;x;5", HEADER, "pending operation is put"),
-        ("invoke;put;x;5 ok;put;x;6", HEADER, "another value"),
-        ("invoke;put;x;5 ok;;;1 invoke;put;x;7 ok;;;7", HEADER, "another value"),
-        ("invoke;enqueue;x;a ok;enqueue;x;b", HEADER, "another value"),
+        (f"invoke;put;x;5 ok;put;x;6 {ECHOES}", HEADER, "another value"),
+        (f"invoke;put;x;5 ok;;;1 {ECHOES}", HEADER, "another value"),
+        ("invoke;enqueue;x;a ok;enqueue;x;b " + ECHOES.replace("put", "enqueue"), HEADER, "another value"),
         ("invoke;put;x;5; ok;put;x;6;", "type;op;key;argument;result", "another argument"),
-        ("invoke;put;x;5; ok;put;x;6;", "type;op;key;value;result", "another value"),
+        (
+            "invoke;put;x;5; ok;put;x;6; " + ECHOES.replace("7", "7;"),
+            "type;op;key;value;result",
+            "another value",
+        ),
     ],
 )
 def test_a_table_with_a_changed_cell_is_refused(rows: str, header: str, problem: str, tmp_path: Path) -> None:
@@ -58,13 +63,14 @@ def test_a_table_with_a_changed_cell_is_refused(rows: str, header: str, problem:
     [
         *(
             f"invoke;put;x;5 ok;{cells} {READ}"
-            for cells in ("put;x;5", ";;", ";-;-", ";NA;5.0", ";;OK", ";;1")
+            for cells in ("put;x;5", ";;", ";-;-", ";NA;5.0", ";;OK", ";;1", ";;71")
         ),
         f"invoke;put;x;5 info;put;x;timeout {READ}",
         f"invoke;put;x;4 ok;put;x; invoke;put;x;5 ok;put;x;4 {READ}",  # previous values
         f"invoke;put;x;4 ok;put;x;71 invoke;put;x;5 ok;put;x;72 {READ}",  # revisions
         f"invoke;put;x;5 ok;;; invoke;cas;x;[4,6] ok;cas;x;false {READ}",
         "invoke;put;;5 ok;put;x;5 invoke;get;; ok;get;x;5",
+        "invoke;put;3;5 ok;put;0;0 invoke;get;3; ok;get;0;5",
     ],
 )
 def test_a_correct_table_holds(rows: str, tmp_path: Path) -> None:
@@ -85,11 +91,11 @@ def test_a_pair_with_another_key_is_refused(tmp_path: Path) -> None:
 @pytest.mark.parametrize("name", ["run.edn", "run.jsonl"])
 def test_a_changed_value_among_repeated_ones_is_undecided(name: str, tmp_path: Path) -> None:
     def check(*results: int | None) -> Verdict:
-        writes = [("write", value, result) for value, result in zip((3, 4, 5), results, strict=True)]
+        writes = [("write", value, result) for value, result in zip((1, 2, 3, 4, 5), results, strict=True)]
         return verify(write_events(tmp_path / name, *writes, ("read", None, 5))).verdict
 
-    assert check(3, 4, 6) is Verdict.UNDECIDED
-    assert check(3, 4, 5) is check(None, 3, 4) is check(3, 7, 8) is Verdict.HOLDS
+    assert check(1, 2, 3, 4, 6) is Verdict.UNDECIDED
+    assert check(1, 2, 3, 4, 5) is check(None, 1, 2, 3, 4) is check(1, 2, 3, 7, 8) is Verdict.HOLDS
 
 
 @pytest.mark.parametrize(

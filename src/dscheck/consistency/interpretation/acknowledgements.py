@@ -116,7 +116,7 @@ def normalise_results(
         if unchecked and kinds[function] in _ALWAYS_SUCCESSFUL:
             note, doubt = data_type.explain_unchecked(history, function, rows)
             repeats = 0 if history.echoed is None else (history.echoed & history.calls(function)).sum()
-            if repeats and not note and len(others) <= 1 + repeats // 10:
+            if not note and len(others) <= repeats // 4:
                 doubt = doubt or _CHANGED_ECHO
             example = f"results of {function}, such as {format_value(unchecked[0])}"
             warnings.append(f"{example}, are not checked; {note}" if note else f"{example}, are not checked")

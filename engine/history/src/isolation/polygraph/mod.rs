@@ -67,6 +67,12 @@ use prune::{Precedence, PruneResult, prune};
 use solver::{SolverResult, solve};
 use windows::{WindowResult, WindowSearch};
 
+/// The solver's conflicts for one window, including its retries, in a first and a second attempt. A window
+/// with a violation uses up all of them.
+const WINDOW_CONFLICTS: [u64; 2] = [2_000, 50_000];
+/// Up to this many transactions, pruning the whole polygraph is cheaper than the second attempt.
+const MAX_PRUNED_EARLY: usize = 5_000;
+
 pub enum PolygraphVerdict {
     /// Contains the transactions in commit order, without the initial one.
     Holds(Vec<u32>),
@@ -106,23 +112,30 @@ pub fn check_in_windows(
     }
     let replayable = if level == StrongLevel::ParallelSnapshot { StrongLevel::Snapshot } else { level };
     let polygraph = Polygraph::new(facts, replayable, base);
-    let suspects = match WindowSearch::new(&polygraph).run(base, budget)? {
-        WindowResult::Order(order) => {
-            let verdict = validate(&polygraph, &order);
-            let is_valid = matches!(verdict, PolygraphVerdict::Holds(_));
-            debug_assert!(is_valid, "the windows gave an invalid order");
-            return Ok(is_valid.then_some(verdict));
+    for max_conflicts in WINDOW_CONFLICTS {
+        let suspects = match WindowSearch::new(&polygraph).run(base, max_conflicts, budget)? {
+            WindowResult::Order(order) => {
+                let verdict = validate(&polygraph, &order);
+                let is_valid = matches!(verdict, PolygraphVerdict::Holds(_));
+                debug_assert!(is_valid, "the windows gave an invalid order");
+                return Ok(is_valid.then_some(verdict));
+            }
+            WindowResult::Stuck(_) if is_short => break,
+            WindowResult::Stuck(suspects) => suspects,
+        };
+        let narrowed = narrow_by_time(facts, &suspects, base);
+        let ids = add_sources(&narrowed, &suspects);
+        let part = restrict(&narrowed, &ids);
+        if let PolygraphVerdict::Violated(core) = prune_and_solve(&part, level, base, max_conflicts, budget) {
+            return Ok(Some(PolygraphVerdict::Violated(core.iter().map(|&txn| ids[txn as usize]).collect())));
         }
-        WindowResult::Stuck(_) if is_short => return Ok(None),
-        WindowResult::Stuck(suspects) => suspects,
-    };
-    let narrowed = narrow_by_time(facts, &suspects, base);
-    let ids = add_sources(&narrowed, &suspects);
-    let PolygraphVerdict::Violated(core) = check_whole(&restrict(&narrowed, &ids), level, base, budget)
-    else {
-        return Ok(None);
-    };
-    Ok(Some(PolygraphVerdict::Violated(core.iter().map(|&txn| ids[txn as usize]).collect())))
+        if facts.count <= MAX_PRUNED_EARLY {
+            if let violated @ PolygraphVerdict::Violated(_) = prune_and_solve(facts, level, base, 0, budget) {
+                return Ok(Some(violated));
+            }
+        }
+    }
+    Ok(None)
 }
 
 /// Checks a level on the polygraph of the whole history.
@@ -148,12 +161,12 @@ pub fn check_whole(facts: &Facts, level: StrongLevel, base: BaseOrder, budget: &
         }
     } else if level == StrongLevel::ParallelSnapshot {
         if let holds @ PolygraphVerdict::Holds(_) =
-            prune_and_solve(facts, StrongLevel::Snapshot, base, budget)
+            prune_and_solve(facts, StrongLevel::Snapshot, base, u64::MAX, budget)
         {
             return holds;
         }
     }
-    prune_and_solve(facts, level, base, budget)
+    prune_and_solve(facts, level, base, u64::MAX, budget)
 }
 
 /// Builds a proof from a set of transactions that violates the level.
@@ -204,7 +217,13 @@ fn prove_by_writers(
 }
 
 /// Checks exactly this level and base order.
-fn prune_and_solve(facts: &Facts, level: StrongLevel, base: BaseOrder, budget: &Budget) -> PolygraphVerdict {
+fn prune_and_solve(
+    facts: &Facts,
+    level: StrongLevel,
+    base: BaseOrder,
+    max_conflicts: u64,
+    budget: &Budget,
+) -> PolygraphVerdict {
     let mut polygraph = Polygraph::new(facts, level, base);
     match prune(&mut polygraph, base, budget) {
         Err(stop) => PolygraphVerdict::Stopped { stop, open_pairs: 0, conflicts: 0 },
@@ -216,7 +235,7 @@ fn prune_and_solve(facts: &Facts, level: StrongLevel, base: BaseOrder, budget: &
         Ok(PruneResult::UnsatisfiableRead) => PolygraphVerdict::InternalError,
         Ok(PruneResult::Cycle(nodes)) => PolygraphVerdict::Violated(core_of_cycle(&polygraph, base, &nodes)),
         Ok(PruneResult::Open { pairs, order, precedence }) => {
-            solve_and_validate(&polygraph, base, &pairs, &order, &precedence, budget)
+            solve_and_validate(&polygraph, base, &pairs, &order, &precedence, max_conflicts, budget)
         }
     }
 }
@@ -241,10 +260,10 @@ fn solve_and_validate(
     pairs: &[WriteOrder],
     order: &[u32],
     precedence: &Precedence,
+    mut conflicts_left: u64,
     budget: &Budget,
 ) -> PolygraphVerdict {
-    let mut unlimited = u64::MAX;
-    match solve(polygraph, base, pairs, order, precedence, &mut unlimited, budget) {
+    match solve(polygraph, base, pairs, order, precedence, &mut conflicts_left, budget) {
         SolverResult::Holds { order } => validate(polygraph, &order),
         SolverResult::Violated { .. } if !polygraph.facts.ambiguous_reads.is_empty() => {
             PolygraphVerdict::Violated(all_transactions(polygraph.facts))

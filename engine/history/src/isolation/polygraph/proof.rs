@@ -69,7 +69,7 @@ impl LevelQuery<'_> {
     }
 
     pub fn is_violated(&self, budget: &Budget) -> Result<bool, StopReason> {
-        match prune_and_solve(self.facts, self.level, self.base, budget) {
+        match prune_and_solve(self.facts, self.level, self.base, u64::MAX, budget) {
             PolygraphVerdict::Violated(_) => Ok(true),
             PolygraphVerdict::Stopped { stop, .. } => Err(stop),
             PolygraphVerdict::Holds(_) | PolygraphVerdict::InternalError => Ok(false),

@@ -27,8 +27,6 @@ pub const STEP: u32 = 192;
 /// This many transactions at the end of a window are solved again in the next.
 const OVERLAP: u32 = 48;
 const MAX_RETRIES: usize = 4;
-/// The solver's conflicts for one window, including its retries.
-const MAX_CONFLICTS: u64 = 50_000;
 /// An order close to real time is the easiest to find, and the likeliest to suit the later windows. So these
 /// base orders are tried in turn, with each completion delayed until this many more invocations.
 const ATTEMPTS: [(BaseOrder, usize); 5] = [
@@ -103,7 +101,12 @@ impl<'a> WindowSearch<'a> {
         }
     }
 
-    pub fn run(mut self, base: BaseOrder, budget: &Budget) -> Result<WindowResult, StopReason> {
+    pub fn run(
+        mut self,
+        base: BaseOrder,
+        max_conflicts: u64,
+        budget: &Budget,
+    ) -> Result<WindowResult, StopReason> {
         let count = self.facts.count as u32;
         (0..=self.whole.commit(0)).for_each(|event| self.keep(event));
         let (mut window, mut end) = (Vec::new(), 1);
@@ -111,7 +114,7 @@ impl<'a> WindowSearch<'a> {
             let start = end;
             end = count.min(start + STEP.max(window.len() as u32));
             window.extend(start..end);
-            self.conflicts_left = MAX_CONFLICTS;
+            self.conflicts_left = max_conflicts;
             for retry in 0.. {
                 let ids = self.list_members(&window, end, retry);
                 // Without real time, ambiguous reads are much harder, so a retry is cheaper.

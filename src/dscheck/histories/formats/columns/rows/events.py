@@ -140,6 +140,7 @@ def _check_repeated_cells(table: Table, cells: Cells, calls: Rows, returns: Rows
         field, codes = table.fields[role], table.codes(role, cells.values)
         is_given = (codes != NIL) & ~field.cells.map(lambda cell: str(cell) in NULL_SPELLINGS, np.bool_)
         differs = is_given[returns] & (codes[returns] != codes[calls])
+        differs &= bool(codes[returns[returns != calls]].any())  # 0 in all returns is a placeholder
         if role == "key":  # keys that only the returns have would be merged into one
             differs &= is_given[calls] | (len(np.unique(codes[is_given])) > 1)
             differs &= ~table.calls.names.map(lambda name: name in ("range", "watch"), np.bool_)[calls]
@@ -150,8 +151,7 @@ def _check_repeated_cells(table: Table, cells: Cells, calls: Rows, returns: Rows
             # changed only if nearly all other writes repeat theirs.
             writes = table.calls.mark_writes()[calls] & is_ok
             echoes = (writes & (codes[returns] == codes[calls])).sum()
-            differs &= writes & (writes.sum() - echoes <= 1 + echoes // 10)
-            differs &= (codes[returns] != 1) | (echoes > 0)
+            differs &= writes & (writes.sum() - echoes <= echoes // 4)
             values = map(cells.values.value, codes[returns[differs]].tolist())
             differs[differs] = [not is_acknowledgement(value) for value in values]
         if differs.any():
