@@ -1182,7 +1182,6 @@ def near_linear(
     false_code: int,
     items: _Column,
     offsets: _Column,
-    evidence: bool = True,
     seconds: float | None = None,
 ) -> list[tuple[int, int, int, int, list[int], list[int], bool, int]]:
     """Check each object of a history with the algorithm for its data type.
@@ -1193,7 +1192,6 @@ def near_linear(
         rows: Check only these rows.
         initial: The code of the initial value. The next two are those of True and False.
         items: The contents of lists and sets. Those of number i are `items[offsets[i]:offsets[i + 1]]`.
-        evidence: Whether to build a witness for each violation.
         seconds: The time limit. Objects that remain after it are not applicable. Up to a
             million operations are checked between polls of the clock and of signals.
 

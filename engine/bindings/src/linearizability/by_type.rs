@@ -30,7 +30,7 @@ const RESULT_BYTES: usize = 500;
 type ResultTuple = (i64, usize, u8, u8, Vec<u32>, Vec<u32>, bool, u32);
 
 #[pyfunction]
-#[pyo3(signature = (data_type, columns, roles, *, rows=None, initial, true_code, false_code, items, offsets, evidence=true, seconds=None))]
+#[pyo3(signature = (data_type, columns, roles, *, rows=None, initial, true_code, false_code, items, offsets, seconds=None))]
 #[expect(clippy::too_many_arguments)]
 pub fn near_linear(
     py: Python<'_>,
@@ -43,7 +43,6 @@ pub fn near_linear(
     false_code: i64,
     items: PyBuffer<i64>,
     offsets: PyBuffer<i64>,
-    evidence: bool,
     seconds: Option<f64>,
 ) -> PyResult<Vec<ResultTuple>> {
     let (items, offsets) = (items.to_vec(py)?, offsets.to_vec(py)?);
@@ -56,7 +55,6 @@ pub fn near_linear(
         true_code,
         false_code,
         compounds: Compounds { items: &items, offsets: &offsets },
-        build_witness: evidence,
     };
     let columns = read_columns(py, &columns)?;
     let row_count = columns.outcome.len();

@@ -34,8 +34,6 @@ pub struct CheckOptions<'a> {
     pub initial: i64,
     pub true_code: i64,
     pub false_code: i64,
-    /// Whether to find where a violation first shows and minimise its witness, or only report it.
-    pub build_witness: bool,
     /// The items of lists and sets, such as the argument `[expected, new]` of a compare-and-set.
     pub compounds: Compounds<'a>,
 }
@@ -158,9 +156,6 @@ impl ObjectHistory {
         match checker(&self.operations) {
             Verdict::Accepted => ObjectResult::Accepted,
             Verdict::NotApplicable => ObjectResult::NotApplicable,
-            Verdict::Violated(rule, rows) if !options.build_witness => {
-                ObjectResult::Violated(Witness::unminimized(rule, rows))
-            }
             Verdict::Violated(rule, rows) => {
                 let witness = witness::build_witness(&self.operations, checker, grouping, has_time);
                 ObjectResult::Violated(witness.unwrap_or_else(|| Witness::unminimized(rule, rows)))
