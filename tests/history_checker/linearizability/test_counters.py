@@ -45,10 +45,9 @@ def change_result(random, rows):
 @pytest.mark.parametrize("updates", [("add",), ("inc", "add_and_get", "get_and_add"), ("add", "dec")])
 def test_verdicts_agree_with_brute_force(amounts, updates):
     random, verdicts = Random(1), Counter()
-    for _ in range(scale_count(1500)):
-        history = build_timed(
-            *change_result(random, simulate(random, random.randint(3, 7), amounts, updates))
-        )
+    for number in range(scale_count(1500)):
+        rows = simulate(random, random.randint(3, 7), amounts, updates)
+        history = build_timed(*(change_result(random, rows) if number % 3 else rows))
         for result in check_keys(history, "counter"):
             verdicts[result.verdict] += 1
             if result.verdict is not None:

@@ -64,6 +64,17 @@ def _get_entries(container: Any) -> dict[Any, Any]:
     return container if isinstance(container, dict) else vars(container)
 
 
+def _reorder(packed: Packed, orders: Iterable[tuple[int, Sequence[int]]]) -> tuple[Packed, dict[int, int]]:
+    """Reorder the dicts at some positions of a value. Also return the new position of each dict."""
+    dicts = _list_dicts(value := packed.thaw())
+    for position, order in orders:
+        items = list(dict.items(entries := _get_entries(dicts[position])))
+        dict.clear(entries)
+        dict.update(entries, map(items.__getitem__, order))
+    moved = {id(one): position for position, one in _list_dicts(value).items()}
+    return pack_whole(value), {old: moved[id(one)] for old, one in dicts.items() if id(one) in moved}
+
+
 class KeyOrders:
     """The orders that one search has lost.
 
@@ -78,6 +89,7 @@ class KeyOrders:
         """By their identities. All mutable keys have the identity None."""
         self._unstable: set[frozenset[Hashable]] = set()
         self.describe = lru_cache(maxsize=4096)(self._describe_dicts)
+        self.reorder = lru_cache(maxsize=256)(_reorder)
         self._orders: dict[tuple[Keys, int], list[tuple[int, ...]]] = {}
         self.reordered_tables: set[str] = set()
         """The tables that were assigned a dict with their keys in another order."""
@@ -238,13 +250,8 @@ class Variation:
                 selected[position] = options[pick]
         if not selected:
             return packed, watched
-        dicts = _list_dicts(value := packed.thaw())
-        for position, order in selected.items():
-            items = list(dict.items(entries := _get_entries(dicts[position])))
-            dict.clear(entries)
-            dict.update(entries, map(items.__getitem__, order))
-        moved = {id(one): position for position, one in _list_dicts(value).items()} if watched else {}
-        return pack_whole(value), {moved[id(dicts[position])]: one for position, one in watched.items()}
+        reordered, moved = orders.reorder(packed, tuple(selected.items()))
+        return reordered, {moved[position]: one for position, one in watched.items()}
 
     def permute(self, keys: Sequence[T], where: Hashable, label: str) -> list[T]:
         """Return the keys in the selected order. The most telling ones come first: reversed, and rotated."""

@@ -179,12 +179,10 @@ def _remove_prelude(anomaly: Anomaly, added: int, history: History, prelude: Pre
         return tuple(row - added for row in rows if row >= added)
 
     old = anomaly.witness
-    along = tuple(state for row, state in zip(old.order, old.along, strict=False) if row >= added)
     witness = replace(
         old,
         operations=renumber(old.operations),
         order=renumber(old.order),
-        along=along,
         stuck=renumber(old.stuck),
         impossible=renumber(old.impossible),
     )
