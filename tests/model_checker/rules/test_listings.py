@@ -9,6 +9,7 @@ import pytest
 from dscheck import Model, Verdict, action, always, before, choose, every_step, explore, prove, require, var
 from dscheck.checker.notation.codec import WatchedDict
 from dscheck.checker.rules.audits import dict_order
+from model_checker.plain_python.cases.arrival_order import Buffer
 
 
 def test_a_watched_dict_reports_each_use_of_its_order():
@@ -122,3 +123,16 @@ def test_a_step_property_is_audited_up_to_the_depth():
             return before(lambda: sum(self.buffer[1])) <= sum(self.buffer[1])
 
     assert explore(Growing(), depth=3).account.assumptions == ("depth at most 3",)
+
+
+@pytest.mark.slow
+def test_a_proof_is_undecided_if_its_time_ends_during_the_audit(monkeypatch):
+    run = dict_order.DictOrderAudit.run
+
+    def expire(self, path, states, budget, **options):
+        if options["scope"] == "any":
+            monkeypatch.setattr(type(budget), "is_expired", True)
+        run(self, path, states, budget, **options)
+
+    monkeypatch.setattr(dict_order.DictOrderAudit, "run", expire)
+    assert prove(Buffer(), search=3).verdict is Verdict.UNDECIDED

@@ -203,6 +203,8 @@ class _Prover:
             raise
         self._system.audit_precision((), report.states, self._budget, mode, scope="any")
         if cti is None:
+            if self._budget.is_expired:  # the induction has not been tried with other orders of keys
+                raise ProofAborted("time")
             self._audited = self._system.audit(_AUDIT_SAMPLE_SIZE, self._budget.seconds_left)
         audit_set_order(self._system, report, None, self._budget)
         if cti is not None:

@@ -27,6 +27,7 @@ from dscheck.histories.values import NIL
 from dscheck.specifications.counter import CHANGES, Counter
 from dscheck.specifications.numbers import is_number
 
+_MAX_CONCURRENT: Final = 1_000
 _MAX_SOURCES: Final = 10
 _MAX_SHOWN_OPTIONAL: Final = 8
 _MAX_BACKTRACKING: Final = 1_000
@@ -110,6 +111,8 @@ def _find_out_of_bounds(calls: Sequence[_Call], initial: _Call, sign: int) -> tu
             at_invocation[call] = best, ended
             if increment and call.returned != NEVER:
                 bounds[call] = best
+                if len(bounds) > _MAX_CONCURRENT:  # each completion updates all of them
+                    raise NotApplicableError("too many updates are concurrent")
             continue
         ended += decrement
         (least, earlier), ended_before = at_invocation.pop(call)
