@@ -1,4 +1,4 @@
-"""A return that contradicts its call never passes silently, and one that only omits cells is read."""
+"""Returns that contradict their calls, and returns that only omit cells or acknowledge the call."""
 
 from __future__ import annotations
 
@@ -114,3 +114,27 @@ def test_steps_are_not_taken_for_read_values(cells: str, tmp_path: Path) -> None
 def test_a_transaction_without_reads_may_repeat_its_steps(tmp_path: Path) -> None:
     rows = 'txn;[["w","x",1]];[["w","x",1]];1;2 txn;[["r","x",null]];[1];3;4'
     assert verify(write_table(tmp_path, rows, "op;argument;result;start;end")).verdict is Verdict.HOLDS
+
+
+INVOKED = '[["w","x",1],["w","y",1],["r","x",null]]'
+COMPLETED = INVOKED.replace("null", "1")
+
+
+@pytest.mark.parametrize("column", ["argument", "value", "result"])
+def test_a_write_that_only_another_column_lists_is_refused(column: str, tmp_path: Path) -> None:
+    row = f'txn;{INVOKED};[["w","x",1],["r","x",1]];1;2'
+    with pytest.raises(HistoryError, match=r"line 2: .*step 2"):
+        verify(write_table(tmp_path, row, f"op;{column};micro;start;end"))
+
+
+@pytest.mark.parametrize("column", ["value", "result"])
+def test_a_read_value_that_only_another_column_has_is_refused(column: str, tmp_path: Path) -> None:
+    with pytest.raises(HistoryError, match=r"line 2: .*step 3"):
+        verify(write_table(tmp_path, f"txn;{COMPLETED};{INVOKED};1;2", f"op;{column};micro;start;end"))
+
+
+@pytest.mark.parametrize("column", ["argument", "value", "result"])
+@pytest.mark.parametrize("cell", [INVOKED, COMPLETED, "", "[1]", "[[1,2,3]]"])
+def test_other_columns_may_repeat_the_steps(column: str, cell: str, tmp_path: Path) -> None:
+    rows = f"txn;ok;{cell};{COMPLETED};1;2 txn;fail;{INVOKED};[];3;4"
+    assert verify(write_table(tmp_path, rows, f"op;status;{column};micro;start;end")).verdict is Verdict.HOLDS

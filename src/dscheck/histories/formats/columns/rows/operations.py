@@ -26,6 +26,7 @@ from dscheck.histories.formats.columns.inference.row_kinds import RowKind
 from dscheck.histories.formats.columns.inference.schema import Schema
 from dscheck.histories.formats.columns.parsing.times import Times
 from dscheck.histories.formats.columns.parsing.typed_cells import Cells, Step
+from dscheck.histories.formats.columns.rows.repeated_steps import check_repeated_steps
 from dscheck.histories.formats.columns.status.resolution import Case, OutcomeResolver, Reading
 from dscheck.histories.history import INFO, NEVER, OK, History, MicroOperations
 from dscheck.histories.retries import group_attempts
@@ -213,6 +214,9 @@ def build_history(schema: Schema, cells: Cells, operations: Operations) -> tuple
         final=mark(cells.final),
         echoed=mark(cells.echoed),
     )
+    # A program that gives the steps itself may keep anything as the argument or the result.
+    if cells.steps is not None and not (schema.table.is_from_mapping or schema.table.is_written_by_dscheck):
+        check_repeated_steps(history, cells.value[rows])
     return history, rows
 
 
