@@ -666,3 +666,36 @@ def test_the_rule_for_versions_decides_whether_one_may_come_back(rule, verdict, 
     story = [put("u", 1), put("v"), put_unknown("w", if_version=1), KILL, HAS_W]
     path = write_story(tmp_path, "versioned-kv", story, one_node=True)
     assert verify(path, consistency="durable", model=f"versioned-kv:versions={rule}").verdict is verdict
+
+
+@pytest.mark.parametrize(
+    ("datatype", "story", "search"),
+    [
+        ("counter", [INC, call("inc", 2, type="info"), final(3)], "sum_losses.SumSearch"),
+        (
+            "counter",
+            [call("inc", 2, type="info"), call("add_and_get", 1, 3), final(3)],
+            "sum_losses.iter_choices",
+        ),
+        (
+            "bank",
+            [transfer(1), transfer(2, type="info"), final({"a": 7, "b": 13})],
+            "sum_losses.iter_choices",
+        ),
+        (
+            "kv",
+            [*(call("append", text, key="k") for text in ("a", "ab")), final("aab", "get", key="k")],
+            "string_losses._splits",
+        ),
+    ],
+)
+def test_durable_is_undecided_if_its_search_gives_up(datatype, story, search, tmp_path, monkeypatch):
+    def give_up(*_):
+        raise TooManyChoicesError
+
+    path = write_story(tmp_path, datatype, story)
+    assert verify(path, consistency=["durable"]).verdict is Verdict.HOLDS
+    monkeypatch.setattr(f"dscheck.consistency.durability.{search}", give_up)
+    result = verify(path, consistency=["durable"])
+    assert result.verdict is Verdict.UNDECIDED
+    assert "too many" in str(result)

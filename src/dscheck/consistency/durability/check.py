@@ -64,6 +64,8 @@ class Durability(NamedTuple):
     warnings: tuple[str, ...] = ()
     left_out: tuple[Omission, ...] = ()
     """The check, if it was skipped. That does not matter at a level that finds lost writes by itself."""
+    unfinished: tuple[str, ...] = ()
+    """The warnings about a search that gave up. Other levels may hold then, but `durable` does not."""
 
     def add_to(self, result: Verification) -> Verification:
         """Return the verification with these findings.
@@ -137,15 +139,16 @@ def check_durable_level(interpretation: Interpretation) -> LevelResult:
         return found.violation
     if found.left_out:
         return mark_unchecked(DURABLE, found.left_out[0].reason)
+    reasons = (*(doubt.reason for doubt in found.doubts), *found.unfinished)
     result = LevelResult(
         level=DURABLE,
-        verdict=Verdict.UNDECIDED if found.doubts else Verdict.HOLDS,
+        verdict=Verdict.UNDECIDED if reasons else Verdict.HOLDS,
         covered=format_size(history),
         algorithm=_ALGORITHM,
-        warnings=found.warnings,
-        vacuous=not found.doubts and not _has_acknowledged_write(history, datatype),
+        warnings=tuple(warning for warning in found.warnings if warning not in reasons),
+        vacuous=not reasons and not _has_acknowledged_write(history, datatype),
     )
-    return with_remark(result, *(doubt.reason for doubt in found.doubts))
+    return with_remark(result, *reasons)
 
 
 def _has_acknowledged_write(history: History, datatype: str) -> bool:
@@ -227,9 +230,11 @@ def _check_cells(history: History, cells: Sequence[Cell], finder: LossFinder) ->
     if found.violation:
         return found
     unexplained = (Doubt(loss.sentence, _EXPLAIN_VALUE) for loss in by_cause[Cause.UNKNOWN][:1])
+    unfinished = tuple(loss.sentence for loss in by_cause[Cause.UNDECIDED][:1])
     return Durability(
         doubts=(*_doubt_unread(list(finder.iter_unread())), *found.doubts, *unexplained),
-        warnings=(*found.warnings, *(loss.sentence for loss in by_cause[Cause.PERMITTED][:1])),
+        warnings=(*found.warnings, *unfinished, *(loss.sentence for loss in by_cause[Cause.PERMITTED][:1])),
+        unfinished=unfinished,
     )
 
 

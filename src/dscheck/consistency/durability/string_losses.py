@@ -48,7 +48,7 @@ def _explain(string: str, texts: Sequence[str], needed: Counter[str]) -> tuple[C
         if _splits(string, texts, needed):
             return None
     except TooManyChoicesError:
-        return Cause.PERMITTED, "may lack an append: there are too many ways to split it into the texts"
+        return Cause.UNDECIDED, "may lack an append: there are too many ways to split it into the texts"
     reason = "does not consist of the acknowledged appends, whichever of the others took effect"
     with suppress(TooManyChoicesError):
         if _splits(string, texts, Counter()):

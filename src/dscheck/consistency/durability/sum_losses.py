@@ -87,7 +87,7 @@ class SumCheck:
         try:
             is_explained = self._optional_sums.has(value - self.expected)
         except TooManyChoicesError:
-            return Cause.PERMITTED, "too many updates are indeterminate to decide whether it lacks one"
+            return Cause.UNDECIDED, "too many updates are indeterminate to decide whether it lacks one"
         if is_explained:
             return None if self._promise.permits_lost_updates else self._compare_results(value)
         reason = self._describe_expected()
@@ -169,7 +169,7 @@ class SumCheck:
             return None
         if not is_complete:
             return (
-                Cause.PERMITTED,
+                Cause.UNDECIDED,
                 "too many updates are indeterminate to compare it with the results of updates",
             )
         history, write = self._timeline.history, max(wrong)
@@ -222,7 +222,7 @@ def find_joint_loss(timeline: Timeline, accounts: Sequence[SumCheck]) -> Loss | 
     try:
         right = {balances for balances in distinct if _is_reachable(accounts, dict(balances), may_lose=False)}
     except TooManyChoicesError:
-        return Loss(None, (), _CHECKED_ALONE, is_everywhere=False, cause=Cause.PERMITTED)
+        return Loss(None, (), _CHECKED_ALONE, is_everywhere=False, cause=Cause.UNDECIDED)
     if not (wrong := [row for row, balances in reads.items() if tuple(balances.items()) not in right]):
         return None
     cause, finding = Cause.MISSING, LOST_OR_EXTRA

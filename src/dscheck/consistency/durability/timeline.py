@@ -32,8 +32,10 @@ class Cause(IntEnum):
     """It lacks a write, which is lost or late."""
     UNKNOWN = auto()
     """No choice of the writes gives its value, which therefore does not show whether one is missing."""
+    UNDECIDED = auto()
+    """The search for an explanation has reached its limit."""
     PERMITTED = auto()
-    """The run's level permits it, or the check could not decide."""
+    """The run's level permits it, or the history has no values to compare."""
 
 
 class Loss(NamedTuple):
