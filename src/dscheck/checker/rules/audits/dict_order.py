@@ -25,13 +25,7 @@ from dscheck.checker.notation.key_order import IDENTITY, Identities, Variation
 from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.listings import probe_listings
-from dscheck.checker.rules.audits.repetition import (
-    SMALL_SEARCH,
-    Effort,
-    Repeater,
-    Subject,
-    interleave,
-)
+from dscheck.checker.rules.audits.repetition import SMALL_SEARCH, Effort, Repeater, Subject, interleave
 from dscheck.checker.rules.audits.variations import Comparison
 from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.runs.tracked_run import observe_state
@@ -190,9 +184,8 @@ class DictOrderAudit:
             known = self._alternatives
             self._repeater.forget_covered()
             self._loose.clear()
-            is_complete = self._audit(self._list_subjects(self._list_runs(scope))) and self._audit_loose(
-                scope
-            )
+            subjects = self._list_subjects(self._list_runs(scope))
+            is_complete = self._audit(subjects) and self._audit_loose(scope)
         self._is_cut_short = budget.is_expired
         self._is_complete = is_complete and self._has_all_runs
 
@@ -320,6 +313,7 @@ class DictOrderAudit:
         for subject in unlisted:
             comparison = Comparison(self._repeater, subject, self._find_identities(), probes=False)
             all(comparison.try_variations())  # it stops after the early ones
+        self._repeater.forget_covered()  # their loose slots are not audited, so they cover no other run
         # A run of a step property has only one of its two states, so the transitions are computed again.
         return interleave([*groups.values(), self._list_transition_subjects() if has_step_property else ()])
 
