@@ -10,6 +10,7 @@ import pytest
 from dscheck import Model, Node, action, choose, each, require, var
 from dscheck.checker.notation import flat_containers, setup
 from dscheck.checker.notation.values import format_value
+from dscheck.common.errors import ModelError
 
 STATEMENTS = [
     "self.log.append(n)",
@@ -85,7 +86,7 @@ def set_up(usual, rare):
 
     try:
         layout = Starts().layout
-    except Exception as error:
+    except (ModelError, ZeroDivisionError) as error:
         return type(error), str(error), shared
     places = list(
         dict.fromkeys(map(str, [*layout.places, *(p for one in layout.starts for p in one.values)]))

@@ -8,6 +8,7 @@ returned. A run that turns out otherwise raises `NeedsProxies`, and is repeated.
 from __future__ import annotations
 
 import sys
+from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable
 from itertools import compress
 from operator import is_, is_not
@@ -38,7 +39,7 @@ class NeedsProxies(ControlFlow):
     """The run must be repeated without built-in containers."""
 
 
-class FlatVariable:
+class FlatVariable(ABC):
     def __init__(self, owner: Any, name: str, declared: Any) -> None:
         self.owner, self.name, self._declared = owner, name, declared
         self._target = Target(owner, owner.layout.variable(owner, name))
@@ -76,8 +77,9 @@ class FlatVariable:
                 container.clear()
                 (container.update if isinstance(container, dict | set) else container.extend)(original)
 
+    @abstractmethod
     def list_writes(self, run: Run) -> Iterable[tuple[Place, Any]]:
-        raise NotImplementedError
+        """Return the writes that store the container's contents, or raise NeedsProxies."""
 
     def _give_up(self) -> NoReturn:
         self.is_flat = False

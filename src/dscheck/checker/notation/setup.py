@@ -190,7 +190,8 @@ class _Runner:
             if script is not None:
                 if self._run_with_proxies(run := SetupRun(self._model, self._created, layout, script)):
                     accept(run)
-                    flat.learn(run.written)
+                    if run.next_script() is not None:  # most models have only one run
+                        flat.learn(run.written)
                     successes += 1
                 script = run.next_script()
 

@@ -129,7 +129,8 @@ pub fn check_in_windows(
         if let PolygraphVerdict::Violated(core) = prune_and_solve(&part, level, base, max_conflicts, budget) {
             return Ok(Some(PolygraphVerdict::Violated(core.iter().map(|&txn| ids[txn as usize]).collect())));
         }
-        if facts.count <= MAX_PRUNED_EARLY {
+        // Pruning does not depend on the number of conflicts, so once is enough.
+        if max_conflicts == WINDOW_CONFLICTS[0] && facts.count <= MAX_PRUNED_EARLY {
             if let violated @ PolygraphVerdict::Violated(_) = prune_and_solve(facts, level, base, 0, budget) {
                 return Ok(Some(violated));
             }

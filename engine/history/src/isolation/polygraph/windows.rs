@@ -80,7 +80,8 @@ impl<'a> WindowSearch<'a> {
         for &(before, after) in &facts.branches {
             sessions[after as usize] = sessions[before as usize];
         }
-        let mut is_optional: Vec<bool> = facts.returned.iter().map(|&time| time == i64::MAX).collect();
+        let mut is_optional: Vec<bool> =
+            (0..facts.count as u32).map(|txn| facts.is_indeterminate(txn)).collect();
         facts.reads.iter().for_each(|read| is_optional[read.writer as usize] = false);
         facts.version_order.iter().for_each(|edge| is_optional[edge.earlier as usize] = false);
         let reads = facts.all_reads().map(|(reader, key, writers)| (reader, (key, writers)));

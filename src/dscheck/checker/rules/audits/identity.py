@@ -24,10 +24,7 @@ from dscheck.checker.notation.object_graph import walk, walk_state
 from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.values import is_value, key
 from dscheck.checker.rules.audits.object_run import ObjectRun, is_same_outcome, perform
-from dscheck.checker.rules.audits.repetition import (
-    Repeater,
-    Subject,
-)
+from dscheck.checker.rules.audits.repetition import Repeater, Subject
 from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.slot import State
 from dscheck.common.limits import Budget

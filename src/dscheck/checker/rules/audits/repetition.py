@@ -1,9 +1,11 @@
 """The loop that the audits share: it selects the runs to repeat, counts them, and finds their outcomes.
 
-for subject in repeater.select(subjects):
-    usual = repeater.evaluate(subject)
-    with some_variation():
-        varied = repeater.evaluate(subject)
+An audit uses it like this:
+
+    for subject in repeater.select(subjects):
+        usual = repeater.evaluate(subject)
+        with some_variation():
+            varied = repeater.evaluate(subject)
 """
 
 from __future__ import annotations

@@ -27,13 +27,7 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.instrumenting import instrumenting
-from dscheck.checker.rules.audits.repetition import (
-    SMALL_SEARCH,
-    Effort,
-    Evaluation,
-    Repeater,
-    Subject,
-)
+from dscheck.checker.rules.audits.repetition import SMALL_SEARCH, Effort, Evaluation, Repeater, Subject
 from dscheck.checker.rules.audits.set_dependences import Dependence
 from dscheck.checker.rules.audits.set_iteration import SetOrders, Site, ordering_sets
 from dscheck.checker.rules.audits.set_uses import MESSAGES, SetUses, list_entry_points

@@ -18,11 +18,7 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.stand_ins import compare_outcomes
-from dscheck.checker.rules.audits.repetition import (
-    Repeater,
-    Subject,
-    interleave,
-)
+from dscheck.checker.rules.audits.repetition import Repeater, Subject, interleave
 from dscheck.checker.rules.instances import CONTINUATION, PREDICATES, STEPS, SYMMETRY_CHECK
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.slot import State

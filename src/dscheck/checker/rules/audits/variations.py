@@ -16,12 +16,7 @@ from typing import Final
 from dscheck.checker.notation.key_order import IDENTITY, Decision, Identities, Variation, varying
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.rules.audits.listings import probe_listings
-from dscheck.checker.rules.audits.repetition import (
-    Branch,
-    Evaluation,
-    Repeater,
-    Subject,
-)
+from dscheck.checker.rules.audits.repetition import Branch, Evaluation, Repeater, Subject
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import join_with_and
 
