@@ -15,7 +15,7 @@ from dataclasses import dataclass, field, fields
 from functools import cache
 from typing import Any, Final
 
-REVISION: Final = 5
+REVISION: Final = 6
 """The revision of new plans."""
 
 

@@ -63,10 +63,10 @@ def test_invalid_steps_are_refused(step: dict[str, Any], problem: str) -> None:
 
 def test_stored_settings_without_a_revision_have_the_first() -> None:
     stored = Settings().to_json()
-    assert stored.pop("revision") == 5
+    assert stored.pop("revision") == 6
     assert Settings.from_json(stored).revision == 1
 
 
 def test_stored_settings_of_a_later_revision_are_refused() -> None:
     with pytest.raises(StoredFileError, match="upgrade dscheck"):
-        Settings.from_json(Settings().to_json() | {"revision": 6})
+        Settings.from_json(Settings().to_json() | {"revision": 7})
