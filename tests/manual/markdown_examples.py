@@ -101,6 +101,17 @@ class Session:
             command.write_text(f'#!/bin/sh\nexec "{sys.executable}" -c "{program}" "$@"\n')
             command.chmod(0o755)
 
+    def run_block(self, block: Block) -> list[tuple[Command, str]]:
+        """Save or execute a block, and return each command that was run, with its real output."""
+        self.save(block)
+        if block.language == "python":
+            self.run_python(block)
+        commands = parse_commands(block) if block.language == "console" else ()
+        programs = ("dscheck ", "pytest ", "python ", "go ", "echo $?")
+        return [
+            (command, self.run_command(command)) for command in commands if command.line.startswith(programs)
+        ]
+
     def run_python(self, block: Block) -> None:
         """Execute a block as at a prompt, where `from __future__ import ...` also applies to later blocks.
 

@@ -6,7 +6,7 @@
   and its output is compared. `...` matches anything, and measured numbers (times, memory, rates) may differ.
   `$ echo $?` shows the exit code. Other commands (installing, building) are tested by .ci/run.
 * A block with a file name after its language is saved under that name; a diff block patches the file.
-* Other blocks are not checked.
+* Other blocks are not checked. pictures.py describes the comments from which pictures are made.
 """
 
 from __future__ import annotations
@@ -34,6 +34,7 @@ from manual.markdown_examples import (
     parse_blocks,
     parse_commands,
 )
+from manual.pictures import ASSETS, Picture, list_blocks_and_pictures, parse_pictures, prepare
 from support.command import dscheck
 from support.source_tree import PACKAGE, ROOT, list_files
 
@@ -66,15 +67,21 @@ def test_examples_are_true(
             pytest.skip("Go is not installed")
     with importing_from(tmp_path):
         session = Session(document, tmp_path)
-        for block in parse_blocks(document):
-            session.save(block)
-            if block.language == "python":
-                session.run_python(block)
-            elif block.language == "console":
-                for command in parse_commands(block):
-                    if command.line.startswith(("dscheck ", "pytest ", "python ", "go ", "echo $?")):
-                        location = f"{document.relative_to(ROOT)}:{block.line}: {command.line}"
-                        assert_output_matches(command.output, session.run_command(command), location)
+        for part in list_blocks_and_pictures(document):
+            if isinstance(part, Picture):
+                assert_picture_is_current(part, session)
+                continue
+            for command, printed in session.run_block(part):
+                location = f"{document.relative_to(ROOT)}:{part.line}: {command.line}"
+                assert_output_matches(command.output, printed, location)
+
+
+def assert_picture_is_current(picture: Picture, session: Session) -> None:
+    """A screenshot depends on the browser and its fonts, so it is enough that its page gets written."""
+    file = prepare(picture, session)
+    if picture.name.endswith(".svg"):
+        is_current = file.read_text("utf-8") == (ASSETS / picture.name).read_text("utf-8")
+        assert is_current, f"run `python docs/generator/redraw.py {session.document.relative_to(ROOT)}`"
 
 
 def assert_output_matches(shown: str, printed: str, location: str) -> None:
@@ -120,15 +127,12 @@ def test_readme_is_short_and_has_the_main_examples() -> None:
     assert len(text.splitlines()) <= 150
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("picture", list_files(".svg", "docs"), ids=lambda path: path.stem)
-def test_pictures_match_their_commands(picture: Path, tmp_path: Path) -> None:
-    """Some document must give the command that renders each picture."""
-    all_text = "\n".join(path.read_text("utf-8") for path in DOCUMENTS)
-    command = re.search(rf"dscheck (explore .*) --svg {picture.name}\b", all_text)
-    assert command, f"no document has the command that renders {picture.name}"
-    dscheck(*command[1].split(), "--svg", tmp_path / picture.name)
-    assert (tmp_path / picture.name).read_text("utf-8") == picture.read_text("utf-8"), command[0]
+def test_each_picture_has_one_source_and_is_shown_and_small() -> None:
+    files = sorted(file.name for file in ASSETS.iterdir() if file.suffix != ".css")
+    assert sorted(picture.name for page in DOCUMENTS for picture in parse_pictures(page)) == files
+    all_text = "\n".join(page.read_text("utf-8") for page in DOCUMENTS)
+    assert set(re.findall(r"assets/([\w-]+\.\w+)[)\"]", all_text)) == set(files)
+    assert [name for name in files if (ASSETS / name).stat().st_size > 80_000] == []
 
 
 def read_prose(page: Path) -> str:
