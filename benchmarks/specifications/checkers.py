@@ -42,12 +42,10 @@ def build_tlc(case: Case, size: Size, jar: Path, examples: Path, folder: Path) -
 
 
 def build_tlc_command(jar: Path, module: Path, configuration: str, folder: Path) -> list[str]:
-    """Configure TLC in a new folder. That is also its home, with the file that turns statistics off."""
-    (folder / ".tlaplus").mkdir()
-    (folder / ".tlaplus" / "esc.txt").write_text("NO_STATISTICS\n")
+    """Configure TLC in a new folder."""
     config = folder / "model.cfg"
     config.write_text(configuration)
-    program = [*WITHOUT_NETWORK, *tlc.JAVA, f"-Duser.home={folder}", "-cp", str(jar), "tlc2.TLC"]
+    program = [*WITHOUT_NETWORK, *tlc.prepare_program(jar, folder)]
     # -deadlock turns deadlock checking off. Without -noGenerateSpecTE, an error would write to the checkout.
     options = ["-workers", "1", "-deadlock", "-noGenerateSpecTE"]
     return [*program, *options, "-metadir", str(folder / "states"), "-config", str(config), str(module)]

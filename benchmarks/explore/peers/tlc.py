@@ -75,10 +75,16 @@ class Tlc:
             "-config",
             str(config),
         ]
-        return Checker(name, [*self._program(), *options, str(SOURCE / f"{model.module}.tla")], parse_output)
+        assert self._jar is not None
+        command = [*prepare_program(self._jar, folder), *options, str(SOURCE / f"{model.module}.tla")]
+        return Checker(name, command, parse_output)
 
-    def _program(self) -> list[str]:
-        return [*JAVA, "-cp", str(self._jar), "tlc2.TLC"]
+
+def prepare_program(jar: Path, home: Path) -> list[str]:
+    """Return the command that starts TLC. A file in `home` keeps it from reporting usage statistics."""
+    (home / ".tlaplus").mkdir()
+    (home / ".tlaplus" / "esc.txt").write_text("NO_STATISTICS\n")
+    return [*JAVA, f"-Duser.home={home}", "-cp", str(jar), "tlc2.TLC"]
 
 
 def parse_output(printed: str) -> SearchStats:

@@ -198,6 +198,8 @@ def test_tlc_is_invoked_and_its_output_parsed(tmp_path: Path, monkeypatch: pytes
         "java",
         f"""
 assert {str(jar)!r} in sys.argv and pathlib.Path(sys.argv[-1]).is_file()
+home = next(word.partition("=")[2] for word in sys.argv if word.startswith("-Duser.home="))
+assert pathlib.Path(home, ".tlaplus", "esc.txt").read_text().strip() == "NO_STATISTICS"
 config = pathlib.Path(sys.argv[sys.argv.index("-config") + 1]).read_text().splitlines()
 assert config == ["SPECIFICATION Spec", "INVARIANT Holds", "CONSTANT nodes = 3"], config
 print({success_line!r})
