@@ -22,7 +22,7 @@ from __future__ import annotations
 from collections.abc import Container, Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from itertools import groupby
-from typing import Any, Final
+from typing import Any
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
@@ -31,9 +31,6 @@ from dscheck.common.report.text import format_facts
 from dscheck.common.report.tree import Fact, Facts
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
-
-ACCEPT: Final = "to accept such a run anyway, use --allow-vacuous (in Python, allow_vacuous=True)"
-_RELAX: Final = "to accept such a run anyway, leave out --strict (in Python, leave out strict=True)"
 
 
 def check_strictness(*, strict: bool, allow_vacuous: bool) -> None:
@@ -122,7 +119,9 @@ class Exercise:
     parts: Mapping[str, int] = field(default_factory=dict)
 
     def __str__(self) -> str:
-        parts = ", ".join(f"{count:,} {name}" for name, count in self.parts.items())
+        # A zero is printed only if it says that something was not exercised, as in "0 ok".
+        shown = [name for name, count in self.parts.items() if count or name not in ("failed", "unknown")]
+        parts = ", ".join(f"{self.parts[name]:,} {name}" for name in shown)
         return f"{plural(self.count, self.unit)}: {parts}" if parts else plural(self.count, self.unit)
 
 
@@ -208,10 +207,11 @@ class Account:
     @property
     def advice(self) -> str:
         """How to accept the run despite its doubts."""
-        if not self.strict:
-            return ACCEPT
+        changes = [f"leave out {format_option('strict', 'True')}"] if self.strict else []
         # Leaving out --strict is enough only if it caused all the doubts.
-        return f"{_RELAX}, and use --allow-vacuous" if replace(self, strict=False).doubts else _RELAX
+        if not self.strict or replace(self, strict=False).doubts:
+            changes.append(f"use {format_option('allow_vacuous', 'True')}")
+        return f"to accept such a run anyway, {', and '.join(changes)}"
 
     def verdict(self, *, complete: bool) -> Verdict:
         """Return the verdict of a check that found no violation.
@@ -244,22 +244,28 @@ class Account:
         return f"{text} (override with {', '.join(options)})" if options else text
 
     def doubt_rows(
-        self, verdict: Verdict | None = None, *, without: Container[Doubt] = ()
+        self, verdict: Verdict | None = None, *, without: Container[Doubt] = (), headline: str = ""
     ) -> Iterator[tuple[str, str]]:
         """Yield a title and a text for each doubt, with its remedy, and then how to accept the doubts.
 
         That advice is left out if the run's `verdict` is violated or invalid, which no option changes.
-        `without` has the doubts that the report has already given.
+        `without` has the doubts that the report has already given. Of a doubt that the report's `headline`
+        states, only the remedy is new.
         """
         title = "accepted" if self.allow_vacuous else "doubt"
-        yield from ((title, str(doubt)) for doubt in self.doubts if doubt not in without)
+        doubts = [doubt for doubt in self.doubts if doubt not in without]
+        rows = [(title, str(doubt)) for doubt in doubts]
+        if doubts and self.obstacle and headline.endswith(doubts[0].reason):
+            rows[:1] = [("remedy", doubts[0].remedy)] if doubts[0].remedy else []
+        yield from rows
         if self.doubts and not self.allow_vacuous and verdict not in (Verdict.VIOLATED, Verdict.INVALID):
-            yield "", self.advice
+            yield "" if rows or without else "remedy", self.advice
 
-    def facts(self, verdict: Verdict | None = None, *, without: str = "") -> list[Fact]:
+    def facts(self, verdict: Verdict | None = None, *, without: str = "", headline: str = "") -> list[Fact]:
         """Return the rows and the doubts for a report, except the row with the title `without`."""
         rows = [Fact(title, text, "note") for title, text in self.rows() if title != without]
-        return rows + [Fact(title, text, "warning") for title, text in self.doubt_rows(verdict)]
+        doubts = self.doubt_rows(verdict, headline=headline)
+        return rows + [Fact(title, text, "warning") for title, text in doubts]
 
     def lines(self, verdict: Verdict | None = None) -> Iterator[Line]:
         return format_facts(self.facts(verdict))

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat import aliases
 from dscheck.common.account import Account
-from dscheck.common.formatting import join_with_and
+from dscheck.common.formatting import join_with_and, plural
 from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Limits
 from dscheck.common.new_builtins import DICT_TYPES
@@ -44,6 +44,7 @@ from dscheck.consistency.reports.anomaly_groups import (
 )
 from dscheck.consistency.reports.evidence import describe_nearby_events, format_all_anomalies, format_evidence
 from dscheck.consistency.reports.next_steps import format_remedy, list_next_steps
+from dscheck.consistency.sessions.registers.staleness import format_measures
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.histories.building import Builder
@@ -261,9 +262,9 @@ class Verification(Outcome):
         return self._question or next(reasons, "no level was checked")
 
     def report(self, *, verbose: bool = False) -> Report:
-        """Return the verdict, the evidence, the account and the levels.
+        """Return the verdict, the evidence, the levels and the account.
 
-        Without `verbose`, it has one witness, and one line on the levels that were not requested.
+        Without `verbose`, it has one witness, and only what the headline does not say about the levels.
         """
         if self.abort_reason:
             remedy = choose_remedy([self.abort_cause])
@@ -275,11 +276,12 @@ class Verification(Outcome):
         is_violated = self.verdict is Verdict.VIOLATED
         do_levels_matter = is_violated or self._question or is_of_levels or not self.account.obstacle
         groups = group_anomalies(self.level_results, self.requested_levels)
-        levels = list(self._format_levels(groups, verbose=verbose)) if verbose or do_levels_matter else []
+        levels = list(self._format_levels(verbose=verbose)) if verbose or do_levels_matter else []
         blocks: list[Block] = [
             self._show_anomalies(groups, verbose=verbose),
+            Figure(lambda: "", [Preformatted(levels)]),  # a page draws the levels at its end
             Facts([*self._list_events(groups), *self._list_facts(verbose=verbose), *self._list_next_steps()]),
-            Figure(lambda: page.render_levels(self.level_results), [Preformatted(levels)]),
+            Figure(lambda: page.render_levels(self.level_results)),
         ]
         return Report(self.sentence(), self.verdict, blocks, subtitle="; ".join(self.remarks))
 
@@ -309,21 +311,33 @@ class Verification(Outcome):
         text = describe_nearby_events(self.history, evidence[0].operations)
         return [Fact("events", shorten_words(text))] if text else []
 
-    def _list_account(self) -> list[Fact]:
+    def _list_account(self, *, verbose: bool) -> list[Fact]:
         """Return the account's facts. Of an omission that the headline names, only the remedy is new."""
         account = self.account
         first = next((omission for omission in account.left_out if omission.may_hide_violation), None)
-        if first is None or not first.remedy or not self._is_blocked_by_account:
-            return account.facts(self.verdict)
-        others = tuple(omission for omission in account.left_out if omission is not first)
+        stated = first if self._is_blocked_by_account else None
+        others = tuple(omission for omission in account.left_out if omission is not stated)
         facts = [Fact(title, text, "note") for title, text in replace(account, left_out=others).rows()]
-        _, *doubts = account.doubt_rows(self.verdict)
-        return facts + [Fact(title, text, "warning") for title, text in [("remedy", first.remedy), *doubts]]
+        if not (verbose or self._needs_level_rows or self._is_blocked_by_account):
+            facts += self._list_coverage()
+        doubts = account.doubt_rows(self.verdict, headline=self.sentence())
+        return facts + [Fact(title, text, "warning") for title, text in doubts]
+
+    def _list_coverage(self) -> list[Fact]:
+        """Return what the check of the only requested level covered, unless the report already says so."""
+        (result,) = self._requested
+        parts = [remark for remark in result.remarks if remark not in self.sentence()]
+        counts = [plural(one.count, one.unit) for one in self.account.exercised]
+        if self.verdict is not Verdict.VIOLATED and result.size not in counts:
+            parts.insert(0, result.size)
+        return [Fact("covered", "; ".join(parts), "note")] if parts else []
 
     def _list_facts(self, *, verbose: bool) -> list[Fact]:
         # What was not tested cannot affect a violation.
         is_brief = self.verdict is Verdict.VIOLATED and not verbose
-        facts = [fact for fact in self._list_account() if not is_brief or fact.role != "warning"]
+        facts = [
+            fact for fact in self._list_account(verbose=verbose) if not is_brief or fact.role != "warning"
+        ]
         if not self.account.strict:  # otherwise the warnings are among the doubts
             if is_brief:
                 warnings = level_table.list_warnings_of_violations(self._requested)
@@ -333,19 +347,24 @@ class Verification(Outcome):
             facts += map(Fact.warning, dict.fromkeys((*of_run, *warnings)))
         return [fact._replace(text=shorten_words(fact.text)) for fact in facts]
 
-    def _format_levels(self, groups: Sequence[AnomalyGroup], *, verbose: bool) -> Iterator[Line]:
+    @property
+    def _needs_level_rows(self) -> bool:
+        """Whether there are several levels, measurements, or a status that the headline does not give."""
+        statuses = [level_table.get_status(result) for result in self._requested]
+        return statuses != [str(self.verdict)] or any(format_measures(self._requested[0].measures))
+
+    def _format_levels(self, *, verbose: bool) -> Iterator[Line]:
         shown = self.level_results if verbose else self._requested
         is_in_headline = self.verdict is Verdict.UNDECIDED and (self._question or not self.account.obstacle)
         known_reason = self._explain_undecided() if is_in_headline and not verbose else ""
-        yield from level_table.format_levels(shown, self.requested_levels, known_reason)
-        if not verbose:
-            evidence = select_evidence(groups, self.requested_levels)
-            named = {*self.requested_levels, *(level for group in evidence for level in group.levels)}
+        if verbose or self._needs_level_rows:
+            yield from level_table.format_levels(shown, self.requested_levels, known_reason)
+        if not verbose and self.verdict is not Verdict.VIOLATED:
             yield from level_table.summarise_others(
                 [name for name in self.strongest_satisfied if name not in self.requested_levels],
-                [name for name in self.weakest_violated if name not in named],
+                self.weakest_violated,
             )
-        elif len(shown) > 1:
+        if verbose and len(shown) > 1:
             yield from level_table.format_extremes(
                 "strongest satisfied", self.strongest_satisfied, self.undecided_stronger, shown
             )

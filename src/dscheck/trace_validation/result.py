@@ -14,7 +14,7 @@ from dscheck.checker.traces.pictures.sequence import MODEL_LANE, REJECTED
 from dscheck.checker.traces.terminal import format_finding, format_start, format_step
 from dscheck.checker.traces.trace import Step, Trace
 from dscheck.common.account import Account
-from dscheck.common.formatting import format_duration, plural, shorten
+from dscheck.common.formatting import plural, shorten
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.junit import render_suite
 from dscheck.common.report.text import VERDICT_ROLES
@@ -213,10 +213,9 @@ class Validation(Outcome):
         yield from (Fact.warning(reason) for reason in self.reasons if reason not in shown)
 
     def _list_account(self) -> Iterator[Fact]:
-        yield from self.account.facts(self.verdict)
+        yield from self.account.facts(self.verdict, headline=self.headline)
         if not self.account.strict:  # with `--strict`, the facts above already include the warnings
             yield from map(Fact.warning, self.account.warnings)
-        yield Fact("cost", format_duration(self.seconds), "note")
 
     def _list_evidence(self) -> Iterator[Block]:
         if self.finding is not None:

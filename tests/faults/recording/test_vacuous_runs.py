@@ -186,7 +186,7 @@ def test_the_account_is_kept_with_the_history(record, reserved: int, monkeypatch
     history, metadata = read(path), json.loads(path.with_name("run.json").read_text())
     assert json.loads(json.dumps(history.account.to_json())) == metadata["account"]
     calls = int(history.calls("cas").sum())
-    assert str(history.account.exercised[0]) == f"{calls} cas calls: 0 ok, 0 failed, {calls} unknown"
+    assert str(history.account.exercised[0]) == f"{calls} cas calls: 0 ok, {calls} unknown"
     assert sum(exercise.count for exercise in history.account.exercised) == len(history)
     assert (metadata["last_error"], verify(history).verdict) == ("out of order", Verdict.HOLDS)
 

@@ -63,7 +63,7 @@ def test_allow_vacuous_is_not_offered_for_a_violation(tmp_path: Path, read: str,
     for text in (str(result), result.to_html()):
         assert ("no fault struck" in text) is (verdict is Verdict.UNDECIDED)
     for text in (str(result), result.to_html(), render_junit(result)):
-        assert ("--allow-vacuous" in text) is (verdict is Verdict.UNDECIDED)
+        assert ("allow_vacuous=True" in text) is (verdict is Verdict.UNDECIDED)
 
 
 @pytest.mark.sampled(3)

@@ -10,6 +10,7 @@ import pytest
 
 from dscheck import verify
 from dscheck.common.text import join_lines
+from dscheck.consistency.level_result import with_remark
 from dscheck.consistency.reports.anomaly_groups import group_anomalies
 from dscheck.histories.building import Builder
 from dscheck.histories.history import History
@@ -34,7 +35,7 @@ BACK_IN_TIME = (
 )
 
 
-def test_the_explanation_precedes_the_table() -> None:
+def test_the_explanation_precedes_the_account() -> None:
     lines = str(verify(build_sequential(*BACK_IN_TIME))).split("\n")
     assert lines[:8] == [
         "run.jsonl is not linearizable",
@@ -47,18 +48,32 @@ def test_the_explanation_precedes_the_table() -> None:
         "  line 4       bob          read returned 1",
         "  a session went back in time: violates causal-consistency, monotonic-reads and 4 stronger levels",
     ]
-    assert lines[12].split()[:2] == ["linearizable", "violated"]
+    assert lines[8:] == ["", "  read as   register (override with model)", "  checked   4 operations: 4 ok"]
 
 
 STALE_READ = (*BACK_IN_TIME[:2], ("bob", "read", None, 1))
 
 
 @pytest.mark.slow
-def test_levels_that_were_not_requested_take_one_line() -> None:
-    *_, requested, others = str(verify(overlapping(["x= x1"], ["x= x2"]))).split("\n")
-    assert requested.split()[:2] == ["strict-serializable", "violated"]
-    assert others == "  other levels: strong-prefix holds (see level_results)"
-    assert "other levels" not in str(verify(build_sequential(*STALE_READ)))  # none was decided
+def test_a_violation_is_stated_once_and_other_levels_are_verbose() -> None:
+    result = verify(overlapping(["x= x1"], ["x= x2"]))
+    assert str(result).count("strict-serializable") == 1
+    for detail in ("strong-prefix", "no read shows the order"):
+        assert detail not in str(result)
+        assert any(detail in line.text for line in result.lines(verbose=True))
+
+
+@pytest.mark.parametrize("calls", [STALE_READ, BACK_IN_TIME[:3]], ids=["violated", "holds"])
+def test_a_remark_on_the_only_level_is_shown(calls) -> None:
+    result = verify(build_sequential(*calls), consistency=["linearizable"])
+    limited = with_remark(result.level_result("linearizable"), "clocks may differ by 5 ms")
+    assert "  covered   clocks may differ by 5 ms" in str(replace(result, level_results=(limited,)))
+
+
+def test_a_doubt_is_stated_once() -> None:
+    text = str(verify(build_sequential(*BACK_IN_TIME[:2])))
+    assert text.count("nothing was tested") == 1
+    assert "\n  remedy    " in text
 
 
 def test_the_longer_witness_of_another_level_is_only_verbose() -> None:
@@ -75,7 +90,8 @@ def test_the_longer_witness_of_another_level_is_only_verbose() -> None:
     assert re.findall(r"(?m)^  line (\d)", str(result)) == ["1", "2", "9"]
     assert any("eve" in line.text for line in result.lines(verbose=True))
     assert result.to_html().count('<p class="sentence">') == 1
-    assert "causal-consistency is violated (see level_results)" in str(result)
+    assert "causal-consistency" not in str(result)
+    assert any(re.match("  causal-consistency +violated", line.text) for line in result.lines(verbose=True))
 
 
 def test_causal_memory_blames_the_stale_read_and_not_an_earlier_correct_one() -> None:
@@ -100,8 +116,8 @@ def test_an_untested_level_is_named_once_and_is_not_green() -> None:
 
 
 def test_the_strongest_satisfied_level_is_named_by_its_row_and_column() -> None:
-    *_, last = verify(overlapping(["x= x1"], ["x= x2"])).lines(verbose=True)
-    assert last.text == "  strongest satisfied: prefix with real time (strong-prefix)"
+    lines = verify(overlapping(["x= x1"], ["x= x2"])).lines(verbose=True)
+    assert "  strongest satisfied: prefix with real time (strong-prefix)" in [line.text for line in lines]
 
 
 def test_the_html_page_has_the_same_order() -> None:
@@ -169,7 +185,7 @@ def test_reports_both_anomalies_if_they_violate_different_levels() -> None:
 
 
 def test_a_passing_report_is_short() -> None:
-    assert len(str(verify(build_sequential(*BACK_IN_TIME[:3]))).split("\n")) == 6
+    assert len(str(verify(build_sequential(*BACK_IN_TIME[:3]))).split("\n")) == 4
 
 
 @pytest.mark.slow

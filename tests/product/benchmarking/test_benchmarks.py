@@ -422,7 +422,8 @@ def test_history_from_a_pipe_is_checked_out_of_core() -> None:
     from benchmarks.process import call
 
     printed = call([sys.executable, "-m", "benchmarks.verify.out_of_core", "--millions", "0.2"], ROOT)
-    assert "holds  10,000 keys, 200,000 operations" in printed
+    assert "registers.jsonl is linearizable" in printed
+    assert "covered   10,000 keys, 200,000 operations" in printed
 
 
 @pytest.mark.exhaustive

@@ -178,9 +178,8 @@ def test_faults_are_steps_only_on_request() -> None:
 def test_depth_that_leaves_out_an_action_is_undecided() -> None:
     result = conform("", "--depth", "1")
     assert result.exit_code == 3
-    assert (
-        "release (the model reaches it in 2 steps, but no run took it); raise --depth to 2" in result.output
-    )
+    assert "release (the model reaches it in 2 steps, but no run took it)" in result.output
+    assert "remedy    raise --depth to 2" in result.output
 
 
 @pytest.mark.sampled(7)

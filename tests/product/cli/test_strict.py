@@ -212,10 +212,9 @@ def test_follow_is_undecided_if_a_field_is_not_used():
     assert dscheck("follow", "bits.py:Idle", "plain.jsonl", "--strict").exit_code == 0
     assert dscheck("follow", "bits.py:Idle", "more.jsonl").exit_code == 0
     result = dscheck("follow", "bits.py:Idle", "more.jsonl", "--strict")
-    assert (result.exit_code, "field colour (not in the model); write a mapping" in result.output) == (
-        3,
-        True,
-    )
+    assert result.exit_code == 3
+    assert result.output.splitlines()[0].endswith("field colour (not in the model)")
+    assert "remedy    write a mapping" in result.output
 
 
 class Cell:

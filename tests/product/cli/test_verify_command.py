@@ -62,8 +62,8 @@ def test_checks_all_levels_unless_some_are_requested(skew: Path) -> None:
     all_levels = dscheck("verify", skew)
     assert all_levels.exit_code == 1
     assert "G2-item (write skew)" in all_levels.output
-    assert "strong-snapshot-isolation holds (see --verbose)\n" in all_levels.output
-    assert "strongest satisfied: " in dscheck("verify", skew, "--verbose").output
+    assert all_levels.output.endswith("or --verbose to see which levels hold\n")
+    assert "real time (strong-snapshot-isolation)\n" in dscheck("verify", skew, "--verbose").output
     assert dscheck("verify", skew, "--consistency", "si").exit_code == 0
     assert dscheck("verify", skew, "--consistency", "serializable").exit_code == 1
     assert dscheck("verify", skew, "--consistency", "si", "--consistency", "ser").exit_code == 1

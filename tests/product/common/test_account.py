@@ -45,7 +45,7 @@ def test_lines_list_each_part():
         "  checked   3 operations: 2 ok, 1 failed",
         "  assumed   no crashes",
         "  doubt     a violation may be hidden in 2 rows (no key); add one",
-        "            to accept such a run anyway, use --allow-vacuous (in Python, allow_vacuous=True)",
+        "            to accept such a run anyway, use allow_vacuous=True",
     ]
 
 
@@ -131,9 +131,9 @@ def test_strict_names_each_cause_and_the_way_out():
     assert [text for _, text in (CHECKED + STRICT + unused + WARNED).doubt_rows()] == [
         "a strict check leaves nothing out: column node (not used); use --ignore node",
         "a strict check allows no warning: never enabled: tick",
-        "to accept such a run anyway, leave out --strict (in Python, leave out strict=True)",
+        "to accept such a run anyway, leave out strict=True",
     ]
-    assert (CHECKED + STRICT + HIDING).advice.endswith("and use --allow-vacuous")
+    assert (CHECKED + STRICT + HIDING).advice.endswith("and use allow_vacuous=True")
 
 
 def test_a_doubt_of_vacuity_is_stored_like_any_other() -> None:

@@ -182,8 +182,9 @@ class MutationReport(Outcome):
         if not self.strict:  # otherwise they are among the doubts
             yield from map(Fact.warning, self._find_warnings())
         yield from self.account.facts(self.verdict, without="checked")
-        limit = f", at most {self.max_states:,} states for each mutant" if verbose or self.undecided else ""
-        yield Fact("cost", format_duration(self.seconds) + limit, "note")
+        if verbose or self.undecided:
+            limit = f"at most {self.max_states:,} states for each mutant"
+            yield Fact("cost", f"{format_duration(self.seconds)}, {limit}", "note")
 
     def _list_advice(self) -> Iterator[Fact]:
         advice = []

@@ -145,7 +145,8 @@ class ModelOutcome(Outcome):
             return replace(self, shows_states=True).report()
         facts = [Fact(title, text) for title, text in self.summary_rows(verbose=self.shows_states)]
         facts += [Fact(title, text, "note") for title, text in self.account_rows()]
-        facts += [Fact(title, text, "warning") for title, text in self.account.doubt_rows(self.verdict)]
+        doubts = self.account.doubt_rows(self.verdict, headline=self.sentence())
+        facts += [Fact(title, text, "warning") for title, text in doubts]
         if not self.account.strict:  # otherwise the warnings are among the doubts
             facts += map(Fact.warning, self.warnings)
         rows, details = Facts([*facts, *self._describe_finding()]), list(self._build_details())

@@ -27,6 +27,10 @@ from dscheck.cli.output.progress import format_search_progress, progress_line, p
 from dscheck.common import shared_options
 from dscheck.common.formatting import format_duration
 from dscheck.common.mappings import load_mapping, split_reference
+from dscheck.common.report.text import format_facts
+from dscheck.common.report.tree import Fact
+from dscheck.common.text import Line
+from dscheck.common.verdict import Verdict
 from dscheck.trace_validation.follow import follow as follow_model
 from dscheck.trace_validation.inputs.events import find_mapping
 from dscheck.trace_validation.request import FollowOptions
@@ -91,6 +95,10 @@ def follow(ctx: click.Context, /, logs: tuple[Path, ...], progress: bool | None,
         )
     result = name_as_typed(ctx, replace(result, seconds=setup_seconds + result.seconds))
     show(result.lines(), err=_outputs.uses_stdout(output_files))
+    if logs and result.verdict is Verdict.VIOLATED and not output_files:
+        states = "" if result.runs else ", or --until LINE to see the model's state at an earlier line"
+        step = Fact("next", f"add --html FILE to draw the run{states}", "note")
+        show([Line("plain", ""), *format_facts([step])])
     _outputs.write(result, output_files)
     ctx.exit(result.exit_code)
 

@@ -28,8 +28,8 @@ from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.options import from_arguments
 from dscheck.common.packages import expand_dotted_name
-from dscheck.common.report.text import format_table
-from dscheck.common.report.tree import Row, Table
+from dscheck.common.report.text import format_facts, format_table
+from dscheck.common.report.tree import Fact, Row, Table
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.shared_options import VERBOSE
 from dscheck.common.text import Line
@@ -53,7 +53,6 @@ if TYPE_CHECKING:
 else:
     out_of_core = LazyModule("dscheck.consistency.out_of_core.plan")
 
-_NEXT_STEP: Final = "  next: add --html FILE to draw the violation"
 _outputs: Final = Outputs(
     Output(shared_options.HTML, HTML),
     Output(shared_options.JSON, JSON),
@@ -123,8 +122,7 @@ def _parse_initial(_: click.Context, __: click.Parameter, text: str | None) -> A
 def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **options: Any) -> None:
     """Check the history in FILE (or in several files of one run) against consistency levels.
 
-    The format and the data type are detected. The report lists the satisfied and the violated levels, and
-    shows the operations that witness each violation.
+    The format and the data type are detected. For a violation, the report shows the operations that prove it.
     """
     # The data type: a name, or the user's file with a specification.
     model = options["model"] = options["model"] and expand_dotted_name(options["model"])
@@ -156,7 +154,9 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
         with enforce_limits(budget.seconds_left):  # no memory limit: reporting the verdict needs little
             show(result.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
             if result.verdict is Verdict.VIOLATED and not (verbose or output_files):
-                show([Line("note", _NEXT_STEP)])
+                do_others_hold = set(result.strongest_satisfied) - set(result.requested_levels)
+                others = ", or --verbose to see which levels hold" if do_others_hold else ""
+                show(format_facts([Fact("next", f"add --html FILE to draw the violation{others}", "note")]))
             _outputs.write(result, output_files)
     except LimitReached as reached:
         click.echo(f"{reached} before the report was complete", err=True)

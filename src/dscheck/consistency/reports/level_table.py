@@ -1,7 +1,7 @@
 """The verdicts of the levels in a text report.
 
-By default, a report has a row for each requested level, and one line for the others. With `--verbose` every
-level has a row, and the isolation levels form a grid, whose top right cell is strict-serializable:
+By default, the headline has the verdict of a single requested level, and several get a row each. With
+`--verbose` every level has a row, and the isolation levels form a grid, with strict-serializable top right:
 
                         base level  with sessions  with real time
     serializable        holds       holds          violated

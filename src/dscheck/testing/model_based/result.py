@@ -53,7 +53,7 @@ class Conformance(Outcome):
             lambda: render_block(reasons) + render_evidence(self.trace, None),
             fallback=[reasons, Preformatted(steps)],
         )
-        facts += self.account.facts(self.verdict)
+        facts += self.account.facts(self.verdict, headline=self.headline)
         if not self.account.strict:  # with `--strict`, `facts` has the warnings already
             facts += [Fact.warning(text) for text in self.account.warnings if text not in self.headline]
         if self.trace is not None and self.repeat:

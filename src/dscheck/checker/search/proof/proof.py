@@ -325,8 +325,9 @@ def _format_summary(proof: Proof, verbose: bool) -> Iterator[tuple[str, str]]:
         yield "size", f"{plural(covered.footprints, 'footprint')}, {rules}; {places}"
     if proof.unchecked_properties:
         yield "unchecked", ", ".join(f"{name} ({kind})" for name, kind in proof.unchecked_properties)
-    calls = f", {plural(proof.python_calls, 'Python call')}, {plural(proof.solver_queries, 'Z3 call')}"
-    yield "cost", format_duration(proof.seconds) + (calls if verbose else "")
+    if verbose:
+        calls = f"{plural(proof.python_calls, 'Python call')}, {plural(proof.solver_queries, 'Z3 call')}"
+        yield "cost", f"{format_duration(proof.seconds)}, {calls}"
 
 
 def _format_search(proof: Proof, base_case: BaseCaseStats) -> str:
