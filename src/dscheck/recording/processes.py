@@ -155,9 +155,8 @@ class Server:
         clock = self._host.clock.environment if self._host.clock else {}
         options: dict[str, Any] = {"env": {**os.environ, **clock, **self._settings}}
         if (files := current_files.get()) and OUTPUT_VARIABLE not in self._settings:
-            path = options["env"][OUTPUT_VARIABLE] = str(files.create(self._log.stem))
-            if self._user is not None:
-                os.chown(path, self._user.pw_uid, self._user.pw_gid)
+            user = self._user.pw_uid if self._user else -1
+            options["env"][OUTPUT_VARIABLE] = str(files.create(self._log.stem, user))
         if self._user is not None:
             options |= {"user": self._user.pw_uid, "group": self._user.pw_gid, "extra_groups": []}
         request = {"command": self._command, "options": options, "parent": os.getpid()}

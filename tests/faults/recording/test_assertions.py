@@ -11,7 +11,6 @@ import pytest
 
 from dscheck import DscheckError, Verdict, verify
 from dscheck.recording import NoEffect, Workload, eventually, load_workload_class
-from dscheck.recording.assertion_files import collect_assertions
 from dscheck.recording.assertions.programs import ProgramAssertions
 from dscheck.recording.assertions.results import FailedAssertionError, InconclusiveAssertionError
 from dscheck.recording.assertions.shared_state import find_carried_data
@@ -489,6 +488,8 @@ def report(kind, *, hit=True, must_hit=True, condition=False):
         (report("sometimes"), 'never true: sometimes "m"'),
         (report("sometimes", condition=True) + report("sometimes"), ""),
         (b'{"antithesis_setup": {}}\n\n', ""),
+        *((report("always", condition=value), 'always "m" failed.*') for value in ([], {}, 0, "", None)),
+        *((report("always", condition=value), "") for value in (["a"], 2, "text")),
         (report("never"), ".*cannot be read.*"),
         (report("always", condition="false"), ".*cannot be read.*"),
         (b"[\n", ".*cannot be read.*"),
@@ -501,11 +502,3 @@ def test_reports_of_programs(data, expected, size):
         reader.add("api", data[start : start + size])
     results = [reader.failure or "", *reader.counts.list_warnings(), *reader.account.doubts]
     assert re.fullmatch(expected, "".join(map(str, results)), re.DOTALL)
-
-
-def test_file_that_another_process_has_emptied_is_read_again():
-    with collect_assertions() as files:
-        path = files.create("api")
-        for content, news in ((b"a\n", b"a\n"), (b"a\nb\n", b"b\n"), (b"c\nd\ne\n", b"c\nd\ne\n")):
-            path.write_bytes(content)
-            assert list(files.read()) == [("api", news, path)]

@@ -23,7 +23,7 @@ from typing import Any, Final
 from dscheck.common.account import Account, Doubt
 from dscheck.common.formatting import shorten
 from dscheck.common.stored import find_mismatch
-from dscheck.recording.assertion_files import EXIT_EVENT, OUTPUT_VARIABLE
+from dscheck.recording.assertion_files import EXIT_EVENT, LOSS_EVENT, OUTPUT_VARIABLE
 from dscheck.recording.assertions.results import AssertionCounts, FailedAssertionError
 
 _SHAPE: Final = {
@@ -57,6 +57,9 @@ class ProgramAssertions:
             event = _parse(line)
             if event is not None and EXIT_EVENT in event:
                 self.counts.exits[node] = self.counts.exits.get(node, 0) + 1
+            if event is not None and LOSS_EVENT in event:
+                reason = f"the processes of {node} may have overwritten each other's assertions"
+                self.account = Account(untested=(Doubt(reason, "use an SDK that appends, or simulate"),))
             if event is not None and "antithesis_assert" not in event:
                 continue  # the SDK's version, guidance, or an event of the user's
             if event is None or find_mismatch(event["antithesis_assert"], _SHAPE, "assertion"):
@@ -86,6 +89,10 @@ def _parse(line: bytes) -> dict[str, Any] | None:
         event = json.loads(line.decode("utf-8-sig", errors="replace"))
     except (ValueError, RecursionError):
         return None
+    match event:
+        # Python's SDK tests the truth of any value, and writes it unconverted. The text "false" is ambiguous.
+        case {"antithesis_assert": {"condition": condition}} if condition != "false":
+            event["antithesis_assert"]["condition"] = bool(condition)
     return event if isinstance(event, dict) else None
 
 

@@ -1,0 +1,80 @@
+"""No process of a node erases what another has reported, or else the run is undecided."""
+
+import os
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from dscheck.recording import assertion_files
+from dscheck.recording.assertions.programs import ProgramAssertions
+from dscheck.recording.processes import wait_until
+from faults.recording.test_assertions import report
+
+FAILURE, SUCCESS = report("always"), report("always", condition=True) + b"\n"
+with_leases = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has leases")
+
+
+@pytest.fixture
+def files():
+    with assertion_files.collect_assertions() as files:
+        yield files
+
+
+def read(files):
+    reader = ProgramAssertions()
+    for written in files.read():
+        reader.add(*written)
+    return reader
+
+
+@with_leases
+@pytest.mark.parametrize(("mode", "truncates"), [("wb", False), ("r+b", False), ("r+b", True), ("ab", True)])
+def test_failure_survives_another_writer(files, mode, truncates):
+    path = files.create("api")
+    with path.open(mode, buffering=0) as first:
+        first.write(FAILURE)
+        with path.open(mode, buffering=0) as second:
+            if truncates:
+                second.truncate(0)
+            second.write(SUCCESS)
+        os.truncate(path, 0)
+    reader = read(files)
+    assert reader.failure
+    assert (reader.counts.invariants, reader.account.untested) == ({'always "m"': 2}, ())
+
+
+def test_file_may_be_deleted_and_created_again(files):
+    path = files.create("api")
+    path.write_bytes(SUCCESS)
+    path.unlink()
+    path.write_bytes(FAILURE)
+    assert read(files).counts.invariants == {'always "m"': 2}
+
+
+def test_without_leases_an_emptied_file_is_read_again_and_is_a_doubt(files, monkeypatch):
+    monkeypatch.delattr(assertion_files.fcntl, "F_SETLEASE", raising=False)
+    path = files.create("api")
+    for content in (SUCCESS, 2 * SUCCESS):
+        path.write_bytes(content)
+        assert [news for _, news, _ in files.read()] == [SUCCESS]
+    path.write_bytes(FAILURE)
+    reader = read(files)
+    assert reader.failure
+    assert "overwritten" in str(reader.account.untested)
+
+
+@with_leases
+@pytest.mark.slow
+@pytest.mark.parametrize("mode", ["wb", "ab"])
+def test_writers_that_open_at_the_same_moment_must_append(files, mode):
+    path = files.create("api")
+    with ThreadPoolExecutor() as pool, files._lock:
+        opened = [pool.submit(path.open, mode, buffering=0) for _ in range(2)]
+        assert wait_until(lambda: Path("/proc/locks").read_text().count(f"WRITE {os.getpid()} <") == 2, 40)
+    with opened[0].result() as first, opened[1].result() as second:
+        first.write(FAILURE)
+        second.write(SUCCESS)
+        reader = read(files)
+    assert (bool(reader.failure), bool(reader.account.untested)) == (mode == "ab", mode == "wb")
