@@ -77,6 +77,9 @@ class Rules:
     fixes_host_files: bool = _since(5)
     """The host's name, mounts and parts of /etc are fixed; consecutive calls on its files count as one."""
 
+    waits_for_backlog: bool = _since(6)
+    """The time limit of `@eventually` grows with the run's calls."""
+
 
 @cache
 def find_rules(revision: int = REVISION) -> Rules:

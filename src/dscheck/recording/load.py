@@ -220,10 +220,10 @@ class RealLoad(SessionLoad):
         """A long run has much to read, so the time limit starts again for as long as reads succeed."""
         timeout += to_nanoseconds(self.assertions.longest_wait)
         while True:
-            successes = self.count_successes()
+            progress = self.count_successes(), self.assertions.late_attempts
             if self._clock.advance(timeout + int(CLIENT_TIMEOUT_SECONDS * SECOND), lambda: not self._reading):
                 return True
-            if self.count_successes() == successes:
+            if (self.count_successes(), self.assertions.late_attempts) == progress:
                 return False
 
     def start_final_read(self, node: str) -> None:

@@ -4,6 +4,7 @@ In reading order:
 
     results       which assertions were reached, and the finding for one that fails
     workload      runs a workload's methods, and repeats those marked with `@eventually`
+    backlog       extends their time limit for the work that the calls have left
     repetition    notices when such a method changes the data that it checks
     final_checks  runs `finish` for one node at a time
     discovery     finds the functions that a workload may call

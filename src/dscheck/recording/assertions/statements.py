@@ -68,7 +68,7 @@ class Evaluation:
 
     def __init__(self, subject: str, place: str, is_always_true: bool) -> None:
         self.statement = Statement(subject, place, is_always_true)
-        self._values: dict[str, Any] = {}
+        self.operands: dict[str, Any] = {}
         self.lines: list[str] = []
         """After a failure, the values of the operands."""
 
@@ -88,11 +88,11 @@ class Evaluation:
             setattr(error, _VARIABLE, self)
 
     def keep(self, source: str, value: _Value) -> _Value:
-        self._values[source] = value
+        self.operands[source] = value
         return value
 
     def has_operand(self, value: object) -> bool:
-        return any(operand is value for operand in self._values.values())
+        return any(operand is value for operand in self.operands.values())
 
     def wrap(self, method: Any) -> Any:
         """Return a method such as `assertEqual`, whose failures are reported wherever it is called."""
@@ -118,7 +118,7 @@ class Evaluation:
         return error
 
     def _describe_values(self) -> Iterator[str]:
-        values = {source: value for source, value in self._values.items() if _is_data(value)}
+        values = {source: value for source, value in self.operands.items() if _is_data(value)}
         for source in list(values)[-_MAX_VALUES:]:
             yield f"{source} = {_format(values[source])}"
         sets = [source for source, value in values.items() if isinstance(value, Set)]

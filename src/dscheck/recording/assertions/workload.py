@@ -23,6 +23,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.option_names import format_option
 from dscheck.common.user_frames import nested_codes
+from dscheck.recording.assertions.backlog import BacklogDeadline
 from dscheck.recording.assertions.discovery import WorkloadCode, list_captured
 from dscheck.recording.assertions.repetition import Repetition
 from dscheck.recording.assertions.results import (
@@ -52,7 +53,7 @@ from dscheck.recording.workloads.workload import (
 _MARK: Final = "dscheck_within"
 _FIRST_PAUSE_SECONDS: Final = 0.1
 _MAX_PAUSE_SHARE: Final = 0.1
-"""The pause between two attempts doubles, up to this share of the time limit."""
+"""The pause between two attempts doubles, up to this share of the time limit, and later up to the limit."""
 _MESSAGE_LINES: Final = 10
 _NO_STEP: Final = Doubt.of_vacuity(
     "no `act` completed with a successful call",
@@ -60,6 +61,9 @@ _NO_STEP: Final = Doubt.of_vacuity(
 )
 _SEPARATE_COPIES: Final = Doubt(
     "each process has its own copy of the workload's data", "remove `--processes`"
+)
+_STILL_ADVANCING: Final = Doubt(
+    "the system was still working off the run's calls", "lower `--rate`, or raise `within`"
 )
 _ASSUMED_OF_COPIES: Final = "no assertion needs data in the workload, of which each process has its own copy"
 REPEATED_FINISH: Final = Doubt(
@@ -77,7 +81,8 @@ def eventually(method: Any = None, /, *, within: float | None = None) -> Any:
     """Declare a method of a `Workload` whose assertions must become true once the faults have ended.
 
     The method gets a client, after all others have stopped and before `finish`. It is repeated until it
-    returns. An assertion that still fails after the time limit is a violation.
+    returns. An assertion that still fails after the time limit is a violation. The limit is extended for the
+    work that the run's calls may have left, by at most its own length for each call.
 
     Args:
         method: The method, if the decorator has no arguments.
@@ -156,6 +161,12 @@ class WorkloadAssertions:
         self._repetitions: dict[str, Repetition] = {}
         self._returning_false: set[str] = set()
         self._has_used_memory = False
+        self._acts = 0
+        self._first_act_time = inf
+        self._calls: int | None = None
+        """Those before the final checks. An `act` counts even if it fails, since it may have left work."""
+        self.late_attempts = 0
+        """The attempts that were repeated after their time limit. Each begins `longest_wait` anew."""
         self.is_closed = False
         """Set it to end the attempts that are in progress."""
         all_observers.add(self)
@@ -191,6 +202,8 @@ class WorkloadAssertions:
     def build_account(self) -> Account:
         """Return the assumptions, and what remains of the doubts if a data type decides the verdict."""
         assumptions = [f"repeating `{name}` changes no data" for name in self._limits]
+        if self.late_attempts:
+            assumptions.append("the run's load explains why a check with @eventually exceeded its limit")
         if self._is_forked and self._has_reached_any:
             assumptions.append(_ASSUMED_OF_COPIES)
         return Account(
@@ -213,6 +226,7 @@ class WorkloadAssertions:
     def act(self, client: Client) -> None:
         """Perform one step. Raises FailedAssertionError."""
         successes = self._progress.successes
+        self._acts, self._first_act_time = self._acts + 1, min(self._first_act_time, monotonic())
         self._run("act", client)
         if self._has_own_operations and client.memory:
             self._has_used_memory = True
@@ -280,6 +294,8 @@ class WorkloadAssertions:
 
     def await_all(self, client: Client, start: float) -> None:
         """Repeat each method with `@eventually` until it returns. Their time limits count from `start`."""
+        if self._calls is None and self._workload._plan_rules.waits_for_backlog:
+            self._calls = max(self._acts, self._progress.successes)
         for name in sorted(self._limits, key=lambda name: self._limits[name] or self._timeout):
             self._await(name, client, start)
 
@@ -289,30 +305,34 @@ class WorkloadAssertions:
         limit, pause = self._limits[name] or self._timeout, _FIRST_PAUSE_SECONDS
         repetition = self._repetitions.setdefault(name, Repetition(name, self._workload))
         values: list[tuple[float, list[str]]] = []
+        deadline = BacklogDeadline(limit, self._calls or 0, max(0, start - self._first_act_time))
         while not self.is_closed:
-            is_last = monotonic() >= start + limit
+            began, earlier_steps = monotonic(), self._progress.successes + repetition.passes.total()
             try:
                 result = self._run(name, client)
             except FailedAssertionError as error:
                 evaluation = get_evaluation(error.__cause__ or error)
                 repetition.note_failure(evaluation)
                 values.append((monotonic() - start, evaluation.lines if evaluation else []))
-                if is_last:
-                    if doubt := repetition.explain_failure():
+                steps = self._progress.successes + repetition.passes.total() - earlier_steps
+                deadline.note_failure(monotonic() - start, _collect_values(error.__cause__ or error), steps)
+                if began >= start + min(deadline.time, deadline.give_up_time):
+                    is_early = began < start + deadline.time
+                    if doubt := _STILL_ADVANCING if is_early else repetition.explain_failure():
                         raise InconclusiveAssertionError.from_failure(error.args, doubt) from error
                     option = "`within`" if self._limits[name] else format_option("recovery_timeout")
-                    remark = (
-                        f"it was still false after {limit:g} s without faults; to wait longer, raise {option}"
-                    )
+                    remark = f"it was still false after {limit:g} s without faults"
+                    if extension := round(deadline.time - limit):
+                        remark += f", and {extension:,} s more for the run's load"
                     raise FailedAssertionError(
                         *error.args,
-                        remark,
+                        f"{remark}; to wait longer, raise {option}",
                         *_describe_last_change(values),
                         "repeating it is assumed to change no data",
                     ) from error
             except expected_errors as error:
                 repetition.has_failed_request = True
-                if is_last or isinstance(error, NotLeader):
+                if began >= start + deadline.time or isinstance(error, NotLeader):
                     raise
                 client.handle_error(error)
             else:
@@ -322,8 +342,10 @@ class WorkloadAssertions:
                         "method that states its condition with `assert`"
                     )
                 return
-            sleep(max(0.001, min(pause, start + limit - monotonic())))
-            pause = min(2 * pause, _MAX_PAUSE_SHARE * limit)
+            is_late = began >= start + limit
+            self.late_attempts += is_late
+            sleep(max(0.001, min(pause, start + (deadline.time if is_late else limit) - monotonic())))
+            pause = min(2 * pause, limit if is_late else _MAX_PAUSE_SHARE * limit)
         raise NoEffect("the run has ended")
 
     def note_evaluation(self, statement: Statement, holds: bool) -> None:
@@ -375,6 +397,14 @@ def _describe_failure(error: BaseException, frame: FrameType, line: int) -> Iter
     yield from (shorten(text, 400) for text in str(error).splitlines()[:_MESSAGE_LINES])
     yield from evaluation.lines if evaluation else ()
     yield f"at {Path(frame.f_code.co_filename).name}, line {line}"
+
+
+def _collect_values(error: BaseException) -> dict[str, object]:
+    """Return a failed assertion's operands, and the local variables. A local number may be unrelated."""
+    *_, (frame, _) = walk_tb(error.__traceback__)
+    operands = evaluation.operands if (evaluation := get_evaluation(error)) else {}
+    variables = frame.f_locals.items()
+    return {name: value for name, value in variables if not (operands and isinstance(value, int))} | operands
 
 
 def _describe_last_change(attempts: list[tuple[float, list[str]]]) -> Iterator[str]:

@@ -120,7 +120,11 @@ class ServerLoad(SessionLoad):
 
     def wait_until_idle(self, timeout: int) -> bool:
         limit = _MAX_REQUESTS * timeout + to_nanoseconds(self.assertions.longest_wait)
-        return self._events.advance(limit, lambda: not self._running)
+        while True:
+            attempts = self.assertions.late_attempts
+            is_idle = self._events.advance(limit, lambda: not self._running)
+            if is_idle or self.assertions.late_attempts == attempts:
+                return is_idle
 
     def start_final_read(self, node: str) -> None:
         super().start_final_read(node)

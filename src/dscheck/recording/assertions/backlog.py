@@ -1,0 +1,52 @@
+"""Extends the time limit of `@eventually` for the work that a run's calls have left.
+
+A correct worker may be slower than the clients, or have been down during all their calls. So a check gets:
+
+1. Its limit, and the length of the run again. In a simulation, that is at least a second for each call.
+2. Its limit anew whenever it *advances*: one of its counts, or the difference of two, is lower than ever.
+
+A clock or a counter that keeps changing does not advance it for long. No call adds more than the limit.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Iterator, Mapping
+from itertools import combinations
+
+from dscheck.recording.runtime import get_runtime
+
+
+class BacklogDeadline:
+    """Times are in seconds since the final checks began. `duration` is the length of the run before that."""
+
+    def __init__(self, limit: float, calls: int, duration: float) -> None:
+        self._limit, self._latest = limit, limit + calls * limit
+        is_simulated = get_runtime().is_simulated
+        self.time = min(self._latest, limit + (max(duration, calls) if is_simulated else duration))
+        self.give_up_time = self._latest if is_simulated else 2 * self.time
+        """In real time, a check that still advances then is undecided: it might take hours."""
+        self._lowest: dict[Hashable, int] = {}
+
+    def note_failure(self, now: float, values: Mapping[str, object], steps: int) -> None:
+        """`steps` is the number of calls and assertions that succeeded in the attempt."""
+        has_advanced = not self._lowest
+        for name, count in [(None, -steps), *_measure(values)]:
+            if count < self._lowest.setdefault(name, count):
+                self._lowest[name], has_advanced = count, True
+        if has_advanced:
+            self.time = min(self._latest, max(self.time, now + self._limit))
+
+
+def _measure(values: Mapping[str, object]) -> Iterator[tuple[Hashable, int]]:
+    """Yield numbers and sizes, their differences, and how often a collection has a state like "queued"."""
+    counts = {}
+    for name, value in values.items():
+        if type(value) is int:
+            counts[name] = abs(value)
+        elif isinstance(value, list | tuple | set | frozenset | dict):
+            counts[name], items = len(value), list(value.values() if isinstance(value, dict) else value)
+            states = Counter(item for item in items if isinstance(item, str | bytes | int | None))
+            yield from (((name, "has", state), count) for state, count in states.items())
+    yield from counts.items()
+    yield from (((one, other), abs(counts[one] - counts[other])) for one, other in combinations(counts, 2))
