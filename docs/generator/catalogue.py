@@ -139,8 +139,7 @@ def _page(
 
 def _incidents(name: str) -> Iterator[str]:
     """Yield the incidents whose commands name the model."""
-    text = (Path(__file__).parents[1] / "catalogue" / "by-topic.md").read_text("utf-8")
-    _, incidents = text.split("\n## Real incidents\n")
+    incidents = (Path(__file__).parents[1] / "catalogue" / "incidents.md").read_text("utf-8")
     lines = [line for line in incidents.splitlines() if f"`dscheck explore {name} " in line]
     if rows := [line.strip("| ").split(" | ") for line in lines]:
         yield "## Incidents"

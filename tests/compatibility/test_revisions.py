@@ -159,7 +159,7 @@ def test_an_old_counterexample_is_followed_in_its_revision(old_counterexample):
 
 
 def test_the_documentation_lists_the_required_properties():
-    rows = (ROOT / "docs" / "catalogue" / "index.md").read_text("utf-8").splitlines()
+    rows = (ROOT / "docs" / "reference" / "catalogue-revisions.md").read_text("utf-8").splitlines()
     for name, changes in CHANGES.items():
         if required := ", ".join(f"`{one}`" for change in changes for one in change.required.split()):
             assert any(f"`{name}`" in row and row.endswith(f"| {required} |") for row in rows), name

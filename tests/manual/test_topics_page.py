@@ -16,10 +16,10 @@ from support.source_tree import ROOT
 PAGE = ROOT / "docs" / "catalogue" / "by-topic.md"
 ROWS = [
     (line.split("|")[1].strip(), command[1].split(), line.split("|")[-2].strip(" `"))
-    for line in PAGE.read_text("utf-8").partition("## Real incidents")[0].splitlines()
+    for line in PAGE.read_text("utf-8").splitlines()
     if line.startswith("|") and (command := re.search(r"`dscheck ([^`]+)`", line))
 ]
-"""(topic, arguments, last column). The incidents name no property; test_documents.py checks their mutants."""
+"""(topic, arguments, last column)."""
 SEARCHES = [row for row in ROWS if row[1][0] == "explore" and not row[2].startswith("--")]
 """Without the fallacies, which test_documents.py runs."""
 
