@@ -159,7 +159,7 @@ nav:
       - reference/python.md
       - reference/json.md
       - reference/compatibility.md
-      - glossary.md
+      - reference/glossary.md
       - benchmarks.md
       - comparison.md
       - findings.md

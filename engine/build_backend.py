@@ -1,4 +1,4 @@
-"""The build backend: maturin's, with a one-line message if there is no usable Rust toolchain.
+"""The build backend: maturin's, with the manual in the wheel, and a one-line message if Rust is unusable.
 
 If cargo is not on the PATH, maturin downloads a private toolchain, unless MATURIN_NO_INSTALL_RUST is set.
 """
@@ -8,11 +8,14 @@ import shutil
 import subprocess
 import sys
 import tomllib
+from base64 import urlsafe_b64encode
 from collections.abc import Callable
 from functools import wraps
+from hashlib import sha256
 from pathlib import Path
 from traceback import walk_tb
 from typing import Any, NoReturn
+from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 
 import maturin
 
@@ -70,9 +73,25 @@ def explain_failed_installation(hook: Callable[..., str]) -> Callable[..., str]:
     return run
 
 
+def build_wheel(wheel_directory: str, *args: Any, **kwargs: Any) -> str:
+    """Add docs/ as dscheck/docs/. maturin would need a symbolic link, which a Windows checkout lacks."""
+    name = explain_failed_installation(maturin.build_wheel)(wheel_directory, *args, **kwargs)
+    with ZipFile(Path(wheel_directory, name)) as wheel:
+        files = {entry: wheel.read(entry) for entry in wheel.infolist()}
+    record = next(entry for entry in files if entry.filename.endswith(".dist-info/RECORD"))
+    for page in sorted([*Path("docs").rglob("*.md"), *Path("docs/schemas").glob("*.json")]):
+        path, content = f"dscheck/{page.as_posix()}", page.read_bytes()
+        digest = urlsafe_b64encode(sha256(content).digest()).decode().rstrip("=")
+        files[ZipInfo(path)] = content
+        files[record] += f"{path},sha256={digest},{len(content)}\n".encode()
+    with ZipFile(Path(wheel_directory, name), "w") as wheel:
+        for entry, content in files.items():
+            wheel.writestr(entry, content, ZIP_DEFLATED)
+    return name
+
+
 get_requires_for_build_editable = get_requires_for_build_sdist = get_requires_for_build_wheel
 build_editable = explain_failed_installation(maturin.build_editable)
 build_sdist = explain_failed_installation(maturin.build_sdist)
-build_wheel = explain_failed_installation(maturin.build_wheel)
 prepare_metadata_for_build_editable = explain_failed_installation(maturin.prepare_metadata_for_build_editable)
 prepare_metadata_for_build_wheel = explain_failed_installation(maturin.prepare_metadata_for_build_wheel)

@@ -23,12 +23,12 @@ jobs:
       matrix:
         include:
           # Zig links against glibc 2.17, so that wheels run on every Linux since 2014.
-          - { name: linux-x86_64, runner: ubuntu-24.04, command: build --release --zig --compatibility manylinux_2_17 }
-          - { name: linux-aarch64, runner: ubuntu-24.04-arm, command: build --release --zig --compatibility manylinux_2_17 }
-          - { name: macos-x86_64, runner: macos-15-intel, command: build --release }
-          - { name: macos-arm64, runner: macos-15, command: build --release }
-          - { name: windows-x86_64, runner: windows-2025, command: build --release }
-          - { name: source, runner: ubuntu-24.04, command: sdist }
+          - { name: linux-x86_64, runner: ubuntu-24.04, options: --zig --compatibility manylinux_2_17 }
+          - { name: linux-aarch64, runner: ubuntu-24.04-arm, options: --zig --compatibility manylinux_2_17 }
+          - { name: macos-x86_64, runner: macos-15-intel }
+          - { name: macos-arm64, runner: macos-15 }
+          - { name: windows-x86_64, runner: windows-2025 }
+          - { name: source, runner: ubuntu-24.04 }
     name: ${{ matrix.name }}
     runs-on: ${{ matrix.runner }}
     defaults:
@@ -40,9 +40,15 @@ jobs:
         with:
           python-version: "3.11"
       - run: pip install 'maturin[zig]>=1.16,<2'
-      - run: maturin ${{ matrix.command }} --out dist
+      - if: matrix.name == 'source'
+        run: maturin sdist --out dist
+      - if: matrix.name != 'source'
+        run: pip wheel --no-deps --no-build-isolation --wheel-dir dist . # `maturin build` would leave out the manual
+        env:
+          MATURIN_PEP517_ARGS: ${{ matrix.options }}
       - run: pip install dist/*
       - run: dscheck explore raft --nodes 3 --depth 12
+      - run: dscheck guide
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.name }}

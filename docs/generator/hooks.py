@@ -10,6 +10,8 @@ import re
 from typing import TYPE_CHECKING, Any, Final
 
 import catalogue
+import json_fields
+import options
 import pictures
 from mkdocs.structure.files import File
 
@@ -18,6 +20,7 @@ if TYPE_CHECKING:
     from mkdocs.structure.files import Files
 
 _log: Final = logging.getLogger("mkdocs.hooks.dscheck")
+_REFERENCES: Final = {"reference/command-line.md": options.render, "reference/json.md": json_fields.render}
 _NAMED_FENCE: Final = re.compile(r"^```(\w+) ([\w.-]+)$", re.MULTILINE)
 _FETCHED: Final = re.compile(
     r"<(?:script|link|img|iframe|object|source)\b[^>]*\b(?:src|href|data)=[\"']?(?:https?:)?//[^>]*>"
@@ -35,8 +38,10 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
         files.append(File.generated(config, path, content=content))
 
 
-def on_page_markdown(markdown: str, **_: Any) -> str:
-    """Show the name of a file above the block that a reader saves under it."""
+def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
+    """Add a page's generated part, and show a file's name above the block that a reader saves under it."""
+    if render := _REFERENCES.get(page.file.src_uri):
+        markdown += f"\n{render()}\n"
     named = _NAMED_FENCE.sub(r'``` { .\1 title="\2" }', markdown)
     return (
         named.replace(catalogue.OVERVIEW_MARKER, catalogue.overview())

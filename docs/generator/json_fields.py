@@ -1,15 +1,12 @@
-"""The tables of fields in docs/reference/json.md, from the schemas in docs/schemas/.
+"""The tables of fields that the site adds to docs/reference/json.md, from the schemas in docs/schemas/.
 
-`python docs/generator/json_fields.py` rewrites what stands between `<!-- fields: TITLE -->` and
-`<!-- end -->`. A schema with a `title` gets its own table, to which other tables link, so the page needs a
-heading of that name. The fields of any other object stand in its parent's table, as `parent.field`. Adjacent
-fields with the same type and description share a row.
+A schema with a `title` gets its own section, to which other tables link. The fields of any other object stand
+in its parent's table, as `parent.field`. Adjacent fields with the same type and description share a row.
 """
 
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Iterable, Iterator
 from functools import cache
 from itertools import groupby
@@ -18,14 +15,33 @@ from typing import Any, Final
 
 Schema = dict[str, Any]
 
-PAGE: Final = Path(__file__).parents[1] / "reference" / "json.md"
 FOLDER: Final = Path(__file__).parents[1] / "schemas"
-_TABLE: Final = re.compile(r"(<!-- fields: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
+_LEGEND: Final = (
+    "In the tables, `[T]` is a list of T, `{T}` maps names to T, and `T?` may be `null`. "
+    "`a.b` is the field `b` of `a`, or of each item of `a`, and `*` is any name."
+)
 
 
-def update(page: str) -> str:
-    titled = find_titled()
-    return _TABLE.sub(lambda found: f"{found[1]}\n{_render(titled[found[2]])}\n\n{found[3]}", page)
+def render() -> str:
+    """Return a section for each command in alphabetical order, after one for the shared parts."""
+    parts = [_LEGEND]
+    for file, schema in sorted(load_schemas().items(), key=lambda item: item[1].get("title", "")):
+        parts += [f"## {schema.get('title', 'Shared parts')}", _introduce(file, schema)]
+        for _, part in walk(schema, file):
+            if "title" in part:
+                heading = [] if part is schema else [f"### {part['title']}", get_description(part)]
+                parts += [*heading, _render(part)]
+    return "\n\n".join(filter(None, parts))
+
+
+def _introduce(file: str, schema: Schema) -> str:
+    text = f"{get_description(schema)} The JSON Schema is [{file}](../schemas/{file})."
+    output = get_element(schema) or schema
+    if "properties" in output:
+        text += f" The field `schema` is `{output['properties']['schema']['const']}`."
+    if "allOf" in output:
+        text += f" The output also has the fields of {' and '.join(map(_spell_type, output['allOf']))}."
+    return text
 
 
 @cache
@@ -48,7 +64,7 @@ def resolve(schema: Schema) -> Schema:
 def walk(schema: Schema, path: str) -> Iterator[tuple[str, Schema]]:
     """Yield a schema and those nested in it, each with its path. References are not followed."""
     yield path, schema
-    for name, part in (schema.get("properties", {}) | schema.get("$defs", {})).items():
+    for name, part in (*schema.get("properties", {}).items(), *schema.get("$defs", {}).items()):
         yield from walk(part, f"{path}.{name}")
     if (element := get_element(schema)) is not None:
         yield from walk(element, path)
@@ -63,15 +79,10 @@ def get_description(field: Schema) -> str:
     return str(field.get("description") or resolve(field).get("description", ""))
 
 
-def find_titled() -> dict[str, Schema]:
-    parts = (part for name, schema in load_schemas().items() for _, part in walk(schema, name))
-    return {part["title"]: part for part in parts if "title" in part}
-
-
 def _render(schema: Schema) -> str:
     fields = list(_list_fields(get_element(schema) or schema, ""))
     if not fields:
-        return get_description(schema)
+        return ""
     rows = ((name, _spell_type(field), get_description(field)) for name, field in fields)
     tables = [_format_table(("field", "type", "meaning"), rows)]
     for name, field in fields:
@@ -83,7 +94,7 @@ def _render(schema: Schema) -> str:
 
 def _list_fields(schema: Schema, prefix: str) -> Iterator[tuple[str, Schema]]:
     for name, field in schema.get("properties", {}).items():
-        if "const" in field:  # `schema`, whose values are in the page's first table
+        if "const" in field:  # `schema`, which the introduction has
             continue
         yield prefix + name, field
         inner = get_element(field) or field
@@ -114,7 +125,3 @@ def _format_table(header: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> s
         names = ", ".join(f"`{name}`" for name in (first, *(other.removeprefix(parent) for other in others)))
         lines.append(f"| {' | '.join([names, *cells])} |")
     return "\n".join(lines)
-
-
-if __name__ == "__main__":
-    PAGE.write_text(update(PAGE.read_text("utf-8")), "utf-8")

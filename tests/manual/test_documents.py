@@ -15,11 +15,11 @@ import os
 import re
 import shutil
 import sys
-from contextlib import chdir
 from difflib import ndiff
 from functools import cache
 from importlib import import_module
 from pathlib import Path
+from runpy import run_path
 
 import pytest
 
@@ -143,6 +143,8 @@ def read_prose(page: Path) -> str:
 def list_anchors(page: Path) -> set[str]:
     """Return the anchors of a page's headings, and of the Python names that it renders."""
     prose = read_prose(page)
+    if generator := {"command-line.md": "options.py", "json.md": "json_fields.py"}.get(page.name):
+        prose += run_path(str(ROOT / "docs" / "generator" / generator))["render"]()
     headings = re.findall(r"^#+ (.*)", prose, re.MULTILINE)
     anchors = {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
     return anchors | set(re.findall(r"^::: (\S+)", prose, re.MULTILINE))
@@ -180,16 +182,18 @@ def test_pages_that_the_source_names_exist() -> None:
 
 
 @pytest.mark.slow
-def test_glossary_commands_give_the_expected_verdicts(tmp_path: Path) -> None:
-    """The verdict is "violated" for mutants and for histories checked at all levels, otherwise "holds"."""
-    glossary = ROOT / "docs" / "glossary.md"
-    session = Session(glossary, tmp_path)
-    for block in parse_blocks(glossary):
-        session.save(block)
-    command_lines = re.findall(r"`dscheck (\w+ [^`]+)`", glossary.read_text("utf-8"))
-    is_violated = {line: bool(re.search(r"--mutant|^verify \w+\.jsonl$", line)) for line in command_lines}
-    with chdir(tmp_path):
-        assert {line: dscheck(*line.split()).exit_code for line in command_lines} == is_violated
+def test_glossary_commands_show_violations() -> None:
+    text = (ROOT / "docs/reference/glossary.md").read_text("utf-8")
+    command_lines = re.findall(r"`dscheck (\w+ [^`]+)`", text)
+    assert command_lines
+    assert [line for line in command_lines if dscheck(*line.split()).exit_code != 1] == []
+
+
+def test_paths_in_the_page_on_development_exist() -> None:
+    text = (ROOT / "docs/design/development.md").read_text("utf-8")
+    paths = re.findall(r"`([a-z_]+/[a-z_/.]*)`", text)
+    assert paths
+    assert [path for path in paths if not (ROOT / path).exists() and not (PACKAGE / path).exists()] == []
 
 
 def list_public_names() -> set[tuple[str, str]]:

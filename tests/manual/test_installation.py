@@ -14,6 +14,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
+from zipfile import ZipFile
 
 import pytest
 
@@ -96,10 +97,27 @@ def test_a_failed_installation_is_explained(
 
 
 def test_a_failed_compilation_is_not_blamed_on_the_installation(maturin: Mock) -> None:
-    maturin.build_wheel.side_effect = ["dscheck.whl", SystemExit(101)]
-    assert load_hook("build_wheel")("folder", config_settings={}) == "dscheck.whl"
+    maturin.build_wheel.side_effect = SystemExit(101)
     with pytest.raises(SystemExit, match=r"^101$"):
         load_hook("build_wheel")("folder")
+
+
+@pytest.mark.slow
+def test_the_wheel_has_the_manual_and_records_it(
+    maturin: Mock, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(ROOT)
+    with ZipFile(tmp_path / "dscheck.whl", "w") as wheel:
+        wheel.writestr("dscheck/__init__.py", "code")
+        wheel.writestr("dscheck-1.dist-info/RECORD", "dscheck/__init__.py,,\ndscheck-1.dist-info/RECORD,,\n")
+    maturin.build_wheel.return_value = "dscheck.whl"
+    assert load_hook("build_wheel")(str(tmp_path), config_settings={}) == "dscheck.whl"
+    with ZipFile(tmp_path / "dscheck.whl") as wheel:
+        assert wheel.read("dscheck/__init__.py") == b"code"
+        for file in [*list_files(".md", "docs"), *list_files(".json", "docs/schemas")]:
+            assert wheel.read(f"dscheck/{file.relative_to(ROOT)}") == file.read_bytes()
+        rows = wheel.read("dscheck-1.dist-info/RECORD").decode().splitlines()
+        assert [row.split(",")[0] for row in rows] == wheel.namelist()
 
 
 def list_readme_commands() -> list[str]:

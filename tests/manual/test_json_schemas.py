@@ -128,11 +128,11 @@ def test_a_schema_allows_added_fields_but_no_other_types_or_formats() -> None:
 
 
 def test_the_page_has_every_field_with_its_description() -> None:
-    page = generator.PAGE.read_text("utf-8")
-    assert page == generator.update(page), "run `python docs/generator/json_fields.py`"
-    titles = set(generator.find_titled())
-    assert set(re.findall(r"<!-- fields: (\w+) -->", page)) == titles
-    assert titles <= set(re.findall(r"^#+ (\w+)$", page, re.MULTILINE))
+    page, printed = generator.render(), dscheck("guide", "json").stdout
+    headings = {title.lower() for title in re.findall(r"^#+ (\w+)$", page, re.MULTILINE)}
+    assert set(re.findall(r"\]\(#(\w+)\)", page)) <= headings
     for path, field in list_fields().items():
-        assert field.get("const") or generator.get_description(field), f"{path} has no description"
-        assert field.get("const", "") in page
+        description = field.get("const") or generator.get_description(field)
+        assert description, f"{path} has no description"
+        assert description in page
+        assert description in printed

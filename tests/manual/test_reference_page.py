@@ -5,17 +5,22 @@ from __future__ import annotations
 import re
 from runpy import run_path
 
+import click
 import pytest
 
 from dscheck.cli import main
+from support.command import dscheck
 from support.source_tree import ROOT
 
 pytestmark = pytest.mark.slow
 
 
-def test_the_tables_of_options_are_current() -> None:
+def test_each_command_has_its_options_on_the_site_and_in_the_terminal() -> None:
     generator = run_path(str(ROOT / "docs" / "generator" / "options.py"))
-    page = generator["PAGE"].read_text("utf-8")
-    assert page == generator["update"](page), "run `python docs/generator/options.py`"
-    with_options = set(main.list_commands(None)) - {"resume"}
-    assert set(re.findall(r"<!-- options: (\w+) -->", page)) == {"shared", *with_options}
+    for page in (generator["render"](), dscheck("guide", "command-line").stdout):
+        sections = dict(part.split("\n", 1) for part in re.split(r"(?m)^## dscheck ", page)[1:])
+        assert list(sections) == main.list_commands(None)
+        for name, section in sections.items():
+            options = [one for one in main.get_command(None, name).params if isinstance(one, click.Option)]
+            flags = {flag for one in options if not one.hidden for flag in one.opts} - {"-h", "--help"}
+            assert flags <= set(re.findall(r"-[\w-]+", section)), name

@@ -67,6 +67,7 @@ _COMMANDS_BY_TASK: Final = {
         "follow": "Check that the log of an implementation is a run of a model.",
         "conform": "Test a program with runs that cover a model.",
     },
+    "Read the manual": {"guide": "Print a one-page guide, or the page on a topic."},
 }
 """The headings of the help, and under each the commands with their summaries."""
 _COMMANDS: Final = dict(sorted(item for commands in _COMMANDS_BY_TASK.values() for item in commands.items()))

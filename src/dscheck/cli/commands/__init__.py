@@ -5,6 +5,7 @@
     Test a real database              record, matrix
     Test a distributed program        simulate
     Compare a program with a model    follow, conform
+    Read the manual                   guide
 
 A new command must also be listed in cli/group.py, which has the summary of each.
 

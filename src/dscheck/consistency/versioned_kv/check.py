@@ -144,7 +144,7 @@ def _compile(
         raise history.error_at(
             row,
             f"{history.functions[history.function[row]]}: {problem}",
-            fix="see the functions and their fields in docs/histories/key-value-stores.md",
+            fix="see the functions and their fields in `dscheck guide versioned-kv`",
         ) from None
     if compiled.longest_ttl:
         _check_time_unit(history, compiled.longest_ttl)

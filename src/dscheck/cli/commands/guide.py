@@ -1,0 +1,84 @@
+"""The `guide` command: print a page of the manual."""
+
+from __future__ import annotations
+
+import inspect
+import json
+import pydoc
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from dscheck.cli.group import main
+from dscheck.cli.options.sections import SectionedCommand
+from dscheck.cli.output.console import write_stream
+from dscheck.common.spelling import resolve_name, suggest
+
+_PACKAGE: Final = Path(__file__).resolve().parents[2]
+_MANUAL: Final = _PACKAGE / "docs" if (_PACKAGE / "docs").is_dir() else _PACKAGE.parents[1] / "docs"
+"""engine/build_backend.py adds the manual to a wheel. An editable install reads that of its checkout."""
+_ONLY_FOR_THE_SITE: Final = re.compile(r"\A---\n.*?\n---\n+|^<!--.*?-->\n+|^!\[.*?\]\(\S+\)\n+", re.S | re.M)
+
+
+@click.command(cls=SectionedCommand)
+@click.argument("topic", default="guide")
+def guide(topic: str) -> None:
+    """Print a one-page guide to dscheck, or the manual's page on TOPIC. `dscheck guide topics` lists them."""
+    pages = {_name_topic(page.as_posix()): page for page in sorted(_MANUAL.rglob("*.md"))}
+    name = resolve_name(_name_topic(topic), [*pages, "topics"])
+    if name is None:
+        raise click.UsageError(f"there is no topic {topic!r}. {suggest(topic, [*pages, 'topics'])}")
+    if name == "topics":
+        for name, page in pages.items():
+            title = re.findall(r"(?m)^# (.*)", page.read_text("utf-8"))[0]
+            write_stream(f"{name:26} {title}\n")
+        return
+    text = _ONLY_FOR_THE_SITE.sub("", pages[name].read_text("utf-8"))
+    text = re.sub(r"\[([^][]+)\]\(([\w./-]+\.md)?(#[^)]*)?(?<!\()\)", _format_link, text)
+    write_stream(re.sub(r"(?m)^::: (\S+)(\n    .*)*", _describe_python_name, text))
+    write_stream("".join(_generate_reference(name)))
+
+
+def _name_topic(path: str) -> str:
+    return Path(path.partition("#")[0].replace("catalogue/index", "catalogue")).stem
+
+
+def _format_link(link: re.Match[str]) -> str:
+    if link[2] is None:
+        return link[1]
+    topic = _name_topic(link[2])
+    is_model = any(_PACKAGE.glob(f"models/{Path(link[2]).parent.name}/{topic}.py"))
+    return f"{link[1]} (dscheck {'models' if is_model else 'guide'} {topic})"
+
+
+def _describe_python_name(directive: re.Match[str]) -> str:
+    value = pydoc.locate(directive[1])
+    signature = inspect.signature(value) if inspect.isroutine(value) else ""
+    return f"#### {directive[1]}{signature}\n\n{inspect.getdoc(value) or 'A constant or type alias.'}\n"
+
+
+def _generate_reference(topic: str) -> Iterator[str]:
+    """Yield as plain text what docs/generator/ adds to the page as tables."""
+    if topic == "command-line":
+        root = click.get_current_context().find_root()
+        for name in main.list_commands(root):
+            if command := main.get_command(root, name):
+                yield f"\n## dscheck {name}\n\n{click.Context(command, root, name).get_help()}\n"
+    if topic == "json":
+        for file in sorted(_MANUAL.glob("schemas/*.json")):
+            yield f"\n## {file.name}\n\n"
+            yield from _list_fields(json.loads(file.read_bytes()), file.name.partition(".")[0])
+
+
+def _list_fields(schema: dict[str, Any], path: str) -> Iterator[str]:
+    facts = [str(schema[key]) for key in ("type", "const", "enum", "$ref", "description") if key in schema]
+    yield f"{path}: {'; '.join(facts)}\n"
+    for part in (*schema.get("allOf", ()), *schema.get("anyOf", ()), *schema.get("oneOf", ())):
+        yield from _list_fields(part, path)
+    if element := schema.get("items", schema.get("additionalProperties")):
+        yield from _list_fields(element, f"{path}[]")
+    for name, field in (*schema.get("properties", {}).items(), *schema.get("$defs", {}).items()):
+        yield from _list_fields(field, f"{path}.{name}")
