@@ -1,4 +1,4 @@
-"""The example recorders in docs/histories/history-format.md write valid histories."""
+"""The example recorders in docs/histories/other-languages.md write valid histories."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import pytest
 from dscheck import read
 from support.source_tree import ROOT
 
-PAGE = (ROOT / "docs" / "histories" / "history-format.md").read_text("utf-8")
+PAGE = (ROOT / "docs" / "histories" / "other-languages.md").read_text("utf-8")
 COMMANDS = {
     "go": ["go run main.go"],
     "java": ["java Record.java"],

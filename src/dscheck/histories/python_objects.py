@@ -47,7 +47,7 @@ _FIELD_ALIASES: Final = {"return_": "return", "called": "call", "returned": "ret
 def to_history(source: History | Source | Iterable[Any], **options: Any) -> History:
     """Convert a `History`, one or more paths, or a sequence of operations into a `History`.
 
-    An operation is a dict, dataclass or named tuple with the fields of docs/histories/history-format.md, or a
+    An operation is a dict, dataclass or named tuple with the fields of docs/reference/history-format.md, or a
     tuple `(process, f, argument, result, call, return)` whose trailing fields may be omitted. If no operation
     has timing fields, the operations are sequential.
 

@@ -1,4 +1,4 @@
-"""`versioned-kv` by brute force, written from docs/histories/key-value-stores.md alone.
+"""`versioned-kv` by brute force, written from docs/reference/versioned-kv.md alone.
 
 The search tries every order of the calls, every subset of those that timed out, and every expiry between any
 two of them. The store is always concrete: whatever is unknown takes each value that the history mentions, and

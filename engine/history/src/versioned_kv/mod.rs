@@ -1,5 +1,5 @@
 //! Checks linearizability of a key-value store with versions, ranges, transactions, expiry and watches, such
-//! as etcd or S3. `docs/histories/key-value-stores.md` defines the data type.
+//! as etcd or S3. `docs/reference/versioned-kv.md` defines the data type.
 //!
 //! The general search numbers whole states, which does not suit a store with thousands of keys. So this one
 //! runs the calls on a single store, and undoes them when it backtracks. Python calls `compile`, and then

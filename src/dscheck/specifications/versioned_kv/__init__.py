@@ -1,4 +1,4 @@
-"""The key-value store with conditions, versions and ranges. docs/histories/key-value-stores.md defines it.
+"""The key-value store with conditions, versions and ranges. docs/reference/versioned-kv.md defines it.
 
 This is the definition that models and the general search use. The linearizability of a history has a faster
 checker in the engine.

@@ -6,7 +6,7 @@
 >>> expand_argument("cas", (1, 2), key="k")
 {'if_value': 1, 'value': 2, 'key': 'k'}
 
-docs/histories/key-value-stores.md defines all fields and short forms. The functions are:
+docs/reference/versioned-kv.md defines all fields and short forms. The functions are:
 
     get, put, delete        read, write or remove a key; `cas` is a `put` that must have a condition
     range                   list the entries of several keys

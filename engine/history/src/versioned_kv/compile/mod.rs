@@ -16,7 +16,7 @@
 //!
 //! A malformed call is `Invalid`. A well-formed result that no store could return, such as a range with one
 //! key twice, is a violation instead, which `report` keeps as a `Conflict`.
-//! `docs/histories/key-value-stores.md` defines all functions and fields.
+//! `docs/reference/versioned-kv.md` defines all functions and fields.
 
 mod expiry;
 mod keys;

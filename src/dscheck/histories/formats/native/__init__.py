@@ -1,4 +1,4 @@
-"""The native format: one JSON object per line. docs/histories/history-format.md defines it.
+"""The native format: one JSON object per line. docs/reference/history-format.md defines it.
 
 A line is either a whole operation:
 
