@@ -1,5 +1,5 @@
 # The documentation site: `pip install '.[docs]' && mkdocs build --strict`, then open dist/site/index.html.
-# docs/generator/ adds the pages of the models.
+# docs/generator/ adds the pages of the models, and the tables of options and of JSON fields.
 
 site_name: dscheck
 site_description: A model checker and history checker for distributed systems.
@@ -90,48 +90,64 @@ nav:
   - Home: index.md
   - Start:
       - installation.md
-      - tutorial/first-model.md
-      - tutorial/first-history.md
-      - tutorial/first-log.md
-      - tutorial/first-adapter.md
-      - tutorial/first-simulation.md
-      - tutorial/first-server.md
-      - tutorial/first-application.md
-      - from-tla.md
+      - guide.md
       - verdicts.md
       - continuous-integration.md
+      - Tutorials:
+          - tutorial/first-model.md
+          - tutorial/first-process.md
+          - tutorial/first-history.md
+          - tutorial/first-application.md
+          - tutorial/first-server.md
+          - tutorial/first-simulation.md
+          - tutorial/first-log.md
+          - tutorial/first-adapter.md
+      - From other tools:
+          - from-tla.md
+          - from-pluscal.md
+          - histories/from-jepsen.md
   - Models:
-      - models/notation.md
-      - models/processes.md
-      - models/real-code.md
-      - models/async.md
-      - models/networks-and-faults.md
-      - models/properties.md
-      - models/liveness.md
-      - models/refinement-and-client-operations.md
-      - models/counterexamples.md
-      - models/stepping.md
-      - models/debugging.md
-      - models/mistakes.md
-      - models/proofs.md
-      - models/mutation-testing.md
-      - models/large-models.md
-      - models/reductions.md
-      - models/slow-models.md
-      - models/long-searches.md
+      - Write a model:
+          - models/properties.md
+          - models/processes.md
+          - models/networks-and-faults.md
+          - models/clocks.md
+          - models/liveness.md
+          - models/temporal-formulas.md
+          - models/refinement.md
+          - models/linearizability.md
+          - models/real-code.md
+          - models/async.md
+      - Understand a result:
+          - models/counterexamples.md
+          - models/debugging.md
+          - models/stepping.md
+          - models/mutation-testing.md
+      - Large models:
+          - models/large-models.md
+          - models/reductions.md
+          - models/slow-models.md
+          - models/long-searches.md
+          - models/clusters.md
+          - models/proofs.md
   - Histories:
-      - histories/checking.md
-      - histories/consistency-levels.md
-      - histories/isolation-levels.md
-      - histories/queues-and-logs.md
-      - histories/key-value-stores.md
-      - histories/data-types.md
-      - histories/csv-and-json-logs.md
-      - histories/mapping-any-log.md
-      - histories/other-tools-formats.md
-      - histories/history-format.md
-      - histories/python-recorder.md
-      - histories/undecided.md
+      - Check:
+          - histories/checking.md
+          - histories/consistency-levels.md
+          - histories/isolation-levels.md
+          - histories/queues-and-logs.md
+          - histories/key-value-stores.md
+          - histories/your-own-type.md
+      - Get a history:
+          - histories/python-recorder.md
+          - histories/other-languages.md
+          - histories/csv-and-json-logs.md
+          - histories/mapping-any-log.md
+          - histories/generating-histories.md
+      - Understand a result:
+          - histories/history-reports.md
+          - histories/undecided.md
+          - histories/large-histories.md
   - Faults:
       - faults/faults-and-recovery.md
       - faults/record.md
@@ -153,6 +169,7 @@ nav:
   - Catalogue:
       - catalogue/index.md
       - catalogue/by-topic.md
+      - catalogue/incidents.md
       - catalogue/
   - Reference:
       - reference/command-line.md
@@ -160,10 +177,26 @@ nav:
       - reference/json.md
       - reference/compatibility.md
       - reference/glossary.md
+      - Models:
+          - reference/notation.md
+          - reference/model-limits.md
+          - reference/itf.md
+          - reference/catalogue-revisions.md
+      - Histories:
+          - reference/history-format.md
+          - reference/tables.md
+          - reference/other-formats.md
+          - reference/data-types.md
+          - reference/levels.md
+          - reference/versioned-kv.md
+          - reference/deliveries.md
+          - reference/durable.md
+  - Evidence:
       - benchmarks.md
       - comparison.md
       - findings.md
   - Design:
+      - design/development.md
       - design/architecture.md
       - design/model-checker.md
       - design/history-checker.md

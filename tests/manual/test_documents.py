@@ -135,6 +135,23 @@ def test_each_picture_has_one_source_and_is_shown_and_small() -> None:
     assert [name for name in files if (ASSETS / name).stat().st_size > 80_000] == []
 
 
+def count_words(pages: list[Path]) -> int:
+    return sum(len(page.read_text("utf-8").split()) for page in pages)
+
+
+def test_the_manual_stays_short() -> None:
+    """If it is too long, drop a topic or leave a rare case to its message. Do not compress the prose."""
+    pages = list_files(".md")
+    for_look_up = list_files(".md", "docs/reference", "docs/design")
+    assert count_words([page for page in pages if page not in for_look_up]) <= 60_000
+    assert count_words(pages) <= 110_000
+
+
+def test_the_index_links_to_every_page() -> None:
+    linked = re.findall(r"\]\(([\w/-]+\.md)", (ROOT / "docs/index.md").read_text("utf-8"))
+    assert {ROOT / "docs" / name for name in ["index.md", *linked]} == set(list_files(".md", "docs"))
+
+
 def read_prose(page: Path) -> str:
     return re.sub(r"^ *```.*?^ *```", "", page.read_text("utf-8"), flags=re.MULTILINE | re.DOTALL)
 
