@@ -77,6 +77,8 @@ class Rules:
     fixes_host_files: bool = _since(5)
     """The host's name, mounts and parts of /etc are fixed; consecutive calls on its files count as one."""
 
+    has_own_home: bool = _since(6)
+    """Each node has a writable home folder, instead of the user's."""
     waits_for_backlog: bool = _since(6)
     """The time limit of `@eventually` grows with the run's calls."""
 

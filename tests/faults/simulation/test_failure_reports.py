@@ -113,10 +113,8 @@ def test_run_knows_which_faults_struck() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("home", ["/users/ann", "/users/an", "/"])
-def test_remedy_names_home_only_for_a_path_below_it(home: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("HOME", home)
-    assert ("set HOME to the node's folder" in str(run(Exits))) == (home == "/users/ann")
+def test_write_outside_of_the_nodes_folders_has_a_remedy() -> None:
+    assert "make it write to its working directory" in str(run(Exits))
 
 
 @pytest.mark.slow

@@ -1,6 +1,8 @@
 """A run depends little on the files of its host, and a replay names those that differ."""
 
 import compileall
+import os
+import re
 import socket
 import subprocess
 import sys
@@ -57,7 +59,8 @@ def test_users_groups_and_names_of_the_host_are_found(isolate):
         "print(sorted({(user[0], pwd.getpwnam(user[0])[2:4], user[5:]) for user in pwd.getpwall()}))\n"
         "print(sorted({(group.gr_name, group.gr_gid, *group.gr_mem) for group in grp.getgrall()}))"
     )
-    assert supervise(accounts, 0, isolate=isolate) == [run_natively(accounts, "/")]
+    [listed] = supervise(accounts, 0, isolate=isolate)
+    assert re.sub(r"[^']*/dscheck-home", os.path.expanduser("~"), listed) == run_natively(accounts, "/")
     others = python(
         "import os, socket, zoneinfo\n"
         f"print(*set(map(socket.gethostbyname, ['localhost', os.uname()[1], {socket.gethostname()!r}])))\n"

@@ -114,6 +114,7 @@ impl Supervisor {
     /// Has any other call handled, and then stamps the files and folders that it has changed.
     pub(super) fn dispatch_and_stamp(&mut self, call: &Call) -> io::Result<Action> {
         let (entries, target) = (list_entries(call), find_target(call));
+        super::home::copy_before_change(call, entries.iter().chain(target.iter().map(|one| &one.path)));
         if entries.is_empty() && target.is_none() {
             return self.dispatch(call);
         }

@@ -27,6 +27,7 @@
 //! file_syncs, disk_errors      fsync and its relatives; the writes and syncs that fail
 //! host, file_status            entropy, cores and memory; stat, and the times of files
 //! host_files                   the host's files, such as libraries and /etc/passwd
+//! home                         the node's own copies of the files in the user's home folder
 //! proc_files, proc_text        the replacements for files of /proc and /sys
 //! sockets                      the entry point for a server's sockets
 //! tcp, udp, socket_options     their creation, addresses and options
@@ -51,6 +52,7 @@ mod file_syncs;
 mod file_writes;
 mod files;
 mod futex;
+mod home;
 pub mod host;
 pub mod host_files;
 mod local_tcp;

@@ -34,8 +34,11 @@ CONSTANT_FILES: Final = {
 }
 
 
-def list_fixed_files(tables: Mapping[str, str], *, is_isolated: bool) -> list[tuple[str, bytes]]:
+def list_fixed_files(tables: Mapping[str, str], home: str | None, *, is_isolated: bool) -> list[tuple[str, bytes]]:
     files = CONSTANT_FILES | {path: os.fsencode(tables[path]) for path in TABLES}
+    if home:  # Java ignores HOME
+        users = tables["/etc/passwd"].replace(f":{os.path.expanduser('~')}:", f":{home}:")
+        files["/etc/passwd"] = os.fsencode(users)
     with suppress(OSError):
         files[_NSSWITCH] = keep_directory_services(Path(_NSSWITCH).read_bytes())
     if not is_isolated:

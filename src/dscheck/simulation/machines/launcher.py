@@ -10,8 +10,8 @@ also imports this file, for the definitions that both sides share.
 Its standard input is a Unix socket, over which it receives one connection per machine. On each connection:
 
     1. The first message is the machine's configuration.
-    2. Each further one names a method of the engine's `Supervisor` or of `WatchedFolder`, `read_files` or
-       `write_files`, with its arguments. The reply is a pair: an error or None, and the result. An error is
+    2. Each further one names a method of the engine's `Supervisor` or of `WatchedFolder`, or a function of
+       this file, with its arguments. The reply is a pair: an error or None, and the result. An error is
        its message, the system call that failed if that is known, and its errno.
     3. Requests for turns are frequent, so the engine's `serve_turns` answers them itself, in its own format.
        It returns at the first message of another kind.
@@ -41,6 +41,9 @@ with suppress(ImportError):  # Windows lacks it
     import resource
 
 WORKING_FOLDER: Final = "dscheck-node"
+_HOME: Final = "dscheck-home"
+_HOST_HOME: Final = "dscheck-host-home"
+_XDG_FOLDERS: Final = (".cache", ".config", ".local", ".local/share", ".local/state")
 _PACKET_BYTES: Final = 1 << 14
 START_SECONDS: Final = 1_893_456_000
 """The wall clock at the start of a run, 2030-01-01. It equals the engine's `EPOCH`."""
@@ -200,6 +203,23 @@ def write_files(root: str, entries: Mapping[str, tuple[int, bytes]], owner: tupl
             _change_owner(path, owner)
 
 
+def create_home(parent: str, real_home: str) -> str:
+    """Create a node's home folder, with links to the entries of the user's, and return its path.
+
+    The supervisor replaces a link by a copy before the node changes it; see its `calls/home.rs`.
+    """
+    home, original = f"{parent}/{_HOME}", f"{parent}/{_HOST_HOME}"
+    os.symlink(real_home, original)
+    for folder in ("", *_XDG_FOLDERS):
+        os.mkdir(f"{home}/{folder}")
+        os.chmod(f"{home}/{folder}", 0o777)  # a server may run as another user
+        with suppress(OSError):
+            for name in sorted(os.listdir(f"{original}/{folder}")):
+                if (entry := os.path.join(folder, name)) not in _XDG_FOLDERS:
+                    os.symlink(f"{original}/{entry}", f"{home}/{entry}")
+    return home
+
+
 def _write_file(path: str, content: bytes) -> None:
     """`open` would make twice as many system calls, and a data folder may have thousands of files."""
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o666)
@@ -287,12 +307,17 @@ def _supervise(
         supervisor = engine.Supervisor(folders, is_isolated)
         roots = {"data": os.getcwd(), "tmp": folders[0], **{path.lstrip("/"): path for path in folders[1:]}}
         watched = WatchedFolder(os.getcwd())
+        # On a file system of its own, the home's links do not shift the inode numbers of the node's data.
+        homes = folders[1] if len(folders) > 1 else folders[0]
+        unsaved = [*visible, *aliases.values(), f"{homes}/{_HOME}", f"{homes}/{_HOST_HOME}"]
         connection.reply(folders[0])
         try:
             while True:
                 method, arguments = marshal.loads(supervisor.serve_turns(connection.descriptor))
                 if method == "read_files":
-                    connection.reply(read_files(roots, [*visible, *aliases.values()]))
+                    connection.reply(read_files(roots, unsaved))
+                elif method == "create_home":
+                    connection.reply(create_home(homes, *arguments))
                 elif method in ("take_changes", "refresh"):
                     connection.reply(getattr(watched, method)())
                 elif method == "write_files":

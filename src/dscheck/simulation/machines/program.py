@@ -11,6 +11,7 @@ import os
 import re
 import shlex
 import shutil
+import site
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -20,7 +21,7 @@ from typing import Final
 from dscheck.common.errors import DscheckError
 
 _SEARCH_PATHS: Final = ("PATH", "LD_LIBRARY_PATH", "PYTHONPATH", "NODE_PATH", "CLASSPATH", "GEM_PATH")
-_INHERITED: Final = (*_SEARCH_PATHS, "HOME", "JAVA_HOME", "GEM_HOME", "DOTNET_ROOT")
+_INHERITED: Final = (*_SEARCH_PATHS, "JAVA_HOME", "GEM_HOME", "DOTNET_ROOT")
 """The only variables that a node inherits from dscheck.
 
 The size of the environment decides the addresses on a program's stack, and its behaviour may depend on those.
@@ -84,6 +85,13 @@ class Program:
             if usual.get(name) != value
         ]
         return " ".join([*variables, shlex.join(self.command)])
+
+
+def build_home_variables(own_home: str | None) -> dict[str, str]:
+    """Return the defaults for a node with a home folder of its own, or else with the user's."""
+    if own_home:
+        return {"HOME": own_home, "PYTHONUSERBASE": site.getuserbase()}  # packages keep their real paths
+    return {"HOME": os.environ["HOME"]} if "HOME" in os.environ else {}
 
 
 def _is_input(word: str) -> bool:

@@ -22,9 +22,9 @@ from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording import supervisor
-from dscheck.simulation.machines.launcher import read_files
+from dscheck.simulation.machines.launcher import create_home, read_files
 from dscheck.simulation.machines.machine import Chunk, Host, Machine, Turn
-from dscheck.simulation.machines.program import Program
+from dscheck.simulation.machines.program import Program, build_home_variables
 
 _POLL_INTERVAL: Final = 1_000_000
 _READ_BYTES: Final = 2**20
@@ -63,6 +63,7 @@ class _RealTimeMachine(Machine):
         super().__init__()
         self._program = program
         self._folder = TemporaryDirectory(dir=parent_folder, ignore_cleanup_errors=True)
+        self._home = create_home(self._folder.name, os.path.expanduser("~"))
         self._cleanup = ExitStack()
         """Closing it terminates the supervisor, and so the program, and closes the pipes."""
         self._group: int | None = None
@@ -80,9 +81,10 @@ class _RealTimeMachine(Machine):
         stdin, self._input = self._open_pipe()
         self._output, stdout = self._open_pipe()
         self._log, stderr = self._open_pipe()
+        home = build_home_variables(None if "HOME" in self._program.environment else self._home)
         options = {
             "cwd": str(data),
-            "env": {"TMPDIR": str(temporary), **self._program.environment},
+            "env": {"TMPDIR": str(temporary), **home, **self._program.environment},
             "stdin": stdin,
             "stdout": stdout,
         }

@@ -28,7 +28,7 @@ from dscheck.harness.relocation import replace_paths
 from dscheck.simulation.machines import launcher
 from dscheck.simulation.machines.fixed_files import HOST_NAME, list_fixed_files, read_tables
 from dscheck.simulation.machines.machine import Caveats, Chunk, Host, HostFile, Machine, Turn
-from dscheck.simulation.machines.program import Program
+from dscheck.simulation.machines.program import Program, build_home_variables
 from dscheck.simulation.machines.restrictions import FailedCall, explain
 
 _PRIVATE_FOLDERS: Final = ("/tmp", "/var/tmp", "/dev/shm")
@@ -183,6 +183,7 @@ class SupervisedMachine(Machine):
     """The `working_folder` of its host."""
     layout_failure: FailedCall | None = None
     """See `Host`. It is known after `start`."""
+    _home: str | None = None
 
     def __init__(self, program: Program, connection: launcher.Connection, configuration: object) -> None:
         super().__init__()
@@ -223,8 +224,9 @@ class SupervisedMachine(Machine):
 
     def _execute(self, program: Program, method: str, *arguments: object) -> Any:
         """Start a program, by the supervisor's method `start` or `add_program`."""
+        own_home = self._prepare_home(program)
         if method == "start" and self.rules.fixes_host_files:
-            files = list_fixed_files(self.tables, is_isolated=self.is_isolated)
+            files = list_fixed_files(self.tables, own_home, is_isolated=self.is_isolated)
             self._request("set up a node", ("fix_host", (files, HOST_NAME if self.is_isolated else None)))
         # Of nested folders the innermost counts, so this changes only the paths that an alias would hide.
         hidden = dict.fromkeys(self.aliases.values(), "") | {folder: folder for folder in self.aliases}
@@ -233,6 +235,7 @@ class SupervisedMachine(Machine):
         variables = {
             "TMPDIR": self._folder,
             **({} if self.is_isolated else _NO_CACHES),
+            **build_home_variables(own_home),
             **program.environment,
         }
         entries = [f"{name}={value}" for name, value in sorted(variables.items())]
@@ -241,6 +244,13 @@ class SupervisedMachine(Machine):
             for texts in (program.command, entries)
         )
         return self._request(f"start {program.command[0]}", (method, (command, environment, *arguments)))
+
+    def _prepare_home(self, program: Program) -> str | None:
+        if not self.rules.has_own_home or "HOME" in program.environment:
+            return None
+        request = "create_home", (os.path.expanduser("~"),)
+        self._home = self._home or self._request("create a node's home folder", request)
+        return self._home
 
     def run(
         self,
@@ -332,7 +342,7 @@ def _find_own_files(program: Program, folders: list[str]) -> Iterator[str]:
     An isolated machine gets an empty /tmp, but a program in /tmp/raft/node.py must still find /tmp/raft. For
     a script directly in such a folder, the code beside it is included.
     """
-    texts = [*program.command, *program.environment.values()]
+    texts = [*program.command, *(build_home_variables(None) | dict(program.environment)).values()]
     with suppress(OSError), open(program.command[0], "rb") as executable:
         if executable.read(2) == b"#!":
             texts.append(os.fsdecode(executable.readline()))

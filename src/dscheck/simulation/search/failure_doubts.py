@@ -5,8 +5,6 @@ For example, a node may hang only because it waits for a system call that is not
 
 from __future__ import annotations
 
-import os
-
 from dscheck.common.account import Doubt
 from dscheck.common.formatting import join_first
 from dscheck.common.option_names import format_option
@@ -24,10 +22,7 @@ def find_failure_doubt(run: Run, check: RunCheck, host: Host) -> Doubt | None:
     """Return why a correct program might have failed like this, only because it was simulated."""
     caveats = run.caveats
     if caveats.outside_files:
-        remedy = "make it write to its working directory"
-        if any(map(_is_in_home, caveats.outside_files)):
-            remedy = f"set HOME to the node's folder, or {remedy}"
-        return Doubt(describe_outside_files(caveats, host), remedy)
+        return Doubt(describe_outside_files(caveats, host), "make it write to its working directory")
     if caveats.denials:
         remedy = "turn that use off, or see whether it also fails in real time"
         if host.isolation_failure:
@@ -57,12 +52,6 @@ def describe_outside_files(caveats: Caveats, host: Host) -> str:
 
 def describe_denials(caveats: Caveats) -> str:
     return f"the simulation refused or changed what Linux allows: {join_first(sorted(caveats.denials))}"
-
-
-def _is_in_home(path: str) -> bool:
-    """Whether a path is below the HOME that the nodes inherit."""
-    home = os.environ.get("HOME", "").rstrip("/")
-    return bool(home) and path.startswith(f"{home}/")
 
 
 def _is_only_unavailable(check: RunCheck) -> bool:

@@ -1,0 +1,50 @@
+//! Copies an entry of the user's home folder into the node's own, before a call changes it.
+//!
+//! A node's home begins with links to those entries; see `create_home` in `machines/launcher.py`.
+
+use std::fs;
+use std::io;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+
+use syscalls::Sysno;
+
+use super::file_names::Name;
+use crate::thread::Call;
+
+/// The target of each such link has this component.
+const HOST_HOME: &str = "dscheck-host-home";
+
+/// `paths` are the entries that the call creates or removes, or whose status it changes.
+pub fn copy_before_change<'a>(call: &Call, paths: impl Iterator<Item = &'a PathBuf>) {
+    let [first, second, third, ..] = call.arguments;
+    let writes = |flags: u64| flags as i32 & libc::O_ACCMODE != libc::O_RDONLY;
+    let opened = match call.number {
+        Sysno::open if writes(second) => Some(Name::new(first)),
+        Sysno::openat if writes(third) => Some(Name { folder: first, address: second }),
+        Sysno::bind => Some(Name::new(second.wrapping_add(2))), // the path of a Unix socket
+        _ => None,
+    };
+    let removes_link = matches!(call.number, Sysno::unlink | Sysno::unlinkat);
+    for path in paths.cloned().chain(opened.map(|name| name.read(call))) {
+        if !path.iter().any(|part| part == "__pycache__") {
+            let entries: Vec<&Path> = path.ancestors().skip(removes_link.into()).collect();
+            entries.into_iter().rev().for_each(|entry| _ = replace_link(entry));
+        }
+    }
+}
+
+/// Replaces a link to a file by a copy, and a link to a folder by a folder of links.
+fn replace_link(link: &Path) -> io::Result<()> {
+    let target = fs::read_link(link)?;
+    if !target.iter().any(|part| part == HOST_HOME) {
+        return Ok(());
+    }
+    fs::remove_file(link)?;
+    if target.is_file() {
+        return fs::copy(&target, link).map(drop);
+    }
+    let mut entries = fs::read_dir(&target)?.flatten();
+    fs::create_dir(link)?;
+    entries.try_for_each(|entry| symlink(entry.path(), link.join(entry.file_name())))
+}
