@@ -79,6 +79,8 @@ class Rules:
 
     has_own_home: bool = _since(6)
     """Each node has a writable home folder, instead of the user's."""
+    has_partial_failures: bool = _since(6)
+    """A call has an unknown outcome if a request is refused after another may have written."""
     waits_for_backlog: bool = _since(6)
     """The time limit of `@eventually` grows with the run's calls."""
 

@@ -553,3 +553,34 @@ def test_shop_fails_with_each_bug_and_passes_without(shop, monkeypatch, database
 def test_tutorial_shows_the_example():
     code = (ROOT / "examples/shop/shop.py").read_text("utf-8").partition("\n\n")[2]
     assert code in (ROOT / "docs/tutorial/first-application.md").read_text("utf-8")
+
+
+PARTIAL_FAILURES = """
+from contextlib import suppress
+from dscheck.recording import NoEffect
+
+def refused(self, node):
+    try:
+        socket.create_connection((node.host, 1))
+    except ConnectionRefusedError as error:
+        raise NoEffect("down") from error
+
+def act(self, client):
+    with suppress(NoEffect):
+        client.run("refused")
+    with suppress(ConnectionError):
+        client.run("both")
+    with suppress(ConnectionError), client.call("block"):
+        client.session.run("generate")
+        client.session.run("refused")
+    assert False, "each call had its error"
+
+Office.refused, Visitors.act = refused, act
+Office.both = lambda self, node: (self.generate(node), self.refused(node))
+"""
+
+
+@pytest.mark.exhaustive
+@supervised
+def test_refusal_after_a_request_is_no_definite_failure_in_the_client_program(record):
+    expect(record(*SIMULATED, code=PARTIAL_FAILURES), 1, "each call had its error")

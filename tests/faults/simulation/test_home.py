@@ -60,7 +60,8 @@ def test_home_survives_a_kill_and_loses_only_unsynced_data(home, isolate):
             machine.lose_power(seed)
             machine.start(0)
             results.add(finish(machine))
-            assert not (machine.caveats.outside_files or machine.read_files())
+            assert not (machine.caveats.outside_files)
+            assert not (machine.read_files())
         assert "old" in results
         assert all(result.startswith("old") for result in results)
 

@@ -72,8 +72,8 @@ class FinalChecks:
         successes = client.progress.successes
         try:
             self._assertions.finish(node, client)
-        except NoEffect:  # such as a follower's refusal
-            if is_first and client.progress.successes == successes:
+        except NoEffect as error:  # such as a follower's refusal
+            if is_first and client.progress.successes == successes and not error._is_partial:
                 self._may_have_written = False
             raise
         except FailedAssertionError as error:

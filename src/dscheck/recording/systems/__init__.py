@@ -3,6 +3,7 @@
 In reading order:
 
     system           the base classes `System` and `Session`
+    effects          `NoEffect`, and whether it holds for a call of several requests
     interfaces       the methods of a session that each workload needs
     consumer         the base class of sessions on job queues
     findings         errors that end a run as a violation

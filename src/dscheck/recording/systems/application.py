@@ -14,6 +14,7 @@ from dscheck.recording.assertion_files import EXIT_EVENT, OUTPUT_VARIABLE
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.processes import Server, split_command
 from dscheck.recording.systems import load_system_class
+from dscheck.recording.systems.effects import Request
 from dscheck.recording.systems.library import LibrarySystem
 from dscheck.recording.systems.library_session import LibrarySession
 from dscheck.recording.systems.node import CLIENT_PORT, Node
@@ -97,7 +98,7 @@ class Application(LibrarySystem):
         """
         if not self.replicas_of(role).system:
             raise DscheckError(f"the role {role} is no built-in system: call it with a client of your own")
-        with closing(self._systems[role].session()) as session:
+        with Request(statement), closing(self._systems[role].session()) as session:
             try:
                 return session.run(statement, *values)
             except session.errors as error:

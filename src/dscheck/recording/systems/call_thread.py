@@ -9,7 +9,9 @@ from __future__ import annotations
 import inspect
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
+from contextlib import AbstractContextManager, nullcontext
 from contextvars import copy_context
+from functools import partial
 from queue import SimpleQueue
 from threading import Thread
 from typing import TYPE_CHECKING, Any
@@ -27,10 +29,12 @@ class CallThread:
         self.is_blocked = False
         Thread(target=copy_context().run, args=[self._serve], daemon=True).start()
 
-    def call(self, function: Callable[[], Any], seconds: float) -> Any:
+    def call(
+        self, function: Callable[[], Any], seconds: float, context: AbstractContextManager[None] | None = None
+    ) -> Any:
         """Return the function's result, or raise its exception. Raises TimeoutError after `seconds`."""
         outcome: Future[Any] = Future()
-        self._calls.put((function, outcome))
+        self._calls.put((partial(self._complete, function, context or nullcontext()), outcome))
         try:
             outcome.exception(seconds)
         except TimeoutError:
@@ -46,20 +50,21 @@ class CallThread:
         while call := self._calls.get():
             function, outcome = call
             try:
-                outcome.set_result(self._complete(function))
+                outcome.set_result(function())
             except BaseException as error:
                 outcome.set_exception(error)
         if self._runner:
             self._runner.close()
 
-    def _complete(self, function: Callable[[], Any]) -> Any:
-        result = function()
-        if not inspect.isawaitable(result):
-            return result
-        import asyncio
+    def _complete(self, function: Callable[[], Any], context: AbstractContextManager[None]) -> Any:
+        with context:
+            result = function()
+            if not inspect.isawaitable(result):
+                return result
+            import asyncio
 
-        self._runner = self._runner or asyncio.Runner()
-        return self._runner.run(_await(result))
+            self._runner = self._runner or asyncio.Runner()
+            return self._runner.run(_await(result))
 
 
 async def _await(result: Awaitable[Any]) -> Any:

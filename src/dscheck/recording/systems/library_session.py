@@ -22,6 +22,7 @@ from dscheck.recording.processes import get_start_timeout, wait_until
 from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems.call_thread import CallThread
 from dscheck.recording.systems.consumer import Consumer
+from dscheck.recording.systems.effects import Request
 from dscheck.recording.systems.interfaces import MissingMethodError, describe_workloads, find_interface
 from dscheck.recording.systems.node import Node
 from dscheck.recording.systems.system import NoEffect
@@ -109,8 +110,9 @@ class LibrarySession(Consumer):
         return thread
 
     def _call(self, thread: CallThread, name: str, function: Callable[[], Any], seconds: float) -> Any:
+        module = getattr(getattr(self._system, name), "__module__", None) or ""
         try:
-            return thread.call(function, seconds)
+            return thread.call(function, seconds, None if name == "connect" else Request(name, (), module))
         except (NoEffect, DscheckError):
             raise
         except self._library_errors as error:

@@ -17,7 +17,7 @@ from importlib import import_module
 from pathlib import Path
 from secrets import token_hex
 from shutil import copy
-from types import ModuleType
+from types import FunctionType, ModuleType
 from typing import Any, ClassVar, Final, Self, cast
 
 from dscheck._compat import aliases, overrides
@@ -28,6 +28,8 @@ from dscheck.recording.disks import Disk, private_disk
 from dscheck.recording.network.hosts import Host, Network
 from dscheck.recording.processes import Server, interrupt_once
 from dscheck.recording.runtime import get_runtime
+from dscheck.recording.systems.effects import NoEffect as NoEffect
+from dscheck.recording.systems.effects import Request, as_request
 from dscheck.recording.systems.interfaces import (
     MissingMethodError,
     OfferedWorkload,
@@ -39,14 +41,6 @@ from dscheck.recording.systems.server_settings import ServerSettings, SettingRul
 
 REQUEST_TIMEOUT_SECONDS: Final = 1.0
 """A client's time limit for connecting, and for each reply."""
-
-
-class NoEffect(Exception):  # noqa: N818 - an expected outcome, not an error
-    """A definite failure: the operation was never sent, or the system rejected it, so it had no effect.
-
-    Raise it in a session only if that is certain. The history records the operation as failed, so a later
-    read of its value would be reported as an anomaly. If in doubt, raise one of `Session.errors`.
-    """
 
 
 class NotLeader(NoEffect):
@@ -76,10 +70,11 @@ def open_connection(host: Host, address: str, port: int) -> socket.socket:
     Raises:
         NoEffect: If the connection fails.
     """
-    try:
-        connection = host.connect(address, port, REQUEST_TIMEOUT_SECONDS)
-    except OSError as error:
-        raise NoEffect(str(error)) from error
+    with Request("open"):
+        try:
+            connection = host.connect(address, port, REQUEST_TIMEOUT_SECONDS)
+        except OSError as error:
+            raise NoEffect(str(error)) from error
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return connection
 
@@ -442,10 +437,17 @@ class Session(ABC):
 
     key_prefix: str = ""
     """The start of every key that a workload may use on a user's Redis, Valkey or etcd server."""
+    _rolls_back = False
+    """Whether a failed `transaction` undoes its requests."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
         overrides.separate_members(cls, _ADDED_TO_SESSION, {})
+        if not (cls.transaction.__module__.startswith("dscheck.") or hasattr(cls, "acknowledge")):
+            cls._rolls_back = True
+        for name, member in list(vars(cls).items()):
+            if isinstance(member, FunctionType) and not (name.startswith("_") or cls._rolls_back):
+                setattr(cls, name, as_request(member, is_in_interface=hasattr(Session, name)))
 
     @property
     @abstractmethod

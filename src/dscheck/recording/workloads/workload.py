@@ -8,6 +8,7 @@ each key needs a row, which `fill` inserts ahead of the window.
 
 from __future__ import annotations
 
+import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -16,13 +17,15 @@ from dataclasses import dataclass, field
 from functools import cache
 from mmap import mmap
 from random import Random
+from types import FrameType
 from typing import TYPE_CHECKING, Any, ClassVar, Final, TypeVar, cast
 
 from dscheck._compat import aliases, overrides
 from dscheck.common.errors import DscheckError
-from dscheck.harness.revisions import find_rules
+from dscheck.harness.revisions import Rules, find_rules
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.runtime import monotonic_ns
+from dscheck.recording.systems.effects import Request
 from dscheck.recording.systems.findings import FindingError
 from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.system import NoEffect, Session, System
@@ -88,8 +91,8 @@ class Client:
     """One client of a run. `Workload.act` gets it, and runs and records operations through it.
 
     `call` and `transaction` record their block as one operation. If the block ends normally, the operation is
-    recorded as completed. If it raises `NoEffect`, it has failed, and after any other error its outcome is
-    unknown.
+    recorded as completed. If it raises `NoEffect`, it has failed, unless an earlier request may have
+    written. Then, and after any other error, its outcome is unknown.
     """
 
     session: Session
@@ -111,6 +114,7 @@ class Client:
 
     It is None in a copy of the client that is connected to another node.
     """
+    _plan_rules: Rules = field(default_factory=find_rules, repr=False)
 
     def next(self) -> int:
         """Return a number that is unique across all clients of the run."""
@@ -131,7 +135,7 @@ class Client:
         transaction.annotate("final", self.is_final and only_reads)
         start = monotonic_ns()
         try:
-            with transaction, context():
+            with self._record_block(transaction, "txn", sys._getframe(2)), context():
                 yield transaction
         except Exception as error:
             self._record_outcome(_classify(transaction, only_reads), start, error)
@@ -157,12 +161,30 @@ class Client:
             call.annotate(
                 "final", self.is_final and (_only_reads(function) or function in _OTHER_FINAL_FUNCTIONS)
             )
-            with call, context():
+            with self._record_block(call, function, sys._getframe(2)), context():
                 yield call
         except Exception as error:
             self._record_outcome([str(function)], start, error)
             raise
         self._record_outcome([str(function)], start, call)
+
+    @contextmanager
+    def _record_block(self, call: Call, name: str, block: FrameType) -> Iterator[None]:
+        """Record a workload's block. A partial NoEffect becomes one of the session's errors, if possible."""
+        rolls_back = getattr(self.session.__class__, "_rolls_back", False)
+        with call:
+            try:
+                with Request(name, (), "dscheck" if rolls_back else block.f_globals.get("__name__", "")):
+                    yield
+                return
+            except NoEffect as error:
+                if not (error._is_partial and self._plan_rules.has_partial_failures):
+                    raise
+                call.outcome, refusal = "info", error
+        if not issubclass(ConnectionError, self.session.errors):
+            raise refusal
+        unknown = ConnectionError(f"{summarize_error(refusal)}, after an earlier request of the call")
+        raise unknown.with_traceback(refusal.__traceback__) from refusal
 
     def run(self, function: str, *arguments: Any, key: Any = None) -> Any:
         """Call `session.run`, record that as one operation, and return its result.

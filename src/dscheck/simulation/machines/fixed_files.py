@@ -34,7 +34,9 @@ CONSTANT_FILES: Final = {
 }
 
 
-def list_fixed_files(tables: Mapping[str, str], home: str | None, *, is_isolated: bool) -> list[tuple[str, bytes]]:
+def list_fixed_files(
+    tables: Mapping[str, str], home: str | None, *, is_isolated: bool
+) -> list[tuple[str, bytes]]:
     files = CONSTANT_FILES | {path: os.fsencode(tables[path]) for path in TABLES}
     if home:  # Java ignores HOME
         users = tables["/etc/passwd"].replace(f":{os.path.expanduser('~')}:", f":{home}:")

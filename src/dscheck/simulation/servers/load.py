@@ -201,8 +201,9 @@ class ServerLoad(SessionLoad):
                     self._world.sessions.callback(session.close)
                     # Whether the history marks its reads as final, and where its node's timeouts are counted.
                     marks, replies = is_final and self._marks_final_reads, self._replies[caller.node]
+                    rules = self._world.settings.rules
                     caller.client = Client(
-                        session, self.recorder, rng, self.progress, values, {}, marks, replies
+                        session, self.recorder, rng, self.progress, values, {}, marks, replies, rules
                     )
                 perform(replace(caller.client, random=rng, numbers=values))
             self._running -= 1

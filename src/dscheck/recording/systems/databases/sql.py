@@ -31,6 +31,7 @@ from dscheck.recording.systems.connecting import find_advice, strip_noise
 from dscheck.recording.systems.databases.inventory import Inventory
 from dscheck.recording.systems.databases.schema import Schema
 from dscheck.recording.systems.databases.statements import (
+    COMMITTING,
     POSTGRES_QUOTED,
     refuse_schema_change,
     to_format_style,
@@ -177,6 +178,9 @@ class SqlSession(Session):
     _transaction_start: float | None = None
     """When the current `transaction` began; None outside of one."""
     _has_connected = False
+    _rolls_back = True
+    _commits = 0
+    """How often it has tried to commit."""
 
     def __init__(self, database: Database) -> None:
         self.database = database
@@ -226,6 +230,7 @@ class SqlSession(Session):
             refuse_schema_change(statement, self.database.quoted)
         inventory, start_time = self.database._inventory, self._transaction_start or monotonic()
         inventory.note_sent(statement)
+        self._commits += bool(COMMITTING.search(statement))
         if self._connection is None:
             self._connection = self._connect_to_schema()
             # reused, because each DuckDB cursor is a separate connection
@@ -250,6 +255,7 @@ class SqlSession(Session):
 
     def commit(self) -> None:
         """Commit. Raises NoEffect on a definite failure, and the driver's error if indeterminate."""
+        self._commits += 1
         try:
             self._cursor.execute("COMMIT")
         except self.database.module.Error as error:
@@ -263,18 +269,23 @@ class SqlSession(Session):
     @contextmanager
     def transaction(self) -> Iterator[None]:
         """Run the block in a transaction. Raises the same errors as `commit`."""
-        self._transaction_start = monotonic()
+        self._transaction_start, own_commits = monotonic(), self._commits
         try:
-            self.begin()
-            yield
-        except BaseException as error:  # a definite failure, because COMMIT was never sent
-            self.roll_back()
-            if isinstance(error, self.database.module.Error):
-                raise NoEffect(str(error)) from error
+            try:
+                self.begin()
+                yield
+            except BaseException as error:  # a definite failure, because COMMIT was never sent
+                self.roll_back()
+                if isinstance(error, self.database.module.Error):
+                    raise NoEffect(str(error)) from error
+                raise
+            finally:
+                self._transaction_start = None
+            own_commits += 1
+            self.commit()
+        except NoEffect as error:
+            error._is_partial = self._commits > own_commits  # the block has committed too
             raise
-        finally:
-            self._transaction_start = None
-        self.commit()
 
     def roll_back(self) -> None:
         try:

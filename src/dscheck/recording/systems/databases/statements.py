@@ -34,6 +34,8 @@ MARIADB_QUOTED: Final = re.compile(
     re.DOTALL,
 )
 """Strings, quoted names and comments in MariaDB, where a backslash escapes a quote."""
+COMMITTING: Final = re.compile(r"(^|;)\s*(COMMIT|END|ROLLBACK(?!.*\bTO\b))\b", re.IGNORECASE)
+"""Statements that end a transaction. Each later one is committed by itself."""
 
 
 @lru_cache(maxsize=256)

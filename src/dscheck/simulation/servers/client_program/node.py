@@ -10,7 +10,9 @@ from typing import Any, Final
 from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import Trigger
 from dscheck.recording.processes import find_error_line
+from dscheck.recording.systems.effects import Request
 from dscheck.recording.systems.library_session import LibrarySession
+from dscheck.recording.systems.system import Session
 from dscheck.simulation.envelopes import SETUP_CLIENT
 from dscheck.simulation.nodes import MIN_LOOKAHEAD, Process
 from dscheck.simulation.servers.client_program.proxies import (
@@ -72,6 +74,12 @@ class ProgramPeer(Peer):
         self._constants: dict[tuple[object, str], Any] = {}
 
     def request(self, kind: str, *arguments: Any) -> Any:
+        target, name, *rest = arguments
+        is_request = kind == "call" and issubclass(target.__class__, Session)
+        with Request(name, rest[0]) if is_request else nullcontext():
+            return self._request_or_recall(kind, *arguments)
+
+    def _request_or_recall(self, kind: str, *arguments: Any) -> Any:
         target, name, *_ = arguments
         if not (self.keeps_constants and name in _CONSTANT_MEMBERS and target.__class__ is LibrarySession):
             return super().request(kind, *arguments)
