@@ -1664,6 +1664,7 @@ class Supervisor:
     def log_calls(self) -> None:
         """Log the trapped calls, until `take_call_log`."""
     def take_call_log(self) -> bytes: ...
+    def set_compiler(self, compile: Callable[[str], bytes | None]) -> None: ...
     def fix_host(self, files: list[tuple[str, bytes]], name: str | None) -> None:
         """Show these contents instead of the host's files, and this name instead of the host's."""
     def take_host_files(self) -> list[tuple[int, str]]:

@@ -74,6 +74,12 @@ impl Supervisor {
         _ = name.map(isolation::rename_host);
     }
 
+    fn set_compiler(&mut self, compile: Py<PyAny>) {
+        self.0.host_files.compiler = Some(Box::new(move |path| {
+            Python::attach(|py| compile.bind(py).call1((path.as_os_str(),)).ok()?.extract().ok())
+        }));
+    }
+
     fn take_host_files(&mut self) -> Vec<(i64, OsString)> {
         std::mem::take(&mut self.0.host_files.used)
     }

@@ -81,6 +81,8 @@ class Rules:
     """Each node has a writable home folder, instead of the user's."""
     has_partial_failures: bool = _since(6)
     """A call has an unknown outcome if a request is refused after another may have written."""
+    fixes_imports: bool = _since(6)
+    """Python always finds cached bytecode, and the client program lacks the launcher's `sys.path`."""
     waits_for_backlog: bool = _since(6)
     """The time limit of `@eventually` grows with the run's calls."""
 

@@ -35,8 +35,12 @@ const STATX_SIZE: usize = 256;
 const FIXED_DEVICE: u64 = libc::makedev(0, 99_999);
 const FIXED_SECONDS: i64 = 1_577_836_800;
 
+type Compiler = Box<dyn Fn(&Path) -> Option<Vec<u8>>>;
+
 #[derive(Default)]
 pub struct HostFiles {
+    /// Returns the content for a `.pyc` file of Python that is missing or stale.
+    pub compiler: Option<Compiler>,
     /// The inode number and the content of each fixed file.
     fixed: HashMap<PathBuf, (u64, Vec<u8>)>,
     /// The files that were read, in order, each with the time of its first use.
@@ -79,7 +83,9 @@ impl Supervisor {
             return Ok(None);
         }
         self.host_files.note_use(self.clock.now(), &path);
-        let Some((_, content)) = fixed else { return Ok(None) };
+        let compiler = self.host_files.compiler.as_ref().filter(|_| path.extension() == Some("pyc".as_ref()));
+        let content = fixed.map(|(_, content)| content).or_else(|| compiler?(&path));
+        let Some(content) = content else { return Ok(None) };
         let (descriptor, _) = self.open_in_memory(call, &path.to_string_lossy(), flags, &content)?;
         Ok(Some(Action::Return(descriptor)))
     }

@@ -28,11 +28,15 @@ import marshal
 import os
 import socket
 import stat
+import struct
 import sys
+import warnings
 from collections import deque
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
+from functools import cache
 from importlib.machinery import ExtensionFileLoader, ModuleSpec
+from importlib.util import MAGIC_NUMBER, source_from_cache
 from itertools import islice
 from types import ModuleType
 from typing import Any, Final
@@ -237,6 +241,27 @@ def _change_owner(path: str, owner: tuple[int, int]) -> None:
         raise _ChownError(error.errno, error.strerror, path) from error
 
 
+@cache
+def _compile_if_stale(path: str) -> bytes | None:
+    """Return what a `.pyc` file should contain. After None or an error, the node gets the real file.
+
+    A node that compiled a module itself would read the clock and collect its garbage at other moments.
+    """
+    _, tag, *level, _ = os.path.basename(path).split(".")
+    if tag != sys.implementation.cache_tag:
+        return None
+    status = os.stat(source := source_from_cache(path))
+    header = MAGIC_NUMBER + struct.pack("<III", 0, int(status.st_mtime), status.st_size)
+    with suppress(OSError), open(path, "rb", buffering=0) as file:
+        if (found := file.read(len(header))) == header or any(found[4:8]):  # with flags, it has a hash
+            return None
+    optimize = int(level[0].removeprefix("opt-")) if level else 0
+    with open(source, "rb") as text, warnings.catch_warnings(action="ignore"):
+        return header + marshal.dumps(
+            compile(text.read(), source, "exec", dont_inherit=True, optimize=optimize)
+        )
+
+
 def _launch_machines(engine: ModuleType) -> None:
     engine.share_code_searches()
     control = socket.socket(fileno=0)
@@ -316,6 +341,8 @@ def _supervise(
                 method, arguments = marshal.loads(supervisor.serve_turns(connection.descriptor))
                 if method == "read_files":
                     connection.reply(read_files(roots, unsaved))
+                elif method == "set_compiler":
+                    connection.reply(supervisor.set_compiler(_compile_if_stale))
                 elif method == "create_home":
                     connection.reply(create_home(homes, *arguments))
                 elif method in ("take_changes", "refresh"):

@@ -228,6 +228,8 @@ class SupervisedMachine(Machine):
         if method == "start" and self.rules.fixes_host_files:
             files = list_fixed_files(self.tables, own_home, is_isolated=self.is_isolated)
             self._request("set up a node", ("fix_host", (files, HOST_NAME if self.is_isolated else None)))
+        if self.rules.fixes_imports:
+            self._request("set up a node", ("set_compiler", ()))
         # Of nested folders the innermost counts, so this changes only the paths that an alias would hide.
         hidden = dict.fromkeys(self.aliases.values(), "") | {folder: folder for folder in self.aliases}
         if any(replace_paths(word, hidden) != word for word in program.command):

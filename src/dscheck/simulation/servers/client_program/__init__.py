@@ -12,7 +12,7 @@ In reading order:
     choice   decides whether a class needs the program
     remote   dscheck's side
     node     the program's machine
-    main     the program
+    main     the program, which finds the user's modules with `search_path`
     proxies  passes calls, results and exceptions between the two sides
 
 A *channel* joins one task of dscheck with one thread of the program. Each may call the other while it waits

@@ -5,6 +5,7 @@ Its arguments are the address of the control connection, the user's current fold
 
 from __future__ import annotations
 
+import gc
 import os
 import socket
 import subprocess
@@ -14,6 +15,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from contextvars import ContextVar
 from importlib import import_module
+from importlib.machinery import PathFinder
 from itertools import count
 from pathlib import Path
 from queue import SimpleQueue
@@ -21,12 +23,14 @@ from typing import Any, Final, NamedTuple, cast
 
 from dscheck.common.importing import import_file
 from dscheck.common.option_names import format_flag, use_formatter
+from dscheck.harness.relocation import replace_paths
 from dscheck.recording.network.hosts import Host, Network
 from dscheck.recording.processes import Server, build_user_options, limit_starts
 from dscheck.recording.runtime import Runtime, set_default_runtime
 from dscheck.recording.systems.system import System
 from dscheck.simulation.machines.launcher import WatchedFolder
 from dscheck.simulation.servers.client_program.proxies import Channel, Peer, encode_frame, take_frames
+from dscheck.simulation.servers.client_program.search_path import SEARCH_PATH_VARIABLE, CallersModules
 from dscheck.simulation.servers.refusals import watch_deletions
 
 _READING_METHODS: Final = ("wait_until", "read_log", "is_started")
@@ -114,6 +118,19 @@ class _Program(Runtime):
     def __init__(self, address: str) -> None:
         self.dscheck, self._folder = _Dscheck(self, address), WatchedFolder(os.getcwd())
         self._contexts, self._has_servers = ExitStack(), False
+
+    def adopt_environment(self, variables: Mapping[str, str], home: str) -> None:
+        """Take the caller's variables and search path. XDG folders move from its `home` to the node's."""
+        for name, value in variables.items():
+            moves = {home: os.environ["HOME"]} if name.startswith("XDG_") else {}
+            os.environ.setdefault(name, replace_paths(value, moves))
+        search_path = os.environ["PYTHONPATH"] = os.environ.pop(SEARCH_PATH_VARIABLE)  # for subprocesses
+        sys.meta_path.insert(sys.meta_path.index(PathFinder), CallersModules(search_path.split(os.pathsep)))
+
+    def reset_collector(self) -> None:
+        """Make the moments of garbage collection independent of what has been allocated so far."""
+        gc.freeze()
+        gc.collect()
 
     def load(self, module: str, name: str, variables: Mapping[str, str]) -> None:
         """Import the system's class, in the user's current folder and with the user's environment."""

@@ -14,6 +14,7 @@ from typing import Any, Final
 from dscheck.common.option_names import current_formatter, format_flag
 from dscheck.harness.plan import SECOND
 from dscheck.harness.relocation import replace_paths
+from dscheck.harness.revisions import Rules
 from dscheck.recording.processes import Server
 from dscheck.recording.systems.programs import read_version
 from dscheck.recording.systems.system import System
@@ -22,6 +23,7 @@ from dscheck.simulation.machines.server import Entry, User, replace_path
 from dscheck.simulation.servers.client_program.choice import locate_class
 from dscheck.simulation.servers.client_program.node import ClientNode
 from dscheck.simulation.servers.client_program.proxies import CONTROL_HOST, is_plain
+from dscheck.simulation.servers.client_program.search_path import SEARCH_PATH_VARIABLE
 from dscheck.simulation.servers.files import list_changes
 from dscheck.simulation.servers.runtime import SimulatedRuntime
 from dscheck.simulation.servers.segments import format_host
@@ -32,6 +34,8 @@ with suppress(ImportError):  # Windows lacks it
     import pwd
 
 _MAIN: Final = "dscheck.simulation.servers.client_program.main"
+_LOAD_TIME: Final = SECOND // 10
+"""When the program imports the class, however long the caller's environment took to read."""
 
 
 @contextmanager
@@ -42,19 +46,24 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
     with runtime.create_folder() as folder:
         folder.chmod(0o755)  # a setup command may run as another user
         runtime.folder.defers_results = True
-        program = _build_program(place.file, is_isolated=world.machine_host.is_isolated)
+        rules = world.settings.rules
+        program = _build_program(place.file, rules, is_isolated=world.machine_host.is_isolated)
         node = world.start_client_program(program, _Services(runtime))
         # A proxy of the user's network could not be reached.
         variables = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
-        node.peer.call_root("load", place.module, place.name, variables)
+        if rules.fixes_imports:
+            node.peer.call_root("adopt_environment", variables, os.path.expanduser("~"))
+            node.peer.call_root("reset_collector")
+            world.tasks.wait(_LOAD_TIME - world.events.now % _LOAD_TIME)
+        node.peer.call_root("load", place.module, place.name, {} if rules.fixes_imports else variables)
         if not isinstance(target.origin, str):
             node.peer.call_root("set_attributes", _list_attributes(target.system_class))
-        if world.settings.rules.saves_stops:
+        if rules.saves_stops:
             node.peer.call_root("save_stops")
             node.peer.keeps_constants = True
         else:
             node.peer.call_root("import_former_modules")
-        # The time that imports take depends on caches of bytecode, and must not shift the run.
+        # The time that loading takes depends on how the class was named, and must not shift the run.
         world.tasks.wait(SECOND - world.events.now % SECOND)
         addresses = [host.address for host in runtime.network.hosts]
         options = (
@@ -63,7 +72,10 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
             target.level,
             target.list_options(syncs=syncs),
         )
-        yield node.peer.call_root("start", *options, current_formatter() is format_flag).__enter__()
+        started = node.peer.call_root("start", *options, current_formatter() is format_flag)
+        if rules.fixes_imports:
+            node.peer.call_root("reset_collector")
+        yield started.__enter__()
 
 
 def _list_attributes(system: type[System]) -> dict[str, Any]:
@@ -74,7 +86,7 @@ def _list_attributes(system: type[System]) -> dict[str, Any]:
     return {name: value for name, value in values.items() if is_plain(value)}
 
 
-def _build_program(file: str | None, *, is_isolated: bool) -> Program:
+def _build_program(file: str | None, rules: Rules, *, is_isolated: bool) -> Program:
     """Paths go into the command, which keeps them visible in /tmp, and lets a replay relocate them."""
     command = [
         sys.executable,
@@ -87,9 +99,12 @@ def _build_program(file: str | None, *, is_isolated: bool) -> Program:
         os.getcwd(),
         file or "",
     ]
-    search_path = os.pathsep.join(dict.fromkeys(os.path.abspath(folder) for folder in sys.path))
+    variables = {"PYTHONPATH": os.pathsep.join(dict.fromkeys(map(os.path.abspath, sys.path)))}
+    if rules.fixes_imports:
+        own = f"{Path(os.__file__).parent}{os.pathsep}{Path(__file__).parents[4]}"  # Python's and dscheck's
+        variables = {"PYTHONPATH": own, SEARCH_PATH_VARIABLE: variables["PYTHONPATH"]}
     temporary = {"TMPDIR": "/tmp"} if is_isolated else {}  # otherwise it gets the machine's folder
-    return Program.resolve(command, {"PYTHONPATH": search_path, **temporary})
+    return Program.resolve(command, variables | temporary)
 
 
 class _Services:
