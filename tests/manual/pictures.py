@@ -133,7 +133,7 @@ def take_screenshot(url: str, picture: Picture) -> Image.Image:
     width, height = map(int, picture.get("size", "1100x680").split("x"))
     with TemporaryDirectory(ignore_cleanup_errors=True) as folder, Tab(Path(folder)) as tab:
         tab.open(url, size=(width, height))
-        tab.call("Emulation.setScrollbarsHidden", hidden=True)
+        tab.evaluate("document.documentElement.style.scrollbarWidth = 'none'")
         for instruction, argument in picture.instructions:
             tab.wait_until(IS_IDLE)
             act(tab, instruction, argument)
