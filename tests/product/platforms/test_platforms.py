@@ -21,6 +21,7 @@ LAMP = "./lamp.py:Lamp"
 
 # Each case has commands that are separated by semicolons, and the exit code and some output of the last.
 PORTABLE = [
+    ("guide", 0, "dscheck on one page"),
     ("models peterson", 0, "Peterson"),
     ("new mine.py", 0, "mine.py"),
     (f"explore {LAMP} --memory 4G --disk states --html a.html --junit a.xml --sarif a.sarif", 0, "holds"),

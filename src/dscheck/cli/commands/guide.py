@@ -39,7 +39,15 @@ def guide(topic: str) -> None:
     text = _ONLY_FOR_THE_SITE.sub("", pages[name].read_text("utf-8"))
     text = re.sub(r"\[([^][]+)\]\(([\w./-]+\.md)?(#[^)]*)?(?<!\()\)", _format_link, text)
     write_stream(re.sub(r"(?m)^::: (\S+)(\n    .*)*", _describe_python_name, text))
-    write_stream("".join(_generate_reference(name)))
+    # On the site, docs/generator/ adds the same facts to these two pages, as tables.
+    if name == "command-line":
+        root = click.get_current_context().find_root()
+        for word in main.list_commands(root):
+            if command := main.get_command(root, word):
+                write_stream(f"\n## dscheck {word}\n\n{click.Context(command, root, word).get_help()}\n")
+    elif name == "json":
+        for file in sorted(_MANUAL.glob("schemas/*.json")):
+            write_stream("\n" + "".join(_list_fields(json.loads(file.read_bytes()), file.name.split(".")[0])))
 
 
 def _name_topic(path: str) -> str:
@@ -58,19 +66,6 @@ def _describe_python_name(directive: re.Match[str]) -> str:
     value = pydoc.locate(directive[1])
     signature = inspect.signature(value) if inspect.isroutine(value) else ""
     return f"#### {directive[1]}{signature}\n\n{inspect.getdoc(value) or 'A constant or type alias.'}\n"
-
-
-def _generate_reference(topic: str) -> Iterator[str]:
-    """Yield as plain text what docs/generator/ adds to the page as tables."""
-    if topic == "command-line":
-        root = click.get_current_context().find_root()
-        for name in main.list_commands(root):
-            if command := main.get_command(root, name):
-                yield f"\n## dscheck {name}\n\n{click.Context(command, root, name).get_help()}\n"
-    if topic == "json":
-        for file in sorted(_MANUAL.glob("schemas/*.json")):
-            yield f"\n## {file.name}\n\n"
-            yield from _list_fields(json.loads(file.read_bytes()), file.name.partition(".")[0])
 
 
 def _list_fields(schema: dict[str, Any], path: str) -> Iterator[str]:
