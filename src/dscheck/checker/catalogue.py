@@ -175,7 +175,12 @@ def _suggest_reference(reference: str) -> str:
     path = format_path(file)
     if file.is_file():
         return f"Did you mean {path}?"
-    return f"{suggest(reference, names())} For a file, write {path}"
+    if os.path.isdir(reference):
+        example = min(Path(reference).glob("[!_]*.py"), default=Path(reference, "mine.py"))
+        return f"It is a folder; name the model's file, such as {format_path(example)}"
+    if os.path.exists(reference):
+        return "The file of a model ends in .py"
+    return f"{suggest(reference, names(), 'dscheck models')} For a file, write {path}"
 
 
 def format_path(file: Path) -> str:

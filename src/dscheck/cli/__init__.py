@@ -8,6 +8,7 @@ A command parses its options, calls the Python function that does the work, and 
     output/            the terminal, the progress line, and output files
     loading.py         finds the model, mutant and properties that a command line names
     usage.py           usage errors, independent of click's version
+    slips.py           the fixes for mistakes on the command line
     model_errors.py    reports an exception of user code at the user's line
     memory.py          turns a failed allocation into the verdict "undecided"
     import_guard.py    Ctrl-C during imports

@@ -13,7 +13,6 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, nullcontext
 from functools import partial
 from importlib import import_module
-from pathlib import Path
 from typing import Any, Final
 
 import click
@@ -22,54 +21,51 @@ from click.shell_completion import CompletionItem
 from dscheck.cli.import_guard import default_sigint
 from dscheck.cli.memory import memory_guard
 from dscheck.cli.output.console import prepare_streams, show, silence, write_stream
-from dscheck.cli.usage import UsageCommand, format_usage_error
+from dscheck.cli.usage import UsageCommand, format_usage_error, list_usual_options
 from dscheck.common.errors import DscheckError
 from dscheck.common.fallbacks import reporting_import_warnings
 from dscheck.common.interrupts import preserve_interrupts, sigterm_as_interrupt
 from dscheck.common.option_names import format_flag, qualify_flag, use_formatter
 from dscheck.common.resources import exempt_from_collection
-from dscheck.common.spelling import resolve_name, suggest
+from dscheck.common.spelling import resolve_name
 from dscheck.common.text import Line, escape_lines
 from dscheck.common.verdict import EXIT_BUG, Verdict
 from dscheck.common.version import version
 
 _ARGUMENTS: Final = "dscheck.arguments"
-"""The key in `Context.meta` of the arguments as they were typed, in which `_redact` looks for passwords.
-
-A command that takes a model overwrites the entry with the arguments that follow the command's name.
-"""
+"""The key in `Context.meta` of the typed arguments: those after the command's name once that is known."""
 _COMMANDS_BY_TASK: Final = {
     "Check a design": {
-        "models": "List the models of the catalogue, or describe one.",
-        "new": "Create a model file from a model of the catalogue.",
-        "explore": "Check the properties of a model in all reachable states.",
-        "step": "Choose the steps of a model yourself, in a browser.",
-        "resume": "Resume a search from its checkpoint.",
-        "replay": "Replay a saved counterexample or simulated run.",
-        "graph": "Render the state graph of a small model.",
-        "sweep": "Check models over a range of parameter values.",
-        "prove": "Prove the invariants of a model by induction.",
-        "mutate": "Put small bugs into a model, and list those that go undetected.",
+        "models": ("List the models of the catalogue, or describe one.", "raft"),
+        "new": ("Create a model file from a model of the catalogue.", "mine.py --from raft"),
+        "explore": ("Check the properties of a model in all reachable states.", "raft --nodes 3 --depth 12"),
+        "step": ("Choose the steps of a model yourself, in a browser.", "./mine.py"),
+        "resume": ("Resume a search from its checkpoint.", "saved --time 8h"),
+        "replay": ("Replay a saved counterexample or simulated run.", "bug.json --html bug.html"),
+        "graph": ("Render the state graph of a small model.", "./mine.py --svg states.svg"),
+        "sweep": ("Check models over a range of parameter values.", "raft --nodes 2..3 --depth 8"),
+        "prove": ("Prove the invariants of a model by induction.", "two_phase_commit --nodes 5"),
+        "mutate": ("Put small bugs into a model, and list those that go undetected.", "./mine.py"),
     },
     "Check a history of operations": {
-        "verify": "Check a history for linearizability or another consistency level.",
-        "stats": "Show the throughput and latencies of a history.",
-        "convert": "Convert a history to another format.",
+        "verify": ("Check a history for linearizability or another consistency level.", "run.jsonl"),
+        "stats": ("Show the throughput and latencies of a history.", "run.jsonl"),
+        "convert": ("Convert a history to another format.", "history.edn run.jsonl"),
     },
     "Test a real database": {
-        "record": "Run a workload against a real system and record its history.",
-        "matrix": "Show which anomalies the isolation levels of real databases permit.",
+        "record": ("Record the history of a workload on a real system.", "etcd --fault kill --verify"),
+        "matrix": ("Show which anomalies each isolation level of a database permits.", "sqlite"),
     },
     "Test your own distributed program": {
-        "simulate": "Run its nodes under faults, in simulated time.",
+        "simulate": ("Run node programs under faults, in simulated time.", "lin-kv --fault kill -- ./node"),
     },
     "Compare an implementation with its model": {
-        "follow": "Check that the log of an implementation is a run of a model.",
-        "conform": "Test a program with runs that cover a model.",
+        "follow": ("Check that the log of an implementation is a run of a model.", "./mine.py log.jsonl"),
+        "conform": ("Test a program with runs that cover a model.", "./mine.py -- python3 adapter.py"),
     },
-    "Read the manual": {"guide": "Print a one-page guide, or the page on a topic."},
+    "Read the manual": {"guide": ("Print a one-page guide, or the page on a topic.", "liveness")},
 }
-"""The headings of the help, and under each the commands with their summaries."""
+"""The headings of the help, and under each the commands with their summaries and example arguments."""
 _COMMANDS: Final = dict(sorted(item for commands in _COMMANDS_BY_TASK.values() for item in commands.items()))
 
 
@@ -91,7 +87,7 @@ class LazyGroup(UsageCommand, click.Group):
         """Complete command names from `_COMMANDS`. Click's own method would import every command."""
         commands = [
             CompletionItem(name, help=summary)
-            for name, summary in _COMMANDS.items()
+            for name, (summary, _) in _COMMANDS.items()
             if name.startswith(incomplete)
         ]
         return [*commands, *click.Command.shell_complete(self, ctx, incomplete)]
@@ -104,6 +100,8 @@ class LazyGroup(UsageCommand, click.Group):
         # During the import, Ctrl-C ends the process instead of raising KeyboardInterrupt.
         with default_sigint():
             command: click.Command = getattr(import_module(f"dscheck.cli.commands.{cmd_name}"), cmd_name)
+        if _SHORT_HELP not in command.params:
+            command.params.append(_SHORT_HELP)
         return command
 
     def resolve_command(
@@ -113,14 +111,17 @@ class LazyGroup(UsageCommand, click.Group):
         name = resolve_name(typed, _COMMANDS)
         # `resilient_parsing` is set during tab completion, which must not fail.
         if name is None and not ctx.resilient_parsing:
-            raise click.UsageError(f"there is no command {typed!r}. {_suggest_command(typed)}", ctx)
+            from dscheck.cli.slips import suggest_command
+
+            raise click.UsageError(f"there is no command {typed!r}. {suggest_command(typed, _COMMANDS)}", ctx)
+        ctx.meta[_ARGUMENTS] = tuple(rest)
         with exempt_from_collection() if self._owns_process else nullcontext():
             return super().resolve_command(ctx, [name or typed, *rest])
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         for task, commands in _COMMANDS_BY_TASK.items():
             with formatter.section(task):
-                formatter.write_dl(list(commands.items()))
+                formatter.write_dl([(name, summary) for name, (summary, _) in commands.items()])
 
     def main(  # type: ignore[override]
         self, args: Sequence[str] | None = None, *, standalone_mode: bool = True, **extra: Any
@@ -168,21 +169,16 @@ class LazyGroup(UsageCommand, click.Group):
         return text
 
 
-def _suggest_command(typed: str) -> str:
-    """Suggest a fix for an unknown command, which may really be a model or a history file."""
-    from dscheck.cli.loading import is_reference
-
-    if is_reference(typed):
-        return f"To check a model, run dscheck explore {typed}"
-    if Path(typed).exists():
-        return f"To check a history, run dscheck verify {typed}"
-    return suggest(typed, _COMMANDS)
-
-
 @contextmanager
 def _report_errors(ctx: click.Context) -> Iterator[None]:
     try:
-        yield
+        try:
+            yield
+        except (click.UsageError, DscheckError) as error:
+            from dscheck.cli.slips import explain_error
+
+            command = main.get_command(ctx, ctx.invoked_subcommand or "") or main
+            raise explain_error(error, click.Context(command, ctx), ctx.meta[_ARGUMENTS]) from None
     except click.exceptions.Exit:
         raise
     except click.ClickException as error:
@@ -243,8 +239,34 @@ def _show_version(ctx: click.Context, _: click.Parameter, is_requested: bool) ->
         ctx.exit()
 
 
+def _show_short_help(ctx: click.Context, _: click.Parameter, is_requested: bool) -> None:
+    # Click also finds -h among the letters of a mistake such as -depth.
+    if not is_requested or ctx.resilient_parsing or "-h" not in ctx.meta[_ARGUMENTS]:
+        return
+    command, page = ctx.command, ctx.make_formatter()
+    name = "explore" if command is main else str(command.name)
+    summary, example = _COMMANDS[name]
+    command.format_usage(ctx, page)
+    if command is main:
+        rows = [(one, text) for task in _COMMANDS_BY_TASK.values() for one, (text, _) in task.items()]
+    else:
+        page.write(f"\n{summary}\n")
+        rows = list_usual_options(ctx)
+    page.write_paragraph()
+    with page.indentation():
+        page.write_dl([*rows, ("--help", "Show the full help.")])
+    write_stream(escape_lines(f"{page.getvalue()}\nExample: dscheck {name} {example}\n"))
+    ctx.exit()
+
+
+_SHORT_HELP: Final = click.Option(
+    ["-h"], is_flag=True, is_eager=True, expose_value=False, callback=_show_short_help, help="Show a summary."
+)
+
+
 @click.group(
     cls=LazyGroup,
+    params=[_SHORT_HELP],
     epilog="Exit codes: 0 holds, 1 violated, 2 usage error, 3 undecided, 4 invalid model or input, "
     "70 a bug in dscheck.\n\n\b\n"
     "To enable tab completion (for zsh, use zsh_source):\n"

@@ -1,4 +1,4 @@
-"""Usage errors, with the same text and exit code under every supported version of click."""
+"""The short help and usage errors, with the same text and exit code under every version of click."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from io import StringIO
 import click
 
 from dscheck.cli.output.console import show
-from dscheck.common.spelling import similar_names
 from dscheck.common.text import Line, escape_unprintable
 
 
@@ -21,15 +20,21 @@ class UsageCommand(click.Command):
         return super().parse_args(ctx, args)
 
 
-def format_usage_error(error: click.ClickException) -> str:
-    """Return the text of a click error, with better suggestions for an unknown option.
+def list_usual_options(ctx: click.Context) -> list[tuple[str, str]]:
+    """Return the rows of `-h`: the main options, or else all, each with the first sentence of its help."""
+    main_flags = getattr(ctx.command, "main_options", ())
+    names = {one.name for one in ctx.command.params if not main_flags or one.opts[0] in main_flags}
+    params = ctx.command.get_params(ctx)
+    options = [one for one in params if isinstance(one, click.Option) and one.expose_value]
+    records = filter(None, (one.get_help_record(ctx) for one in options if one.name in names))
+    rows = [(flags, text.partition(". ")[0].removesuffix(".") + ".") for flags, text in records]
+    if of_model := [one.opts[0] for one in options if str(one.name).startswith("model_")]:
+        rows.append(("--PARAMETER VALUE", f"The model has {', '.join(of_model)}."))
+    return rows
 
-    Its message may quote the input, so it is escaped to a single line.
-    """
-    if isinstance(error, click.NoSuchOption):
-        similar = " or ".join(map(repr, similar_names(error.option_name, error.possibilities or ())))
-        suggestion = f" Did you mean {similar}?" if similar else ""
-        error = click.UsageError(f"No such option {error.option_name!r}.{suggestion}", error.ctx)
+
+def format_usage_error(error: click.ClickException) -> str:
+    """Return the text of a click error. Its message may quote the input, so it is escaped to one line."""
     buffer = StringIO()
     error.show(buffer)
     message = error.format_message()

@@ -44,11 +44,13 @@ def similar_names(typed: str, names: Iterable[str]) -> list[str]:
     return [known[normalized] for normalized in get_close_matches(wanted, known, n=1)]
 
 
-def suggest(typed: str, names: Iterable[str]) -> str:
-    """Return the end of a message about an unknown name: `Did you mean raft?`, or the list of names."""
+def suggest(typed: str, names: Iterable[str], list_command: str = "") -> str:
+    """Return the end of a message about an unknown name: `Did you mean raft?`, or else what is available."""
     known = list(names)
     if similar := similar_names(typed, known):
         return f"Did you mean {' or '.join(similar)}?"
+    if list_command:
+        return f"`{list_command}` lists them."
     return f"Available: {', '.join(known)}." if known else "None is available."
 
 

@@ -130,7 +130,8 @@ def resolve(name: str) -> tuple[str, Family]:
         return session_levels.canonicalize(plain), Family.SESSIONS
     all_names = [level for family_names in NAMES.values() for level in family_names]
     similar = spelling.similar_names(plain, [*all_names, *ALIASES, *databases.list_names()])
-    raise DscheckError(f"unknown consistency level {name!r}. {spelling.suggest(plain, similar or all_names)}")
+    advice = spelling.suggest(plain, similar, "dscheck verify --levels")
+    raise DscheckError(f"unknown consistency level {name!r}. {advice}")
 
 
 def split_levels(texts: str | Iterable[str]) -> tuple[str, ...]:

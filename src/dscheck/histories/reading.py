@@ -434,14 +434,14 @@ def _detect_format(path: Path, *, is_table: bool) -> ModuleType:
     best = [name for name in candidates if scores[name] == top_score]
     # A table whose headers are not recognised is enough only if the user has named its columns.
     if top_score <= (0 if is_table else _UNMAPPED_TABLE_SCORE):
-        raise _explain_unknown_format(path, candidates)
+        raise _explain_unknown_format(path)
     if len(best) > 1:
         names = " or ".join(best)
         raise HistoryError(f"the format is ambiguous: {names}", file=path, fix="choose one with {format=}")
     return format_module(best[0])
 
 
-def _explain_unknown_format(path: Path, candidates: Sequence[str]) -> HistoryError:
+def _explain_unknown_format(path: Path) -> HistoryError:
     head = read_head(path)
     # With no more NUL bytes than lines, the file is more likely damaged text than binary.
     if 0 < head.count(b"\0") <= head.count(b"\n"):
@@ -455,10 +455,9 @@ def _explain_unknown_format(path: Path, candidates: Sequence[str]) -> HistoryErr
         fix = f"{advise_draft()}, or name them with {{columns=process=...,function=...}}"
         problem = f"the lines are logfmt, but the roles of {listed} are not recognised"
         return HistoryError(problem, file=path, fix=fix)
-    names = ", ".join(candidates)
     fix = (
         f"{advise_draft()}, name a table's columns with {{columns=process=...,function=...}}, "
-        f"or set {{format=}}: {names}"
+        "or set {format=} to one that `dscheck convert --formats` lists"
     )
     return HistoryError("the format is not recognised", file=path, fix=fix)
 

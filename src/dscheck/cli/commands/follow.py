@@ -34,13 +34,12 @@ from dscheck.common.verdict import Verdict
 from dscheck.trace_validation.follow import follow as follow_model
 from dscheck.trace_validation.inputs.events import find_mapping
 from dscheck.trace_validation.request import FollowOptions
-from dscheck.trace_validation.result import Validation
 
 _outputs = Outputs(
     Output(shared_options.JSON, JSON),
     Output(shared_options.HTML, HTML),
-    Output(shared_options.JUNIT, "dscheck.cli.commands.follow:render_junit"),
-    Output(shared_options.ITF, "dscheck.cli.commands.follow:render_itf"),
+    Output(shared_options.JUNIT, "to_junit"),
+    Output(shared_options.ITF, "to_itf"),
 )
 
 
@@ -119,11 +118,3 @@ def _format_progress(counters: Mapping[str, float]) -> str:
     if slowest := getattr(counters, "slowest", ""):
         parts.insert(1, f"slow: {slowest}")  # early, since a terminal cuts off the line's end
     return "  ".join(parts)
-
-
-def render_junit(result: Validation) -> str:
-    return result.to_junit()
-
-
-def render_itf(result: Validation) -> str | None:
-    return result.to_itf()

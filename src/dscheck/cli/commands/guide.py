@@ -30,7 +30,8 @@ def guide(topic: str) -> None:
     pages = {_name_topic(page.as_posix()): page for page in sorted(_MANUAL.rglob("*.md"))}
     name = resolve_name(_name_topic(topic), [*pages, "topics"])
     if name is None:
-        raise click.UsageError(f"there is no topic {topic!r}. {suggest(topic, [*pages, 'topics'])}")
+        advice = suggest(topic, [*pages, "topics"], "dscheck guide topics")
+        raise click.UsageError(f"there is no topic {topic!r}. {advice}")
     if name == "topics":
         for name, page in pages.items():
             title = re.findall(r"(?m)^# (.*)", page.read_text("utf-8"))[0]

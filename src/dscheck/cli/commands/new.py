@@ -45,7 +45,7 @@ def new(file: Path, source: str) -> None:
         raise click.BadParameter(f"{file} already exists; nothing was written")
     entry = find(source)
     if entry is None:
-        message = f"no model is called {source!r}. {suggest(source, names())}"
+        message = f"no model is called {source!r}. {suggest(source, names(), 'dscheck models')}"
         raise click.BadParameter(message, param_hint="--from")
     source, _ = entry
     check_output_path(file, "FILE")

@@ -106,9 +106,8 @@ def _translate_maelstrom_options(values: dict[str, Any], program_words: int) -> 
 
 class _SimulateCommand(SectionedCommand):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Parse, and explain an unknown option if it is Maelstrom's or may be meant for the node program."""
-        has_separator = "--" in args
-        program_words = len(args) - args.index("--") - 1 if has_separator else 0
+        """Parse, and explain an unknown option if it is Maelstrom's."""
+        program_words = len(args) - args.index("--") - 1 if "--" in args else 0
         try:
             rest = super().parse_args(ctx, args)
         except click.NoSuchOption as error:
@@ -116,10 +115,7 @@ class _SimulateCommand(SectionedCommand):
             # Maelstrom spells its options with dashes, but the advice is looked up with underscores.
             if "_" not in name and (advice := explain_maelstrom_option(name.lstrip("-").replace("-", "_"))):
                 raise click.UsageError(f"dscheck does not have Maelstrom's {name}: {advice}", ctx) from None
-            if has_separator:
-                raise
-            hint = "If it is an option of your program, put -- before the program."
-            raise click.UsageError(f"{error.format_message()} {hint}", ctx) from None
+            raise
         if not ctx.resilient_parsing:
             _translate_maelstrom_options(ctx.params, program_words)
         return rest
@@ -178,7 +174,8 @@ def simulate(
     """
     if not (workload and command):
         raise click.UsageError(
-            "name a workload and the node's command, as in dscheck simulate echo -- ./node"
+            "name a workload and the node's command, as in dscheck simulate echo -- ./node; "
+            "for a database server, use dscheck record SYSTEM --simulate"
         )
     files = _outputs.pop_files(options, inputs=map(Path, filter(os.path.isfile, command)))
     options["env"] = dict(options["env"])

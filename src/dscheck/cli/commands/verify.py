@@ -208,7 +208,8 @@ def _split_levels(texts: Sequence[str]) -> tuple[str, ...]:
     try:
         return split_levels(texts)
     except DscheckError as error:
-        raise click.BadParameter(str(error), param_hint="--consistency") from error
+        message = f"{error} (a data type needs --model)"
+        raise click.BadParameter(message, param_hint="--consistency") from error
 
 
 def _check_model(name: str) -> None:
@@ -219,4 +220,4 @@ def _check_model(name: str) -> None:
     try:
         by_name(name)
     except DscheckError as error:
-        raise click.BadParameter(str(error), param_hint="--model") from error
+        raise click.BadParameter(f"{error} (a level needs --consistency)", param_hint="--model") from error

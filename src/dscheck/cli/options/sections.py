@@ -9,7 +9,6 @@ from typing import Any, Final
 import click
 
 from dscheck.cli.options.ineffective import describe_ineffective_options
-from dscheck.cli.options.switch_values import explain_switch_values
 from dscheck.cli.output.console import show
 from dscheck.cli.usage import UsageCommand
 from dscheck.common.options import Case
@@ -17,8 +16,6 @@ from dscheck.common.text import Line, escape_lines
 
 Decorator = Callable[[Any], Any]
 
-_ARGUMENTS: Final = "dscheck.parsed_arguments"
-"""The key in `Context.meta` of the arguments that the command has parsed."""
 MAIN_SECTION: Final = "Main options"
 _LAST_SECTIONS: Final = ("Limits", "Long searches", "Random walks", "Output", "Help")
 """The help shows these after the sections that are special to a command."""
@@ -60,16 +57,10 @@ class SectionedCommand(UsageCommand):
         super().__init__(*args, **attributes)
         self.main_options = main_options
 
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        ctx.meta[_ARGUMENTS] = tuple(args)  # the parser empties the list
-        with explain_switch_values(ctx, ctx.meta[_ARGUMENTS]):
-            return super().parse_args(ctx, args)
-
     def invoke(self, ctx: click.Context) -> Any:
         warnings = describe_ineffective_options(ctx, self.resolve_options(ctx))
         show((Line("warning", f"warning: {text}") for text in warnings), err=True)
-        with explain_switch_values(ctx, ctx.meta.get(_ARGUMENTS, ())):
-            return super().invoke(ctx)
+        return super().invoke(ctx)
 
     def resolve_options(self, ctx: click.Context) -> Mapping[str, Any]:
         """Return the values of all options, from which the warnings are computed.

@@ -11,37 +11,19 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
-from itertools import pairwise, takewhile
+from collections.abc import Sequence
+from itertools import pairwise
 from typing import Final
 
 import click
-
-from dscheck.common.errors import DscheckError
 
 _BOOLEANS: Final = re.compile(r"(?:true|false|yes|no|on|off|1|0)(?:,.*)?", re.IGNORECASE)
 """A Boolean, or a list that begins with one, such as the `true,false` of a sweep."""
 
 
-@contextmanager
-def explain_switch_values(ctx: click.Context, args: Sequence[str]) -> Iterator[None]:
-    """Replace an error that a value after a switch has caused. Its exit code stays the same."""
-    try:
-        yield
-    except click.UsageError as error:
-        if message := _explain(ctx, args, error.format_message()):
-            raise click.UsageError(message, ctx) from error
-        raise
-    except DscheckError as error:
-        if message := _explain(ctx, args, str(error)):
-            raise DscheckError(message) from error
-        raise
-
-
-def _explain(ctx: click.Context, args: Sequence[str], error: str) -> str:
+def explain_switch_value(ctx: click.Context, args: Sequence[str], error: str) -> str:
     """Return the better message; empty if the error has another cause."""
-    for arg, following in pairwise([*takewhile(lambda arg: arg != "--", args), ""]):
+    for arg, following in pairwise([*args, ""]):
         typed, equals, _ = arg.partition("=")
         if not typed.startswith("--"):
             continue

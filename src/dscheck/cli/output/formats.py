@@ -40,7 +40,7 @@ class Output(NamedTuple):
     writer: str
     """The `module:function` that renders an outcome as text, or returns None if there is nothing to render.
 
-    It is imported only if the output is requested, to keep start-up fast.
+    It is imported only on demand, to keep start-up fast. A name without a module is a method of the outcome.
     """
 
     is_file_optional: bool = False
@@ -51,13 +51,14 @@ class Output(NamedTuple):
         return self.option.flags[0].removeprefix("--")
 
     def render(self, outcome: Any) -> str | None:
-        module, _, name = self.writer.partition(":")
-        text: str | None = getattr(import_module(module), name)(outcome)
+        module, _, name = self.writer.rpartition(":")
+        render = getattr(import_module(module) if module else type(outcome), name)
+        text: str | None = render(outcome)
         return text
 
 
 JSON: Final = "dscheck.cli.output.formats:render_json"
-HTML: Final = "dscheck.cli.output.formats:render_html"
+HTML: Final = "to_html"
 VERIFICATION_JUNIT: Final = "dscheck.consistency.reports.junit:render_junit"
 DIAGRAMS: Final = (
     Output(shared_options.HTML, HTML),
@@ -74,11 +75,6 @@ def render_json(outcome: Any) -> str:
     data = outcome.to_json()
     text = json.dumps(data, indent=1, ensure_ascii=False)
     return (text if text == escape_lines(text) else json.dumps(data, indent=1)) + "\n"
-
-
-def render_html(outcome: Any) -> str:
-    page: str = outcome.to_html()
-    return page
 
 
 class Outputs:

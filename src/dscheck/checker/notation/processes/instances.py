@@ -275,9 +275,10 @@ def find_position(process: Process, node: Node | None, yielded: Any) -> Position
             f"{process.declared} yields a call of {yielded.__name__}; run a helper with `yield from`"
         )
     if (position := parse_position(yielded)) is None:
+        place = f" at {' or '.join(process.yields.computed)}" if process.yields.computed else ""
         raise ModelError(
-            f'{process.declared} yields {format_value(yielded)}; write `yield`, `yield "name"`, or '
-            "`m = yield Vote` to wait for a message"
+            f'{process.declared} yields {format_value(yielded)}{place}; write `yield`, `yield "name"`, or '
+            "`m = yield Vote` to wait for a message. To wait for a condition, use `yield; require(...)`"
         )
     if position.name == DONE.name:
         raise ModelError(

@@ -15,6 +15,7 @@ from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.code_names import used_names
 from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.processes.positions import Position, parse_position
+from dscheck.checker.notation.source import format_line
 from dscheck.common.syntax import list_syntax
 from dscheck.common.user_frames import nested_codes
 
@@ -26,11 +27,14 @@ class Yields(NamedTuple):
     awaited: tuple[type[Any], ...]
     may_step: bool
     """False only if none of them can go on without a message."""
+    computed: tuple[str, ...]
+    """The files and lines of those whose value is not a valid constant."""
 
 
 def find_yields(function: FunctionType, model: type) -> Yields:
     functions = find_named_objects(model).list_called(function)
-    found = [position for one in functions for position in _list_positions(one)]
+    located = [pair for one in functions for pair in _list_positions(one)]
+    found = [position for _, position in located]
     if None in found:
         found += [parse_position(value) for one in functions for value in _list_named_values(one)]
         found.append(Position(None))
@@ -41,6 +45,7 @@ def find_yields(function: FunctionType, model: type) -> Yields:
         names.difference(position.name for position in positions if position.may_step),
         tuple(dict.fromkeys(cls for position in positions for cls in position.awaited)),
         any(position.may_step for position in positions) or _has_helper(function),
+        tuple(place for place, position in located if position is None),
     )
 
 
@@ -64,10 +69,12 @@ def evaluate_position(value: ast.expr | None, function: FunctionType) -> Positio
         return None
 
 
-def _list_positions(function: FunctionType) -> Iterator[Position | None]:
+def _list_positions(function: FunctionType) -> Iterator[tuple[str, Position | None]]:
     if any(code.co_flags & inspect.CO_GENERATOR for code in nested_codes(function.__code__)):
-        nodes = list_syntax(function.__code__) or ()
-        yield from (evaluate_position(node.value, function) for node in nodes if isinstance(node, ast.Yield))
+        for node in list_syntax(function.__code__) or ():
+            if isinstance(node, ast.Yield):
+                place = format_line(function.__code__.co_filename, node.lineno)
+                yield place, evaluate_position(node.value, function)
 
 
 def _list_named_values(function: FunctionType) -> Iterator[object]:
