@@ -76,11 +76,8 @@ def explain_error(
     if not text and isinstance(error, click.NoSuchOption):
         text = _explain_unknown_option(own_context or ctx, error.option_name, typed)
     if (text or not isinstance(ctx.command, click.Group)) and (fix := _explain_arguments(ctx.command, args)):
-        if ctx.command.name in (
-            *_HISTORY_COMMANDS,
-            "replay",
-            "resume",
-        ):  # these advise how to repair the file
+        # The errors of these commands would advise how to repair the file.
+        if ctx.command.name in (*_HISTORY_COMMANDS, "replay", "resume"):
             text = f"dscheck {ctx.command.name} does not take this kind of input"
         text = f"{(text or original).removesuffix('.')}. {fix}".replace("?. ", "? ")
     if not text and ctx.command.name == "record" and "--" in typed and isinstance(error, click.UsageError):
@@ -93,7 +90,8 @@ def explain_error(
 def _explain_unknown_option(ctx: click.Context, flag: str, args: Sequence[str]) -> str:
     options = [one for one in ctx.command.get_params(ctx) if isinstance(one, click.Option)]
     flags = [name for one in options for name in (*one.opts, *one.secondary_opts) if name.startswith("--")]
-    if not flag.startswith("--") and flag not in args:  # of `-workers`, click reports only one letter
+    # Of `-workers`, click reports only one letter. For a database, the rest may be a password: `-psecret`.
+    if not flag.startswith("--") and flag not in args and ctx.command.name not in ("record", "matrix"):
         flag = next((arg for arg in args if arg.startswith((flag, f"-h{flag[1]}"))), flag)
     name = flag.partition("=")[0].lstrip("-").rstrip("0123456789")
     synonyms = {one: _FOREIGN_OPTIONS.get(one, "").split() for one in flags}
@@ -162,7 +160,5 @@ def _list_uses(word: str) -> Iterator[tuple[Sequence[str], str]]:
         yield ("replay", "step"), "To replay a counterexample, run dscheck replay {0}"
     elif suffix in (".jsonl", ".json", ".edn", ".csv", ".log"):
         takers = (*_HISTORY_COMMANDS, "replay", "step") if suffix == ".json" else _HISTORY_COMMANDS
-        yield (
-            takers,
-            "To check a history, run dscheck verify {0}; for a trace, dscheck follow MODEL {0}",
-        )
+        advice = "To check a history, run dscheck verify {0}; for a log of steps, dscheck follow MODEL {0}"
+        yield takers, advice

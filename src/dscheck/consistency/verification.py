@@ -326,7 +326,8 @@ class Verification(Outcome):
     def _list_coverage(self) -> list[Fact]:
         """Return what the check of the only requested level covered, unless the report already says so."""
         (result,) = self._requested
-        parts = [remark for remark in result.remarks if remark not in self.sentence()]
+        are_in_headline = self.verdict is Verdict.UNDECIDED
+        parts = [] if are_in_headline else list(result.remarks)
         counts = [plural(one.count, one.unit) for one in self.account.exercised]
         if self.verdict is not Verdict.VIOLATED and result.size not in counts:
             parts.insert(0, result.size)

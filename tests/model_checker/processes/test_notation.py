@@ -510,7 +510,7 @@ class Mistakes(Base):
 @pytest.mark.parametrize(
     ("name", "message"),
     [
-        ("number", 'yields 5; write `yield`, `yield "name"`'),
+        ("number", r'yields 5 at test_notation.py, line \d+; write `yield`, `yield "name"`'),
         ("result", "returned 5, which would be ignored"),
         ("lazy", "cannot keep a generator expression across a `yield`; write list"),
         ("mapped", "cannot keep a map object"),

@@ -58,6 +58,7 @@ def files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         ("explore lock.py -m100", 2, "Did you mean '--depth'?"),
         ("record sqlite --time-limit 5", 2, "Did you mean '--for'?"),
         ("record sqlite --nemesis kill", 2, "Did you mean '--fault'?"),
+        ("record sqlite -psecret", 2, "No such option '-p'."),
         ("record lin-kv -- ./node", 2, "dscheck simulate"),
         ("verify run.jsonl -c serializable", 2, "Did you mean '--consistency'?"),
         ("verify run.jsonl --consistency zzz", 2, "`dscheck verify --levels` lists them"),
