@@ -35,7 +35,8 @@ def test_a_topic_has_several_spellings(topic: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("topic", "advice"), [("livenes", "Did you mean liveness?"), ("../LICENSE", "no topic"), ("", "verdicts")]
+    ("topic", "advice"),
+    [("livenes", "Did you mean liveness?"), ("../LICENSE", "no topic"), ("", "dscheck guide topics")],
 )
 def test_an_unknown_topic_gets_advice(topic: str, advice: str) -> None:
     done = dscheck("guide", topic)
