@@ -1176,7 +1176,6 @@ def near_linear(
     columns: tuple[_Column, _Column, _Column, _Column, _Column, _Column, _Column],
     roles: list[int],
     *,
-    rows: _Column | None = None,
     initial: int,
     true_code: int,
     false_code: int,
@@ -1189,7 +1188,6 @@ def near_linear(
     Args:
         columns: function, outcome, key, argument, result, invoked and returned.
         roles: Per function: 0 read, 1 put, 2 take, 3 compare-and-set, 4 scan of a set, -1 unknown.
-        rows: Check only these rows.
         initial: The code of the initial value. The next two are those of True and False.
         items: The contents of lists and sets. Those of number i are `items[offsets[i]:offsets[i + 1]]`.
         seconds: The time limit. Objects that remain after it are not applicable. Up to a

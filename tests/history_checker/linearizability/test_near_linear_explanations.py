@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import numpy as np
 import pytest
 
 from dscheck.common.errors import DscheckError
@@ -203,18 +202,12 @@ def test_each_key_is_checked_separately() -> None:
         ("y", Verdict.VIOLATED),
         ("z", Verdict.VIOLATED),
     ]
-    assert [outcome.operations for outcome in outcomes] == [2, 2, 2]
     assert outcomes[1].witness is not None
     assert outcomes[1].witness.operations == (3,)
     assert outcomes[1].position == 7
 
 
-def test_checks_only_the_selected_rows() -> None:
-    history = build_sequential(("write", 1, None), ("write", 2, None), ("read", None, 1))
-    (outcome,) = check_keys(history, "register", np.array([2, 0]))
-    assert outcome.verdict is Verdict.HOLDS
-    with pytest.raises(ValueError, match="does not have"):
-        check_keys(history, "register", np.array([3]))
+def test_an_empty_history_has_no_keys() -> None:
     assert check_keys(build_sequential(), "register") == []
 
 

@@ -30,14 +30,13 @@ const RESULT_BYTES: usize = 500;
 type ResultTuple = (i64, usize, u8, u8, Vec<u32>, Vec<u32>, bool, u32);
 
 #[pyfunction]
-#[pyo3(signature = (data_type, columns, roles, *, rows=None, initial, true_code, false_code, items, offsets, seconds=None))]
+#[pyo3(signature = (data_type, columns, roles, *, initial, true_code, false_code, items, offsets, seconds=None))]
 #[expect(clippy::too_many_arguments)]
 pub fn near_linear(
     py: Python<'_>,
     data_type: &str,
     columns: ColumnBuffers,
     roles: Vec<i8>,
-    rows: Option<PyBuffer<i64>>,
     initial: i64,
     true_code: i64,
     false_code: i64,
@@ -57,15 +56,6 @@ pub fn near_linear(
         compounds: Compounds { items: &items, offsets: &offsets },
     };
     let columns = read_columns(py, &columns)?;
-    let row_count = columns.outcome.len();
-    let rows = rows.map(|rows| rows.to_vec(py)).transpose()?;
-    if rows
-        .iter()
-        .flatten()
-        .any(|&row_number| usize::try_from(row_number).map_or(true, |row_number| row_number >= row_count))
-    {
-        return Err(PyValueError::new_err("a row that the history does not have"));
-    }
     let deadline = limits(seconds, None)?.deadline;
     py.detach(|| {
         // The exception of a signal handler, such as KeyboardInterrupt. It stops the checks, and is raised at
@@ -82,16 +72,7 @@ pub fn near_linear(
             }
             interrupted.get().is_none() && deadline.is_none_or(|deadline| now < deadline)
         };
-        let objects = match rows {
-            None => partition_within_memory(
-                (0..row_count).filter_map(|row_number| read_row(&columns, row_number)),
-                &options,
-            )?,
-            Some(rows) => partition_within_memory(
-                rows.iter().filter_map(|&row_number| read_row(&columns, row_number as usize)),
-                &options,
-            )?,
-        };
+        let objects = partition_within_memory(&columns, &options)?;
         check_memory(objects.len() * RESULT_BYTES)?;
         let results = objects.into_iter().map(|mut object| {
             result_to_tuple(object.key, object.len(), object.check(&options, &may_continue))
@@ -103,10 +84,11 @@ pub fn near_linear(
 
 /// Groups rows by key. Raises `MemoryError` if that exceeds the memory limit.
 fn partition_within_memory(
-    rows: impl Iterator<Item = HistoryRow>,
+    columns: &OperationColumns,
     options: &CheckOptions,
 ) -> PyResult<Vec<ObjectHistory>> {
     let mut memory_check = Ok(());
+    let rows = (0..columns.outcome.len()).filter_map(|row_number| read_row(columns, row_number));
     let rows = rows.enumerate().take_while(|(number, _)| {
         if number % MEMORY_CHECK_ROWS == 0 {
             memory_check = check_memory(0);

@@ -17,7 +17,6 @@ import numpy as np
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Witness
 from dscheck.histories.history import FAIL, History
-from dscheck.histories.values import Codes
 from dscheck.specifications.specification import Specification
 
 # The numbers of roles and rules are the engine's.
@@ -72,8 +71,6 @@ class DatatypeRules:
 @dataclass(frozen=True, slots=True, kw_only=True)
 class KeyResult:
     key: Any
-    operations: int
-    """The number of its operations that did not fail."""
     verdict: Verdict | None
     """HOLDS or VIOLATED; None if the algorithm does not apply and the general search is needed."""
     witness: Witness | None = None
@@ -89,11 +86,10 @@ class Algorithm(ABC):
         return True
 
     @abstractmethod
-    def check_keys(self, history: History, rows: Codes | None, *, seconds: float | None) -> list[KeyResult]:
+    def check_keys(self, history: History, *, seconds: float | None) -> list[KeyResult]:
         """Return the result of each key, in order of first appearance.
 
         Args:
-            rows: the operations to check, in any order; None for all.
             seconds: the time limit, after which the remaining keys get no verdict; None for no limit.
         """
 
@@ -114,28 +110,25 @@ class PerKeyAlgorithm(Algorithm):
     """Gets the history rows of one key in order of invocation, without the failed operations. It returns None
     if they are linearizable, and may raise NotApplicableError."""
 
-    def check_keys(self, history: History, rows: Codes | None, *, seconds: float | None) -> list[KeyResult]:
-        selected = np.arange(len(history)) if rows is None else np.sort(rows)
-        selected = selected[history.outcome[selected] != FAIL]
+    def check_keys(self, history: History, *, seconds: float | None) -> list[KeyResult]:
+        selected = np.flatnonzero(history.outcome != FAIL)
         keys, first_index = np.unique(history.key[selected], return_index=True)
         order = np.argsort(history.key[selected], kind="stable")
         rows_by_key = np.split(selected[order], np.searchsorted(history.key[selected][order], keys)[1:])
         results = []
         for index in np.argsort(first_index).tolist():
-            key, count = history.values.value(int(keys[index])), len(rows_by_key[index])
+            key = history.values.value(int(keys[index]))
             try:
                 violation = self.find_violation(history, rows_by_key[index].tolist())
             except NotApplicableError:
-                results.append(KeyResult(key=key, operations=count, verdict=None))
+                results.append(KeyResult(key=key, verdict=None))
                 continue
             if violation is None:
-                results.append(KeyResult(key=key, operations=count, verdict=Verdict.HOLDS))
+                results.append(KeyResult(key=key, verdict=Verdict.HOLDS))
                 continue
             conflicting_rows, sentence = violation
             cited = tuple(sorted({*conflicting_rows}))
             witness = Witness(operations=cited, sentence=sentence)
-            violated = KeyResult(
-                key=key, operations=count, verdict=Verdict.VIOLATED, witness=witness, cited_rows=cited
-            )
+            violated = KeyResult(key=key, verdict=Verdict.VIOLATED, witness=witness, cited_rows=cited)
             results.append(violated)
         return results

@@ -8,16 +8,13 @@ from dscheck.consistency.data_types.registry import get_data_type, list_data_typ
 from dscheck.consistency.linearizability import positions
 from dscheck.consistency.linearizability.near_linear.datatype import KeyResult
 from dscheck.histories.history import History
-from dscheck.histories.values import Codes
 
 
 def list_supported() -> list[str]:
     return list_data_types(lambda data_type: data_type.near_linear is not None)
 
 
-def check_keys(
-    history: History, datatype: str, rows: Codes | None = None, *, seconds: float | None = None
-) -> list[KeyResult]:
+def check_keys(history: History, datatype: str, *, seconds: float | None = None) -> list[KeyResult]:
     """Check each key in O(n log n) time for n operations. The arguments are those of `Algorithm.check_keys`.
 
     Raises DscheckError if the data type has no such algorithm, or if the event positions are invalid.
@@ -28,4 +25,4 @@ def check_keys(
             f"no near-linear check for {with_article(datatype)}; available: {', '.join(list_supported())}"
         )
     positions.validate_positions(history)
-    return algorithm.check_keys(history, rows, seconds=seconds)
+    return algorithm.check_keys(history, seconds=seconds)

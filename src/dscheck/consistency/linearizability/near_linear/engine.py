@@ -61,7 +61,7 @@ class EngineAlgorithm(Algorithm):
         """Return the results in the form that the engine compares with arguments."""
         return history.result
 
-    def check_keys(self, history: History, rows: Codes | None, *, seconds: float | None) -> list[KeyResult]:
+    def check_keys(self, history: History, *, seconds: float | None) -> list[KeyResult]:
         rules = self.select_rules(history)
         recorded_rows = len(history)
         # A register needs no further rows, since the engine takes its initial value as an argument.
@@ -69,7 +69,6 @@ class EngineAlgorithm(Algorithm):
             history = add_initial_puts(
                 history, next(name for name, role in rules.roles.items() if role == PUTS)
             )
-            rows = None if rows is None else np.concatenate([rows, np.arange(recorded_rows, len(history))])
         true_code, false_code = _find_boolean_codes(history) if rules.has_boolean_results else (NEVER, NEVER)
         engine_results = _engine.near_linear(
             rules.engine_name,
@@ -83,7 +82,6 @@ class EngineAlgorithm(Algorithm):
                 history.returned,
             ),
             _assign_roles(history, rules),
-            rows=None if rows is None else np.ascontiguousarray(rows, np.int64),
             initial=history.values.code(history.metadata.initial),
             true_code=true_code,
             false_code=false_code,
@@ -98,12 +96,11 @@ def _decode_result(
     history: History, recorded_rows: int, rules: DatatypeRules, raw: _EngineResult
 ) -> KeyResult:
     """Rows from `recorded_rows` on stand for the initial contents."""
-    operations = raw.operation_count - int((history.key[recorded_rows:] == raw.key).sum())
     name = history.values.value(raw.key)
     if raw.verdict == _ACCEPTED:
-        return KeyResult(key=name, operations=operations, verdict=Verdict.HOLDS)
+        return KeyResult(key=name, verdict=Verdict.HOLDS)
     if raw.verdict == _NOT_APPLICABLE:
-        return KeyResult(key=name, operations=operations, verdict=None)
+        return KeyResult(key=name, verdict=None)
     is_recorded = raw.violating_row < recorded_rows
     witness = Witness(
         operations=tuple(sorted({row for row in raw.witness_rows if row < recorded_rows})),
@@ -113,7 +110,6 @@ def _decode_result(
     position = int(history.returned[raw.violating_row]) if is_recorded else None
     return KeyResult(
         key=name,
-        operations=operations,
         verdict=Verdict.VIOLATED,
         witness=witness,
         position=position,

@@ -38,28 +38,27 @@ class _Conflict(NamedTuple):
     sentence: str
 
 
-def check(history: History, rows: Codes | None = None, *, is_sequence: bool) -> list[KeyResult]:
-    selected = np.arange(len(history)) if rows is None else rows
-    selected = selected[history.outcome[selected] != FAIL]
+def check(history: History, *, is_sequence: bool) -> list[KeyResult]:
+    selected = np.flatnonzero(history.outcome != FAIL)
     with_result = selected[(history.outcome[selected] == OK) & (history.result[selected] != NIL)]
     with_result = with_result[np.argsort(history.key[with_result], kind="stable")]
     ranks = _rank_results(history, with_result) if is_sequence else {}
     results = []
     sorted_keys = history.key[with_result]
-    keys, first, count = np.unique(history.key[selected], return_index=True, return_counts=True)
+    keys, first = np.unique(history.key[selected], return_index=True)
     for index in np.argsort(first):
-        key, operations = history.values.value(int(keys[index])), int(count[index])
+        key = history.values.value(int(keys[index]))
         start, end = np.searchsorted(sorted_keys, [keys[index], keys[index] + 1])
         key_rows = with_result[start:end]
         if ranks is None:  # some results are not numbers
-            results.append(KeyResult(key=key, operations=operations, verdict=None))
+            results.append(KeyResult(key=key, verdict=None))
             continue
         conflict = (
             _find_decrease(history, key_rows, ranks)
             if is_sequence
             else _find_duplicate(history, key_rows, history.result[key_rows])
         )
-        results.append(_build_result(history, key, operations, conflict))
+        results.append(_build_result(history, key, conflict))
     return results
 
 
@@ -149,13 +148,12 @@ def _rank_results(history: History, rows: Codes) -> dict[int, int] | None:
     return {code: ranks[value] for code, value in numbers.items()}
 
 
-def _build_result(history: History, key: Any, operations: int, conflict: _Conflict | None) -> KeyResult:
+def _build_result(history: History, key: Any, conflict: _Conflict | None) -> KeyResult:
     if conflict is None:
-        return KeyResult(key=key, operations=operations, verdict=Verdict.HOLDS)
+        return KeyResult(key=key, verdict=Verdict.HOLDS)
     *rows, sentence = conflict
     return KeyResult(
         key=key,
-        operations=operations,
         verdict=Verdict.VIOLATED,
         witness=Witness(operations=tuple(sorted({*rows})), sentence=sentence, minimal=True),
         position=int(history.returned[rows].max()),
@@ -167,5 +165,5 @@ def _build_result(history: History, key: Any, operations: int, conflict: _Confli
 class IdAlgorithm(Algorithm):
     is_sequence: bool
 
-    def check_keys(self, history: History, rows: Codes | None, *, seconds: float | None) -> list[KeyResult]:
-        return check(history, rows, is_sequence=self.is_sequence)
+    def check_keys(self, history: History, *, seconds: float | None) -> list[KeyResult]:
+        return check(history, is_sequence=self.is_sequence)
