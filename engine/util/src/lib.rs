@@ -1,7 +1,7 @@
 //! Data structures, algorithms and resource limits that depend on neither models nor histories.
 //!
 //! * Containers and encodings: `bit_set`, `csr` (lists of rows), `varint`, `records` (an append-only file).
-//! * A hash table that numbers its keys: `interner`, `buckets`.
+//! * Hash tables that number their keys: `dense_ids`, and `interner` with its `buckets`.
 //! * Graphs: `digraph` (orders, cycles and paths), `components` (strongly connected ones).
 //! * Other algorithms: `hashing`, `random`, `sorting`, `minimization` (of a violating input).
 //! * Resources: `budget` (time, memory and Ctrl-C), `memory` (what the process uses), `large_pages`.
@@ -11,6 +11,7 @@ pub mod buckets;
 pub mod budget;
 pub mod components;
 pub mod csr;
+pub mod dense_ids;
 pub mod digraph;
 pub mod hashing;
 pub mod interner;

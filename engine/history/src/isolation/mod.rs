@@ -76,4 +76,4 @@ pub use excluded_writers::ExcludedWriters;
 pub use facts::{Facts, Read};
 pub use inference::Inference;
 pub use stale_reads::Visibility;
-pub use transactions::{TransactionColumns, TransactionHistory, split_by_outcome};
+pub use transactions::{TransactionColumns, split_by_outcome};

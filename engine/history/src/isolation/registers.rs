@@ -16,10 +16,11 @@
 //! The reads of an indeterminate transaction are ignored. It is kept only if a committed transaction may have
 //! read one of its writes.
 
+use dscheck_util::dense_ids::DenseIds;
 use dscheck_util::hashing::FastMap;
 
 use super::facts::{AmbiguousRead, EffectiveTransaction, Facts, Read};
-use super::transactions::{DenseIds, TransactionColumns};
+use super::transactions::TransactionColumns;
 use crate::reading::{FAIL, INFO, READ, WRITE};
 
 /// No history row or no write. As the row of a writer, it stands for the initial transaction.
@@ -353,25 +354,24 @@ impl Analyzer<'_> {
     /// Numbers the transactions that took effect, and builds the facts. Each process becomes a session.
     fn finish(mut self) -> RegisterAnalysis {
         let candidate_rows = self.collect_candidate_rows();
-        let mut sessions: FastMap<i64, u32> = FastMap::default();
+        let mut sessions = DenseIds::default();
         let mut members = Vec::with_capacity(self.columns.process.len());
         let mut txn_ids = vec![NONE; self.columns.process.len()];
         for (row, &outcome) in self.columns.outcome.iter().enumerate() {
             if outcome == FAIL || (outcome == INFO && !self.observed[row]) {
                 continue;
             }
-            let next = sessions.len() as u32;
             txn_ids[row] = members.len() as u32 + 1;
             members.push(EffectiveTransaction {
                 row: row as u32,
-                session: *sessions.entry(self.columns.process[row]).or_insert(next),
+                session: sessions.intern(self.columns.process[row]),
                 is_committed: outcome != INFO,
                 invoked: self.columns.invoked[row],
                 returned: self.columns.returned[row],
             });
         }
         let txn_of = |row: u32| if row == NONE { 0 } else { txn_ids[row as usize] };
-        let mut facts = Facts::from_members(&members, sessions.len(), self.columns.has_real_time);
+        let mut facts = Facts::from_members(&members, sessions.codes.len(), self.columns.has_real_time);
         facts.reads = self
             .reads
             .iter()

@@ -8,7 +8,7 @@
 //!                                      key:     x, y, x
 //! ```
 
-use dscheck_util::hashing::FastMap;
+use dscheck_util::dense_ids::DenseIds;
 
 use crate::reading::{ATOM_BASE, COMPOUND_BASE, FAIL, OK, READ};
 
@@ -162,19 +162,4 @@ pub fn split_by_outcome(columns: TransactionColumns) -> Result<TransactionHistor
     history.bounds = columns.bounds;
     history.items = columns.items;
     Ok(history)
-}
-
-#[derive(Default)]
-pub(super) struct DenseIds {
-    pub codes: Vec<i64>,
-    ids: FastMap<i64, u32>,
-}
-
-impl DenseIds {
-    pub fn intern(&mut self, code: i64) -> u32 {
-        *self.ids.entry(code).or_insert_with(|| {
-            self.codes.push(code);
-            self.codes.len() as u32 - 1
-        })
-    }
 }

@@ -11,8 +11,10 @@
 //! then finds that x is violated and accepts y. This is valid because a history is linearizable exactly if
 //! the history of each object is.
 
+use dscheck_util::dense_ids::DenseIds;
+
 pub use super::collections::{Compounds, Discipline};
-use super::history::{CodeIds, Operation, Response, Role, assign_positions};
+use super::history::{Operation, Response, Role, assign_positions};
 use super::verdict::Verdict;
 use super::witness::{self, Checker, Grouping, HasTime, Witness};
 use super::{collections, grouping, registers};
@@ -68,10 +70,10 @@ pub fn partition_by_key(
     rows: impl Iterator<Item = HistoryRow>,
     options: &CheckOptions,
 ) -> Vec<ObjectHistory> {
-    let mut keys = CodeIds::default();
+    let mut keys = DenseIds::default();
     let mut objects: Vec<ObjectHistory> = Vec::new();
     for row in rows {
-        let object_id = keys.intern(row.key);
+        let object_id = keys.intern(row.key) as usize;
         if object_id == objects.len() {
             objects.push(ObjectHistory { key: row.key, ..ObjectHistory::default() });
         }

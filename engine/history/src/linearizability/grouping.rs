@@ -13,7 +13,9 @@
 //!
 //! Each function takes the operations of one object, and returns the group of each.
 
-use super::history::{CodeIds, Operation, Role};
+use dscheck_util::dense_ids::DenseIds;
+
+use super::history::{Operation, Role};
 use crate::reading::NIL;
 
 /// The group of an operation that must not be removed.
@@ -57,12 +59,12 @@ pub fn group_set(operations: &[Operation]) -> Vec<u32> {
 /// For example, `cas(1, 2)` joins the operations on 1 with those on 2: it needs the write of 1, and the reads
 /// of 2 need it. A failed compare-and-set writes nothing, so no other operation depends on it.
 pub fn group_register(operations: &[Operation]) -> Vec<u32> {
-    let mut code_ids = CodeIds::default();
+    let mut code_ids = DenseIds::default();
     // A union-find structure over the values. `find_root` returns the root of a value's set, after attaching
     // that set to `new_root` if one is given.
     let mut parents: Vec<usize> = Vec::new();
     let mut find_root = |code: i64, new_root: Option<usize>| {
-        let mut node = code_ids.intern(code);
+        let mut node = code_ids.intern(code) as usize;
         if node == parents.len() {
             parents.push(node);
         }
@@ -94,7 +96,7 @@ pub fn group_register(operations: &[Operation]) -> Vec<u32> {
 /// Numbers the groups from 0, in order of first use.
 #[derive(Default)]
 struct GroupIds {
-    code_ids: CodeIds,
+    code_ids: DenseIds,
     /// The group of each id in `code_ids`.
     code_groups: Vec<u32>,
     next: u32,
@@ -102,7 +104,7 @@ struct GroupIds {
 
 impl GroupIds {
     fn for_code(&mut self, code: i64) -> u32 {
-        let code_id = self.code_ids.intern(code);
+        let code_id = self.code_ids.intern(code) as usize;
         if code_id == self.code_groups.len() {
             let group = self.allocate();
             self.code_groups.push(group);

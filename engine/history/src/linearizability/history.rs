@@ -10,8 +10,6 @@
 //! 400, pending  5 to OPEN
 //! ```
 
-use dscheck_util::hashing::FastMap;
-
 /// The completion position of a pending operation: after all other events.
 pub const OPEN: u32 = u32::MAX;
 
@@ -75,37 +73,6 @@ pub struct Event {
 impl Event {
     pub fn new(position: u32, op_index: u32) -> Event {
         Event { position, op_index }
-    }
-}
-
-/// Assigns consecutive ids to value codes, in order of first use.
-#[derive(Default)]
-pub struct CodeIds {
-    ids: FastMap<i64, u32>,
-    codes: Vec<i64>,
-}
-
-impl CodeIds {
-    pub fn with_capacity(count: usize) -> CodeIds {
-        let ids = FastMap::with_capacity_and_hasher(count, Default::default());
-        CodeIds { ids, codes: Vec::with_capacity(count) }
-    }
-
-    pub fn intern(&mut self, code: i64) -> usize {
-        let next = self.codes.len() as u32;
-        let id = *self.ids.entry(code).or_insert(next);
-        if id == next {
-            self.codes.push(code);
-        }
-        id as usize
-    }
-
-    pub fn get(&self, code: i64) -> Option<usize> {
-        self.ids.get(&code).map(|&id| id as usize)
-    }
-
-    pub fn code(&self, id: usize) -> i64 {
-        self.codes[id]
     }
 }
 

@@ -14,7 +14,8 @@
 
 use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::csr::Csr;
-use dscheck_util::hashing::{FastMap, FastSet};
+use dscheck_util::dense_ids::DenseIds;
+use dscheck_util::hashing::FastSet;
 
 use super::encoding::{Polygraph, StrongLevel};
 use super::prune::{PruneResult, prune};
@@ -263,21 +264,21 @@ impl<'a> WindowSearch<'a> {
     /// Returns the facts of `ids` after the kept order, with transactions, sessions and keys renumbered.
     /// Those from `end` on write nothing. Also returns the transactions that may depend on such writes.
     fn build_facts(&self, ids: &[u32], end: u32) -> (Facts, FastSet<u32>) {
-        let (mut sessions, mut keys) = (FastMap::default(), FastMap::default());
+        let (mut sessions, mut keys) = (DenseIds::default(), DenseIds::default());
         let member = |&txn: &u32| EffectiveTransaction {
             row: txn,
-            session: intern(&mut sessions, self.sessions[txn as usize]),
+            session: sessions.intern(self.sessions[txn as usize].into()),
             is_committed: !self.facts.is_indeterminate(txn),
             invoked: self.facts.invoked[txn as usize],
             returned: self.facts.returned[txn as usize],
         };
         let members: Vec<_> = ids[1..].iter().map(member).collect();
-        let mut facts = Facts::from_members(&members, sessions.len(), true);
+        let mut facts = Facts::from_members(&members, sessions.codes.len(), true);
         let mut incomplete = FastSet::default();
         for (&txn, local) in ids.iter().zip(0u32..).filter(|&(&txn, _)| txn < end) {
             for &key in self.written_keys.keys(txn) {
-                let key = intern(&mut keys, key);
-                facts.writers.resize(keys.len(), Vec::new());
+                let key = keys.intern(key.into());
+                facts.writers.resize(keys.codes.len(), Vec::new());
                 facts.writers[key as usize].push(local);
                 // Under snapshot isolation, no other writer may commit while it runs, as if it read the key.
                 if self.has_started(txn) && self.whole.level == StrongLevel::Snapshot {
@@ -289,7 +290,7 @@ impl<'a> WindowSearch<'a> {
                     incomplete.insert(txn);
                 } else if let Ok(earlier) = ids.binary_search(&earlier) {
                     facts.version_order.push(VersionEdge {
-                        key: keys[&key],
+                        key: keys.intern(key.into()),
                         earlier: earlier as u32,
                         later: local,
                     });
@@ -306,8 +307,8 @@ impl<'a> WindowSearch<'a> {
                     continue;
                 }
                 let current = self.versions[key as usize].last().unwrap_or(&0);
-                let key = intern(&mut keys, key);
-                facts.writers.resize(keys.len(), Vec::new());
+                let key = keys.intern(key.into());
+                facts.writers.resize(keys.codes.len(), Vec::new());
                 let mut sources = Vec::from_iter(writers.binary_search(current).is_ok().then_some(0));
                 let is_source =
                     |&&local: &&u32| local != reader && writers.binary_search(&ids[local as usize]).is_ok();
@@ -324,9 +325,4 @@ impl<'a> WindowSearch<'a> {
         facts.reads.sort_by_key(|read| read.reader);
         (facts, incomplete)
     }
-}
-
-fn intern(ids: &mut FastMap<u32, u32>, original: u32) -> u32 {
-    let next = ids.len() as u32;
-    *ids.entry(original).or_insert(next)
 }

@@ -28,9 +28,10 @@
 //!
 //! An add may return true (the element was new), false (it was present already), or neither.
 
+use dscheck_util::dense_ids::DenseIds;
 use dscheck_util::sorting::SharedSort;
 
-use crate::linearizability::history::{CodeIds, Event, OPEN, Operation, Response, Role};
+use crate::linearizability::history::{Event, OPEN, Operation, Response, Role};
 use crate::linearizability::verdict::{Rule, Verdict};
 use crate::reading::{COMPOUND_BASE, NIL};
 
@@ -71,7 +72,7 @@ pub fn check(operations: &[Operation], compounds: Compounds) -> Verdict {
 /// The state of the greedy pass. Operations are indices into `operations`, and elements into `elements`.
 struct GrowOnlySetChecker<'a> {
     operations: &'a [Operation],
-    element_ids: CodeIds,
+    element_ids: DenseIds,
     elements: Vec<Element>,
     /// Smallest first.
     reads: Vec<SetRead>,
@@ -84,7 +85,7 @@ impl<'a> GrowOnlySetChecker<'a> {
     fn new(operations: &'a [Operation], compounds: Compounds) -> Result<GrowOnlySetChecker<'a>, Verdict> {
         let mut checker = GrowOnlySetChecker {
             operations,
-            element_ids: CodeIds::default(),
+            element_ids: DenseIds::default(),
             elements: Vec::new(),
             reads: Vec::new(),
             frontier: Event::new(0, NONE),
@@ -121,7 +122,7 @@ impl<'a> GrowOnlySetChecker<'a> {
     /// other, or pending  its invocation counts, unless another add is known to be the inserter
     /// ```
     fn record_add(&mut self, op_index: u32, operation: &Operation) -> Result<(), Verdict> {
-        let element_id = self.element_ids.intern(operation.value);
+        let element_id = self.element_ids.intern(operation.value) as usize;
         if element_id == self.elements.len() {
             self.elements.push(Element {
                 earliest: Event::new(OPEN, NONE),
@@ -159,7 +160,7 @@ impl<'a> GrowOnlySetChecker<'a> {
         };
         let mut elements = Vec::with_capacity(codes.len());
         for &code in codes {
-            match self.element_ids.get(code) {
+            match self.element_ids.index_of(code) {
                 Some(element_id) => elements.push(element_id as u32),
                 None => return Err(self.violation(Rule::Unwritten, &[op_index])),
             }

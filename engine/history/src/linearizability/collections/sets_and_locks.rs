@@ -25,7 +25,9 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use crate::linearizability::history::{CodeIds, OPEN, Operation, Response, Role};
+use dscheck_util::dense_ids::DenseIds;
+
+use crate::linearizability::history::{OPEN, Operation, Response, Role};
 use crate::linearizability::verdict::{Rule, Verdict};
 
 /// The effect that an operation must have on the state.
@@ -62,10 +64,10 @@ fn requirement_of(operation: &Operation) -> Requirement {
 ///
 /// If some element cannot be checked, the verdict is `NotApplicable`, unless another one has a violation.
 pub fn check_set(operations: &[Operation]) -> Verdict {
-    let mut element_ids = CodeIds::with_capacity(operations.len() / 2);
+    let mut element_ids = DenseIds::with_capacity(operations.len() / 2);
     let mut elements: Vec<Vec<Operation>> = Vec::new();
     for operation in operations {
-        let element_id = element_ids.intern(operation.value);
+        let element_id = element_ids.intern(operation.value) as usize;
         if element_id == elements.len() {
             elements.push(Vec::new());
         }

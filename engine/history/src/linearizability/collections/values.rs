@@ -15,9 +15,10 @@
 //! such as being taken twice.
 
 use dscheck_util::csr::RowOffsets;
+use dscheck_util::dense_ids::DenseIds;
 use dscheck_util::sorting::SharedSort;
 
-use crate::linearizability::history::{CodeIds, Event, OPEN, Operation, Role};
+use crate::linearizability::history::{Event, OPEN, Operation, Role};
 use crate::linearizability::verdict::{Rule, Verdict};
 use crate::reading::NIL;
 
@@ -149,7 +150,7 @@ impl<'a> Values<'a> {
     }
 
     fn group_by_value(&mut self) -> Result<(), Verdict> {
-        let mut code_ids = CodeIds::with_capacity(self.operations.len() / 2);
+        let mut code_ids = DenseIds::with_capacity(self.operations.len() / 2);
         let mut groups: Vec<CodeOperations> = Vec::new();
         for (op_index, operation) in (0_u32..).zip(self.operations) {
             let is_observer = operation.role != Role::Put;
@@ -167,7 +168,7 @@ impl<'a> Values<'a> {
                 self.empty_results.push(op_index);
                 continue;
             }
-            let code_id = code_ids.intern(operation.value);
+            let code_id = code_ids.intern(operation.value) as usize;
             if code_id == groups.len() {
                 groups.push(CodeOperations::default());
             }
@@ -191,7 +192,7 @@ impl<'a> Values<'a> {
     /// The first two are violations. The third only means that these algorithms do not apply, since they need
     /// one put for each value. So it is reported last, if no other value shows a violation. Further pending
     /// puts of a value that nothing observed do not count, because they are dropped.
-    fn collect_values(&mut self, code_ids: &CodeIds, groups: &mut [CodeOperations]) -> Result<(), Verdict> {
+    fn collect_values(&mut self, code_ids: &DenseIds, groups: &mut [CodeOperations]) -> Result<(), Verdict> {
         let mut has_duplicate = false;
         for (code_id, group) in groups.iter_mut().enumerate() {
             let observer = group.observer;
@@ -210,7 +211,7 @@ impl<'a> Values<'a> {
             group.value = self.values.len() as u32;
             let never = Window { from: self.end, to: self.end };
             self.values.push(Value {
-                code: code_ids.code(code_id),
+                code: code_ids.codes[code_id],
                 put: group.put,
                 take: group.take,
                 put_window: self.window(group.put),

@@ -15,8 +15,10 @@
 //!
 //! `INITIAL` and `NONE` are above every real `op_index`, and `NONE` is the greater.
 
+use dscheck_util::dense_ids::DenseIds;
+
 use super::zones::{INITIAL, NONE, Zone};
-use crate::linearizability::history::{CodeIds, Event, Operation, Response, Role};
+use crate::linearizability::history::{Event, Operation, Response, Role};
 use crate::linearizability::verdict::{Rule, Verdict};
 
 /// The operations on one value, as indices into the register's operations.
@@ -85,7 +87,7 @@ pub fn compute_zones(operations: &[Operation], initial: i64) -> Result<Vec<Zone>
 
 struct RegisterHistory<'a> {
     operations: &'a [Operation],
-    code_ids: CodeIds,
+    code_ids: DenseIds,
     values: Vec<RegisterValue>,
     /// A value that two compare-and-sets replaced, and the second of them.
     replaced_twice: Option<(usize, u32)>,
@@ -93,7 +95,7 @@ struct RegisterHistory<'a> {
 
 impl<'a> RegisterHistory<'a> {
     fn new(operations: &'a [Operation], initial: i64) -> RegisterHistory<'a> {
-        let code_ids = CodeIds::with_capacity(operations.len() / 2 + 1);
+        let code_ids = DenseIds::with_capacity(operations.len() / 2 + 1);
         let mut history = RegisterHistory { operations, code_ids, values: Vec::new(), replaced_twice: None };
         history.value_mut(initial).add_writer(INITIAL);
         for (op_index, operation) in (0_u32..).zip(operations) {
@@ -108,7 +110,7 @@ impl<'a> RegisterHistory<'a> {
     }
 
     fn value_mut(&mut self, code: i64) -> &mut RegisterValue {
-        let value_id = self.code_ids.intern(code);
+        let value_id = self.code_ids.intern(code) as usize;
         if value_id == self.values.len() {
             self.values.push(RegisterValue::new());
         }
@@ -116,7 +118,8 @@ impl<'a> RegisterHistory<'a> {
     }
 
     fn value_of(&self, code: i64) -> &RegisterValue {
-        &self.values[self.code_ids.get(code).expect("every code of an operation that writes has a number")]
+        &self.values
+            [self.code_ids.index_of(code).expect("every code of an operation that writes has a number")]
     }
 
     fn observe(&mut self, code: i64, op_index: u32) {
@@ -129,7 +132,7 @@ impl<'a> RegisterHistory<'a> {
         } else if value.replacer == NONE {
             value.replacer = op_index;
         } else {
-            let value_id = self.code_ids.intern(code);
+            let value_id = self.code_ids.intern(code) as usize;
             self.replaced_twice.get_or_insert((value_id, op_index));
         }
     }
@@ -165,7 +168,7 @@ impl<'a> RegisterHistory<'a> {
                     let was_unobserved = self.value_mut(cas.expected).observer == NONE;
                     self.observe(cas.expected, writer);
                     if was_unobserved {
-                        worklist.push(self.code_ids.intern(cas.expected));
+                        worklist.push(self.code_ids.intern(cas.expected) as usize);
                     }
                 }
             }
@@ -229,8 +232,10 @@ impl<'a> RegisterHistory<'a> {
             self.check_real_time(rule, value.reads.first_return, &zone)?;
             zone.merge(&value.reads);
             (writer, rule) = (value.replacer, Rule::Chain);
-            value_id =
-                self.operations.get(writer as usize).and_then(|replacer| self.code_ids.get(replacer.value));
+            value_id = self
+                .operations
+                .get(writer as usize)
+                .and_then(|replacer| self.code_ids.index_of(replacer.value));
             value_id = value_id.filter(|&value_id| self.values[value_id].observer != NONE);
         }
         Ok(zone)
@@ -253,7 +258,7 @@ impl<'a> RegisterHistory<'a> {
         loop {
             let writer = self.values[value_id].writer;
             rows.push(self.row(writer));
-            value_id = match self.code_ids.get(self.operations[writer as usize].expected) {
+            value_id = match self.code_ids.index_of(self.operations[writer as usize].expected) {
                 Some(before) if before != start && rows.len() < self.values.len() => before,
                 _ => return Verdict::Violated(Rule::Cycle, rows),
             };

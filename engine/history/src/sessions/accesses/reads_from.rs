@@ -9,6 +9,7 @@
 //!
 //! All accesses here are indices into `AccessColumns`.
 
+use dscheck_util::dense_ids::DenseIds;
 use dscheck_util::hashing::FastMap;
 use dscheck_util::sorting::SharedSort;
 
@@ -33,12 +34,8 @@ pub struct ReadsFrom {
 
 impl ReadsFrom {
     pub fn new(columns: &AccessColumns) -> ReadsFrom {
-        let mut key_ids = FastMap::<i64, u32>::default();
-        let mut key = Vec::with_capacity(columns.key.len());
-        for &code in &columns.key {
-            let next = key_ids.len() as u32;
-            key.push(*key_ids.entry(code).or_insert(next));
-        }
+        let mut key_ids = DenseIds::default();
+        let key: Vec<u32> = columns.key.iter().map(|&code| key_ids.intern(code)).collect();
         let mut writers = Writers::with_capacity_and_hasher(columns.key.len() / 2, Default::default());
         let mut duplicate_writers = FastMap::<(u32, i64), Vec<u32>>::default();
         for access in (0..key.len()).filter(|&access| columns.is_write[access] != 0) {
@@ -53,7 +50,7 @@ impl ReadsFrom {
             }
         }
         let count = key.len();
-        let key_count = key_ids.len();
+        let key_count = key_ids.codes.len();
         let source = vec![NONE; count];
         let mut reads_from = ReadsFrom {
             key,
