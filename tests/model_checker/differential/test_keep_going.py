@@ -7,9 +7,10 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from dscheck import Verdict, always, eventually, explore, models, sometimes
+from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.properties import LIVENESS
 from dscheck.checker.search.counterexample import plain_counterexamples
-from dscheck.checker.search.lint.mistakes import skip_mistakes
+from dscheck.checker.search.lint.mistakes import are_mistakes_skipped
 from dscheck.cli.loading import load
 from model_checker.differential.agreement import check_trace
 from model_checker.differential.cells import Cell, Digit
@@ -23,8 +24,8 @@ pytestmark = pytest.mark.slow
 MUTANTS = [mutant for name in models.names() for mutant in load(name).mutants][::5]
 
 
-@plain_counterexamples()
-@skip_mistakes()
+@setting(plain_counterexamples, True)
+@setting(are_mistakes_skipped, True)
 def compare(model, **options):
     options["audit"] = "none"
     result = explore(model, keep_going=True, workers=1, **options)

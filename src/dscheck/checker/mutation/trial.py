@@ -25,13 +25,14 @@ from dscheck.checker.mutation.mutations import Mutations, Patch
 from dscheck.checker.mutation.outcome import Mutant
 from dscheck.checker.mutation.switch import EndlessLoop, NotApplicable
 from dscheck.checker.notation.bytecode import UnknownOperator
+from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.faults import can_happen
-from dscheck.checker.search.auditing import mutating
+from dscheck.checker.search.auditing import is_mutating
 from dscheck.checker.search.counterexample import plain_counterexamples
 from dscheck.checker.search.diagnostics.growth import find_outgrown
 from dscheck.checker.search.explore import explore
-from dscheck.checker.search.lint.mistakes import skip_mistakes
+from dscheck.checker.search.lint.mistakes import are_mistakes_skipped
 from dscheck.checker.search.omissions import list_advisory
 from dscheck.checker.search.reduction.symmetry import NotSymmetric
 from dscheck.checker.search.reports.headline import explain_undecided
@@ -66,9 +67,9 @@ class Trial:
         self.model, self.options = model, options
         self.mutations = Mutations(model)
         self.patches = {patch.mutation.key: patch for patch in self.mutations.patches}
-        # Without a patch, the switch only counts iterations. `mutating` keeps one audit on, even
+        # Without a patch, the switch only counts iterations. `is_mutating` keeps one audit on, even
         # with `audit="none"`: whether the model applies `is` to values, which direct runs may get wrong.
-        with self.mutations.apply(None, None) as switch, mutating():
+        with self.mutations.apply(None, None) as switch, setting(is_mutating, True):
             self.original = original = explore(model, **options, **original_options)
         # States can be compared only at one precision, so the mutants start at that of the original.
         if original.graph and original.graph.system.model.layout.precision != model.layout.precision:
@@ -130,7 +131,11 @@ class Trial:
                 checked.name for checked in self.original.properties if checked.name not in missed
             ]
         # Only a counterexample's length is needed, and warnings of mistakes are pointless for a mutant.
-        with plain_counterexamples(), skip_mistakes(), mutating():
+        with (
+            setting(plain_counterexamples, True),
+            setting(are_mistakes_skipped, True),
+            setting(is_mutating, True),
+        ):
             try:
                 return explore(self.model, **options)
             except NotSymmetric:  # the mutation has broken the symmetry

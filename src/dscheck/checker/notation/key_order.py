@@ -8,7 +8,8 @@ Equal dicts are one state. So a method finds the keys in an order that stands fo
 That gives Python's result unless the method depends on the order. To find out, the audit
 (rules/audits/dict_order.py) repeats its runs under a `Variation`, which selects other orders:
 
->>> with varying(Variation({"waiting": 1})) as variation:
+>>> from dscheck.checker.notation.context import setting
+>>> with setting(current_variation, Variation({"waiting": 1})) as variation:
 ...     variation.permute(["a", "b", "c"], "waiting", "Queue.waiting")
 ['c', 'b', 'a']
 """
@@ -306,12 +307,3 @@ class Variation:
 
 
 current_variation: ContextVar[Variation | None] = ContextVar("the variation of runs", default=None)
-
-
-@contextmanager
-def varying(variation: Variation) -> Iterator[Variation]:
-    token = current_variation.set(variation)
-    try:
-        yield variation
-    finally:
-        current_variation.reset(token)

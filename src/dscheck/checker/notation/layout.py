@@ -34,7 +34,7 @@ from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import FaultBudget
-from dscheck.checker.notation.precision import NeedsPrecision, Precision, label_variable, requested
+from dscheck.checker.notation.precision import NeedsPrecision, Precision, label_variable, requested_precision
 from dscheck.checker.notation.processes.registry import Processes, hide_frames
 from dscheck.checker.notation.quantifiers import enumerate_range, suggest_finite_type, universe
 from dscheck.checker.notation.real_objects import load_links
@@ -78,7 +78,7 @@ class Layout:
         self.nodes = nodes
         """In order of creation."""
         self.domains = domains
-        self.precision = requested.get()
+        self.precision = requested_precision.get()
         self.sharing = Sharing()
         """What all runs so far have shown about shared containers."""
         self.singletons = SingletonWatch(self)

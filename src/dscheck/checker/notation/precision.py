@@ -20,12 +20,12 @@ The precision only grows, so there are few such restarts.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Mapping
 from contextvars import ContextVar
 from operator import or_
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
+from dscheck.checker.notation.context import setting
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
@@ -115,17 +115,7 @@ class CannotSplit(NeedsPrecision):
         super().__init__(f"cannot split {', '.join(sorted(self.labels))}")
 
 
-requested: ContextVar[Precision] = ContextVar("the precision of new models", default=Precision())  # noqa: B039
-
-
-@contextmanager
-def requesting(precision: Precision) -> Iterator[None]:
-    """Give the models that the block instantiates this precision."""
-    token = requested.set(precision)
-    try:
-        yield
-    finally:
-        requested.reset(token)
+requested_precision: ContextVar[Precision] = ContextVar("the precision of new models", default=Precision())  # noqa: B039
 
 
 def raise_precision(current: Precision, error: NeedsPrecision) -> Precision:
@@ -148,7 +138,7 @@ def with_precision(model: Model, precision: Precision) -> Model:
     """Return an instance of the same model, with the same parameters, that has at least this precision."""
     if (precision := precision.join(model.layout.precision)) == model.layout.precision:
         return model
-    with requesting(precision):
+    with setting(requested_precision, precision):
         return type(model)(**model.params)
 
 

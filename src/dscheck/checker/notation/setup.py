@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from dscheck.checker.notation import values
 from dscheck.checker.notation.constants import allow_none_if_annotated, freeze_attributes
+from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.flat_containers import FlatVariables, NeedsProxies
 from dscheck.checker.notation.held_objects import CHANGED
 from dscheck.checker.notation.layout import DraftLayout, InitialState, Layout
@@ -29,8 +30,7 @@ from dscheck.checker.notation.precision import (
     NeedsPrecision,
     Precision,
     repeat_precisely,
-    requested,
-    requesting,
+    requested_precision,
 )
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, name_holder, running
 from dscheck.checker.notation.stand_ins import confirm_error
@@ -55,10 +55,10 @@ def set_up(model: Model) -> None:
     original_attributes = dict(vars(model))
 
     def attempt(precision: Precision) -> None:
-        with requesting(precision):
+        with setting(requested_precision, precision):
             _set_up(model, original_attributes)
 
-    repeat_precisely(attempt, requested.get().join(Precision()))
+    repeat_precisely(attempt, requested_precision.get().join(Precision()))
 
 
 def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:

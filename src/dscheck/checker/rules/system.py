@@ -21,8 +21,9 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck._compat.translation import translate_name
 from dscheck.checker.notation.closures import can_call
+from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.precision import CannotSplit, requesting
+from dscheck.checker.notation.precision import CannotSplit, requested_precision
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.dict_order import DictOrderAudit, Scope
@@ -350,7 +351,7 @@ def _create_abstract_model(declared: Declared, model: Model) -> Model:
     precision = model.layout.precision
     if precision.keeps_sharing:
         precision = precision._replace(keeps_sharing=False, has_real_objects=False, globals=frozenset())
-    with user_code(declared), requesting(precision):
+    with user_code(declared), setting(requested_precision, precision):
         abstract = create(model)
     if not isinstance(abstract, Model):
         raise ModelError(

@@ -11,8 +11,7 @@ The search reuses each footprint in other states. `Auditor` repeats some method 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Final
 
@@ -34,21 +33,8 @@ if TYPE_CHECKING:
 
 AUDIT_SAMPLE_SIZE: Final = 200
 """Footprints that `audit="sample"` runs again. This takes a few milliseconds."""
-_is_mutating: ContextVar[bool] = ContextVar("the search is one of `mutate`", default=False)
-
-
-def is_mutating() -> bool:
-    return _is_mutating.get()
-
-
-@contextmanager
-def mutating() -> Iterator[None]:
-    """Within the block, split nothing, and audit `is` after direct runs even with `audit="none"`."""
-    token = _is_mutating.set(True)
-    try:
-        yield
-    finally:
-        _is_mutating.reset(token)
+is_mutating: ContextVar[bool] = ContextVar("the search is one of `mutate`", default=False)
+"""If so, nothing is split, and `is` is audited after direct runs even with `audit="none"`."""
 
 
 class Auditor:
@@ -80,7 +66,7 @@ class Auditor:
         except KeyboardInterrupt:  # the verdict lists what is untested as an assumption
             return
         if audit == "none":
-            if is_mutating() and _has_run_directly(system):
+            if is_mutating.get() and _has_run_directly(system):
                 self._audit_identity(system, report)
             self.is_complete = True
             return
@@ -91,7 +77,7 @@ class Auditor:
                 )
             with system.timing_audit("`is`"):
                 self._audit_identity(system, report)
-            if not (self.needs_tracked_runs or are_mistakes_skipped()):
+            if not (self.needs_tracked_runs or are_mistakes_skipped.get()):
                 self.set_order_dependences = system.set_order_dependences  # the audit fills it
                 with system.timing_audit("the order of sets"):
                     audit_set_order(system, report, stored, self._budget, audit)

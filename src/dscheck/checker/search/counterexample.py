@@ -17,7 +17,7 @@ Each restricted copy is a new `System`, with its own numbers for trees, state sl
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from contextvars import ContextVar
 from functools import partial
 from itertools import accumulate, combinations, pairwise
@@ -47,7 +47,8 @@ if TYPE_CHECKING:
 _MAX_MESSAGE_SEARCH_STATES: Final = 2_000
 _MAX_NODE_SEARCH_STATES: Final = 200_000
 """The total for all searches with fewer nodes."""
-_is_plain: Final = ContextVar("plain counterexamples", default=False)
+plain_counterexamples: Final = ContextVar("plain counterexamples", default=False)
+"""Whether to skip minimisation and slicing, for a caller that needs only a counterexample's length."""
 
 
 class Candidate(NamedTuple):
@@ -65,16 +66,6 @@ class Counterexample(NamedTuple):
     """Whether minimisation, and the marking of irrelevant steps, were skipped, as for lack of time."""
 
 
-@contextmanager
-def plain_counterexamples() -> Iterator[None]:
-    """Skip minimisation and slicing in this block, for a caller that needs only a counterexample's length."""
-    token = _is_plain.set(True)
-    try:
-        yield
-    finally:
-        _is_plain.reset(token)
-
-
 def build_counterexample(
     system: System, report: Report | SymbolicReport, *, seconds: float | None, minimize: bool = True
 ) -> Counterexample:
@@ -84,7 +75,7 @@ def build_counterexample(
     """
     assert report.finding is not None
     finding = system.find_whole(report.trace, report.finding)
-    if seconds != 0 and not _is_plain.get():
+    if seconds != 0 and not plain_counterexamples.get():
         with suppress(KeyboardInterrupt), enforce_limits(seconds):
             path_system, path, engine_finding = (
                 minimize_path(system, report) if minimize else (system, report.trace, finding)

@@ -22,6 +22,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat import aliases
+from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.copies import CopyMismatch, uses_live_copies
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.parameters import resolve_parameters
@@ -334,7 +335,7 @@ class _Search:
             while True:
                 unsplit = checkpoint.unsplit if checkpoint else unsplit
                 # Coverage lists the values of whole places, and `mutate` compares them.
-                if request.engine != "explicit" or request.coverage or is_mutating():
+                if request.engine != "explicit" or request.coverage or is_mutating.get():
                     unsplit = None
                 current = omit_properties(model, request, failed)
                 exploration: Exploration | DividedWalks
@@ -388,13 +389,11 @@ def _run_with_fitting_copies(
     """Search with the kind of copies of nodes that the checkpoint needs. None means to try again."""
     if checkpoint is None:
         return exploration.run(progress)
-    token = uses_live_copies.set(checkpoint.has_live_copies)
     try:
-        return exploration.run(progress)
+        with setting(uses_live_copies, checkpoint.has_live_copies):
+            return exploration.run(progress)
     except CopyMismatch:
         checkpoint.resolve_copy_mismatch()
         return None
     except CheckpointReopened:
         return None
-    finally:
-        uses_live_copies.reset(token)

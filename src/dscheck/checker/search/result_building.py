@@ -221,7 +221,7 @@ class FinishedSearch:
             self.request.properties,
             is_complete=report.stop == "exhausted" and not report.pruned,
         )
-        if self.system.model.layout.processes and not are_mistakes_skipped():
+        if self.system.model.layout.processes and not are_mistakes_skipped.get():
             mistakes = chain(
                 stuck.find_stuck_processes(self.system, self._get_store(report), report), mistakes
             )

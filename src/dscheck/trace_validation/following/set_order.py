@@ -10,11 +10,12 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
+from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.source import format_line
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.rules.audits.instrumenting import instrumenting
-from dscheck.checker.rules.audits.set_iteration import SetOrders, Site, ordering_sets
+from dscheck.checker.rules.audits.set_iteration import SetOrders, Site, current_orders
 from dscheck.checker.rules.audits.set_uses import SetUses
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.common.errors import DscheckError
@@ -53,7 +54,7 @@ def warn_of_set_order(attempt: Attempt, budget: Budget) -> tuple[str, ...]:
 def _find_sites(attempt: Attempt, budget: Budget) -> list[Site]:
     def gets_further(orders: SetOrders) -> bool:
         try:
-            with ordering_sets(orders):
+            with setting(current_orders, orders):
                 other = Attempt(attempt.model, replace(attempt.request, failures={}), budget).run()
         except (DscheckError, Restart):
             return False

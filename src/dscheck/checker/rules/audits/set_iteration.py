@@ -3,7 +3,8 @@
 Instrumented code (instrumenting.py) passes whatever it iterates over to a `Site`. Under a `SetOrders`, that
 replaces a set by a list of its members:
 
->>> with ordering_sets(SetOrders({0: 1})):
+>>> from dscheck.checker.notation.context import setting
+>>> with setting(current_orders, SetOrders({0: 1})):
 ...     Site("model.py", 7).iterate({"b", "c", "a"}), Site("model.py", 8).bind(list)({2, 1})
 (['c', 'b', 'a'], [1, 2])
 
@@ -18,7 +19,6 @@ import heapq
 import itertools
 from collections import Counter, OrderedDict, deque
 from collections.abc import Callable, Hashable, Iterator, Mapping
-from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import partial, reduce
 from types import BuiltinFunctionType, MethodDescriptorType, MethodType, MethodWrapperType
@@ -113,16 +113,7 @@ class SetOrders:
         return rotated[::-1] if is_reversed else rotated
 
 
-_current: ContextVar[SetOrders | None] = ContextVar("the orders of sets", default=None)
-
-
-@contextmanager
-def ordering_sets(orders: SetOrders) -> Iterator[SetOrders]:
-    token = _current.set(orders)
-    try:
-        yield orders
-    finally:
-        _current.reset(token)
+current_orders: ContextVar[SetOrders | None] = ContextVar("the orders of sets", default=None)
 
 
 class Site(NamedTuple):
@@ -132,13 +123,13 @@ class Site(NamedTuple):
     line: int
 
     def iterate(self, iterable: Any) -> Any:
-        if _is_set(iterable) and (orders := _current.get()) is not None:
+        if _is_set(iterable) and (orders := current_orders.get()) is not None:
             return orders.arrange(iterable, self)
         return iterable
 
     def iterate_in_step(self, iterable: Any) -> Any:
         """For a loop such as ``any(try_send(p) for p in peers)``, whose order shows only in its effects."""
-        orders = _current.get()
+        orders = current_orders.get()
         return iterable if orders is None or orders.is_read_only else self.iterate(iterable)
 
     def iterate_items(self, iterable: Any) -> Iterator[Any]:

@@ -23,13 +23,14 @@ from random import Random
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from dscheck._engine import Search
+from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.instrumenting import instrumenting
 from dscheck.checker.rules.audits.repetition import SMALL_SEARCH, Effort, Evaluation, Repeater, Subject
 from dscheck.checker.rules.audits.set_dependences import Dependence
-from dscheck.checker.rules.audits.set_iteration import SetOrders, Site, ordering_sets
+from dscheck.checker.rules.audits.set_iteration import SetOrders, Site, current_orders
 from dscheck.checker.rules.audits.set_uses import MESSAGES, SetUses, list_entry_points
 from dscheck.checker.rules.instances import CONJUNCT, CONTINUATION, STEPS, SYMMETRY_CHECK, Instance
 from dscheck.checker.rules.slot import State
@@ -255,7 +256,7 @@ def _evaluate(
     is_step = repeater.system.instances[subject.tree].kind in STEPS
     orders = SetOrders(picks, only, is_read_only=not is_step, merges_equal=subject.after is not None)
     try:
-        with ordering_sets(orders):
+        with setting(current_orders, orders):
             return repeater.evaluate(subject), orders
     except CannotSplit:
         raise

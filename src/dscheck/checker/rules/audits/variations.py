@@ -13,7 +13,8 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator
 from typing import Final
 
-from dscheck.checker.notation.key_order import IDENTITY, Decision, Identities, Variation, varying
+from dscheck.checker.notation.context import setting
+from dscheck.checker.notation.key_order import IDENTITY, Decision, Identities, Variation, current_variation
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.rules.audits.listings import probe_listings
 from dscheck.checker.rules.audits.repetition import Branch, Evaluation, Repeater, Subject
@@ -110,7 +111,7 @@ class Comparison:
         if self._probes:
             probe_listings(self._repeater.system, self._subject.tree, self._subject.state, variation)
         self._sharing.is_paused = variation.may_pick_constant  # Python may not have it there
-        with varying(variation):
+        with setting(current_variation, variation):
             try:
                 evaluation = self._repeater.evaluate(self._subject)
             finally:

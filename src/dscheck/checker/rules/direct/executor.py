@@ -25,7 +25,7 @@ from dscheck.checker.rules.compiler.linker import Linker
 from dscheck.checker.rules.direct.calls import prepare_call
 from dscheck.checker.rules.direct.cells import Unsupported
 from dscheck.checker.rules.direct.direct_run import DirectRun
-from dscheck.checker.rules.direct.hooks import has_wrapper
+from dscheck.checker.rules.direct.hooks import step_wrapper
 from dscheck.checker.rules.direct.results import Results
 from dscheck.checker.rules.divergence import hidden_state_error
 from dscheck.common.errors import recording_raised
@@ -67,7 +67,7 @@ class Executor:
         self._compares_all = compile_mode == "check"
         self.linker = None
         # The steps of `mutate` must run in its wrapper.
-        if compile_mode != "off" and not has_wrapper():
+        if compile_mode != "off" and step_wrapper.get() is None:
             self.linker = Linker(system, run, results, compares_all=self._compares_all)
 
     def answer(self, batch: DirectBatch, *, is_audit: bool) -> dict[int, float]:

@@ -7,8 +7,7 @@ testing wraps each step.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any
 
@@ -18,23 +17,10 @@ if TYPE_CHECKING:
 Step = Callable[[], Any]
 StepWrapper = Callable[["Model", Step], Step]
 
-_wrapper: ContextVar[StepWrapper | None] = ContextVar("the wrapper of direct steps", default=None)
-
-
-@contextmanager
-def wrapping_steps(wrapper: StepWrapper) -> Iterator[None]:
-    token = _wrapper.set(wrapper)
-    try:
-        yield
-    finally:
-        _wrapper.reset(token)
-
-
-def has_wrapper() -> bool:
-    return _wrapper.get() is not None
+step_wrapper: ContextVar[StepWrapper | None] = ContextVar("the wrapper of direct steps", default=None)
 
 
 def wrap_step(model: Model, step: Step) -> Step:
     """Return the function to call for a direct run of a model's step."""
-    wrapper = _wrapper.get()
+    wrapper = step_wrapper.get()
     return step if wrapper is None else wrapper(model, step)

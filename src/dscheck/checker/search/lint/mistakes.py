@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Collection, Iterator
-from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
@@ -30,21 +29,8 @@ if TYPE_CHECKING:
     from dscheck.checker.search.diagnostics.coverage import StateStore
 
 
-_is_skipped: ContextVar[bool] = ContextVar("mistakes are not looked for", default=False)
-
-
-@contextmanager
-def skip_mistakes() -> Iterator[None]:
-    """Do not look for mistakes in this block, for a caller that has made them on purpose."""
-    token = _is_skipped.set(True)
-    try:
-        yield
-    finally:
-        _is_skipped.reset(token)
-
-
-def are_mistakes_skipped() -> bool:
-    return _is_skipped.get()
+are_mistakes_skipped: ContextVar[bool] = ContextVar("mistakes are not looked for", default=False)
+"""Set by a caller that has made mistakes on purpose."""
 
 
 def find_mistakes(
@@ -60,7 +46,7 @@ def find_mistakes(
     `store` is None after random walks, and `stored` is its number of states if it is an explicit search.
     `selected` is None for all properties. `is_complete` says whether all reachable states were visited.
     """
-    if are_mistakes_skipped():
+    if are_mistakes_skipped.get():
         return
     yield from describe_namesakes(type(system.model))  # methods that may override by accident
     excluded = find_excluded_values(system, store, stored)
@@ -89,7 +75,7 @@ def find_mistakes_in_source(
 
 def find_unstarted(model: Model, selected: Collection[str] | None = ()) -> Iterator[str]:
     """Yield a warning for each generator or coroutine that never runs, which may also cause a violation."""
-    if not model.layout.processes or are_mistakes_skipped():
+    if not model.layout.processes or are_mistakes_skipped.get():
         return
     yield from sorted(model.layout.processes.dropped_calls)
     for method in list_methods(model):
