@@ -23,7 +23,6 @@ from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.monitors.monitor import MonitorState
 from dscheck.checker.rules.networks import Queue
 from dscheck.checker.rules.reduction.quotient import Quotient
-from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.system import System
 
 StateKey = tuple[int, ...]
@@ -113,7 +112,7 @@ class StateKeys:
         before = self._search.state(source)
         state = self._counterparts[slot, before[slot]] if before[slot] else monitored.monitor.start
         tree, picks, _ = step
-        for event in self._system.run(tree, observe_state(before), picks).run.recorded:
+        for event in self._system.run_in(tree, before, picks).run.recorded:
             state = monitored.monitor.after(state, event) if monitored.covers(event) else state
         self._counterparts[pair] = state
         return state

@@ -157,8 +157,11 @@ class CompiledModel(ABC):
     def trees(self, *kinds: str) -> list[int]:
         return [tree for tree, instance in enumerate(self.instances) if instance.kind in kinds]
 
-    def runs(self, tree: int, state: State, picks: Sequence[int] = ()) -> Iterator[Footprint]:
-        return self._branches(tree, observe_state(state), picks, state)
+    def run_in(self, tree: int, state: State, picks: Sequence[int] = ()) -> Footprint:
+        return self.run(tree, observe_state(state), picks)
+
+    def runs(self, tree: int, state: State) -> Iterator[Footprint]:
+        return self._branches(tree, observe_state(state), (), state)
 
     def _branches(
         self, tree: int, observe: Observe, picks: Sequence[int], state: State
@@ -356,7 +359,7 @@ class CompiledModel(ABC):
         """Run a step, and return the successor state and the decoded result."""
         printed: Printed = []
         with capturing_prints(printed):
-            footprint = self.run(tree, observe_state(state), picks)
+            footprint = self.run_in(tree, state, picks)
         run, after = footprint.run, list(state)
         # The effects of a mapping are writes to the abstract model's state, and not to this one.
         if self.instances[tree].kind != "refines":
@@ -414,7 +417,7 @@ class CompiledModel(ABC):
     def abstract_state(self, state: State) -> list[int]:
         abstract = self._refined.encoding.default
         for tree in self.trees("refines"):
-            footprint = self.run(tree, observe_state(state), ())
+            footprint = self.run_in(tree, state)
             abstract = self._refined.encoding.slots.apply(abstract, *footprint.effects)
         return abstract
 

@@ -296,7 +296,7 @@ class System(CompiledModel):
             and self.instances[found].kind not in (*STEPS, "every_step", CONTINUATION)
         ):
             for tree in sorted(tree for tree in self.retired if tree < found):
-                if not (footprint := self.run(tree, observe_state(state_at(path, -1)), ())).result:
+                if not (footprint := self.run_in(tree, state_at(path, -1))).result:
                     return "always" if footprint.error is None else "fault", tree, []
         return finding
 

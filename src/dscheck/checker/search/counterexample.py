@@ -26,7 +26,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from dscheck._engine import Search
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.properties import LEMMAS, MONITORED
-from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import number_at
 from dscheck.checker.rules.system import System
 from dscheck.checker.traces.evidence import build_finding
@@ -208,7 +207,7 @@ def _find_violation(system: System, state: list[int], name: str) -> EngineFindin
     for tree, instance in enumerate(list(system.instances)):
         # Lemmas and monitored properties, such as @linearizable, are checked in each state like invariants.
         is_match = instance.name == name and instance.kind in ("always", *LEMMAS, *MONITORED)
-        if is_match and not system.run(tree, observe_state(state), ()).result:
+        if is_match and not system.run_in(tree, state).result:
             return "always", tree, []
     return None
 

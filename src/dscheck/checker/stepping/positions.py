@@ -14,7 +14,6 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import trim_state
 from dscheck.checker.traces.from_engine import assemble_trace, build_step
 from dscheck.common.limits import Budget, Limits
@@ -68,7 +67,7 @@ class Position:
     def evaluate(self, tree: int) -> Footprint:
         """Run a predicate in this state, unless it has run before."""
         if tree not in self._evaluations:
-            self._evaluations[tree] = self.system.run(tree, observe_state(self.state), ())
+            self._evaluations[tree] = self.system.run_in(tree, self.state)
         return self._evaluations[tree]
 
     def list_history(self) -> list[Position]:

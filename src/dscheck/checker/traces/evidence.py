@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.instances import STEPS
-from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import state_at
 from dscheck.checker.traces.explain import explain
 from dscheck.checker.traces.finding import Bindings, Failure, Finding, Location, Reason, locate
@@ -58,7 +57,7 @@ def _explain_deadlock(system: System, state: State) -> Finding:
     location = None
     is_implicit = any(end.is_implicit for end in system.model.declared("ends"))
     for tree in () if is_implicit else system.trees("ends"):
-        if not system.run(tree, observe_state(state), ()).result:
+        if not system.run_in(tree, state).result:
             ends = explain_state(system, system.instances[tree], state)
             suffix = f" for {ends.arguments_text}" if ends.arguments else ""
             reasons += (Reason(f"{ends.name} is false{suffix}{':' if ends.reasons else ''}"), *ends.reasons)

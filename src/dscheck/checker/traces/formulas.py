@@ -23,7 +23,6 @@ from typing import TYPE_CHECKING
 from dscheck.checker.notation.formulas import Compound, Condition, Formula, StepTest
 from dscheck.checker.rules.instances import CONDITION
 from dscheck.checker.rules.runs.footprint import DISABLED
-from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import State, is_same_state, state_at
 from dscheck.checker.traces.conditions import describe_condition, list_condition_values
 from dscheck.checker.traces.finding import Reason
@@ -154,7 +153,7 @@ class FormulaValues:
 
     def _test_state(self, atom: Formula, state: State) -> bool:
         if isinstance(atom, Condition):
-            return bool(self._system.run(self._conditions[atom], observe_state(state), ()).result)
+            return bool(self._system.run_in(self._conditions[atom], state).result)
         assert isinstance(atom, StepTest)
         return any(self._is_enabled(tree, state) for tree in find_matching_trees(self._system, atom))
 

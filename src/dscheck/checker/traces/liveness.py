@@ -16,7 +16,6 @@ from dscheck.checker.notation.properties import TEMPORAL
 from dscheck.checker.notation.views import VIEW, name_views
 from dscheck.checker.rules.instances import GOAL, STEPS, TRIGGER
 from dscheck.checker.rules.reduction.quotient import Quotient
-from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import State, is_same_state, state_at
 from dscheck.checker.traces.evidence import describe_violation, explain_state
 from dscheck.checker.traces.fairness import (
@@ -109,7 +108,7 @@ def complete_prefix(system: System, tree: int, path: list[EngineStep]) -> tuple[
 
 def evaluate_liveness(system: System, tree: int, state: State) -> int:
     """Return the bits GOAL and TRIGGER of a liveness property in a state."""
-    return int(system.run(tree, observe_state(state), ()).result)
+    return int(system.run_in(tree, state).result)
 
 
 def _describe_last_state(system: System, path: Sequence[EngineStep]) -> Iterator[Reason]:

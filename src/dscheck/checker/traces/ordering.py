@@ -19,7 +19,6 @@ from heapq import heappop, heappush
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import is_same_state, state_at
 from dscheck.checker.traces.from_engine import find_actor
 from dscheck.checker.traces.slicing import find_read_slots
@@ -92,7 +91,7 @@ def _find_dependencies(moves: Sequence[Move]) -> Iterator[set[int]]:
 def _build_move(system: System, before: Sequence[int], step: EngineStep) -> Move:
     tree, picks, _ = step
     slots = system.encoding.slots
-    footprint = system.run(tree, observe_state(before), picks)
+    footprint = system.run_in(tree, before, picks)
     writes, operators = footprint.effects
     return Move(
         step,
@@ -121,4 +120,4 @@ def _reexecute(system: System, path: Sequence[EngineStep], moves: Sequence[Move]
 
 
 def _is_within_bounds(system: System, state: Sequence[int]) -> bool:
-    return all(system.run(tree, observe_state(state), ()).result for tree in system.trees("bound"))
+    return all(system.run_in(tree, state).result for tree in system.trees("bound"))

@@ -13,7 +13,6 @@ from dscheck._engine import Search
 from dscheck.checker.notation.properties import LIVENESS
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.runs.footprint import DISABLED
-from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import state_at
 from dscheck.checker.traces.evidence import build_finding, explain_step
 from dscheck.checker.traces.finding import Finding
@@ -80,7 +79,7 @@ def _reproduce_deadlock(system: System, path: Sequence[EngineStep]) -> Violation
     if any(run.leaf != DISABLED for tree in system.trees(*STEPS) for run in system.runs(tree, state)):
         return None
     ends = system.trees("ends")
-    if ends and all(system.run(tree, observe_state(state), ()).result for tree in ends):
+    if ends and all(system.run_in(tree, state).result for tree in ends):
         return None
     engine_finding: EngineFinding = ("deadlock", -1, [])
     return build_finding(system, path, engine_finding), engine_finding
@@ -120,7 +119,7 @@ def _is_violated(system: System, tree: int, path: Sequence[EngineStep]) -> bool:
     """Return whether a property is false for the last state or step. An exception does not count."""
     _, _, state = path[-1]
     if system.instances[tree].step_observations is None:  # it is no @every_step, so it reads one state
-        run = system.run(tree, observe_state(state), ())
+        run = system.run_in(tree, state)
         return run.error is None and not run.result
     if len(path) == 1:
         return False

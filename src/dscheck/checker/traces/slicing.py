@@ -19,7 +19,6 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from dscheck.checker.rules.instances import EngineFinding
-from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import state_at
 
 if TYPE_CHECKING:
@@ -35,11 +34,11 @@ def compute_slice(
     kind, tree, picks = engine_finding
     if kind not in ("always", "fault"):  # deadlocks and disallowed steps depend on the whole state
         return None
-    needed = find_read_slots(system, system.run(tree, observe_state(state_at(path, -1)), picks).path)
+    needed = find_read_slots(system, system.run_in(tree, state_at(path, -1), picks).path)
     needed_by_step = []
     for (_, _, before), (tree, picks, _) in reversed(list(pairwise(path))):
         needed_by_step.append(needed)
-        footprint = system.run(tree, observe_state(before), picks)
+        footprint = system.run_in(tree, before, picks)
         writes, operators = footprint.effects
         written = {slot for slot, _ in writes}
         updated = {system.encoding.slots.updated_slot(operator) for operator in operators}

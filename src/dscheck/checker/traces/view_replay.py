@@ -16,7 +16,6 @@ from dscheck.checker.notation.properties import COUNTED
 from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.reduction.quotient import Quotient
 from dscheck.checker.rules.runs.footprint import DISABLED
-from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import State, is_same_state, state_at
 
 if TYPE_CHECKING:
@@ -35,7 +34,7 @@ _IGNORED_KINDS: Final = ("bound", "sometimes", COUNTED, "every_step")
 def evaluate_properties(system: System, state: State) -> dict[int, int]:
     """Return the result of each state predicate on which a verdict depends, by tree."""
     trees = system.trees(*(kind for kind in PREDICATES if kind not in _IGNORED_KINDS))
-    return {tree: system.run(tree, observe_state(state), ()).leaf for tree in trees}
+    return {tree: system.run_in(tree, state).leaf for tree in trees}
 
 
 def iter_steps(system: System, state: State, trees: Sequence[int]) -> Iterator[EngineStep]:

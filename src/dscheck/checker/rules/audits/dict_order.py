@@ -28,7 +28,6 @@ from dscheck.checker.rules.audits.listings import probe_listings
 from dscheck.checker.rules.audits.repetition import SMALL_SEARCH, Effort, Repeater, Subject, interleave
 from dscheck.checker.rules.audits.variations import Comparison
 from dscheck.checker.rules.instances import PREDICATES, STEPS
-from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import State, pad_state, trim_state
 from dscheck.common.formatting import join_with_and
 
@@ -291,7 +290,7 @@ class DictOrderAudit:
 
     def _is_within_bounds(self, state: State) -> bool:
         system = self._system
-        return all(system.run(tree, observe_state(state), ()).leaf == 1 for tree in system.trees("bound"))
+        return all(system.run_in(tree, state).leaf == 1 for tree in system.trees("bound"))
 
     def _list_subjects(self, runs: Iterable[tuple[int, State]]) -> Iterator[Subject]:
         """Return the runs that may depend on an order. The lines that list a dict take turns."""

@@ -23,7 +23,6 @@ from dscheck.checker.notation.values import key
 from dscheck.checker.rules.audits.object_run import ObjectRun, is_same_outcome, perform
 from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.runs.footprint import DISABLED, Footprint
-from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import State, trim_state
 from dscheck.common.errors import HiddenState
 from dscheck.common.limits import Budget
@@ -123,7 +122,7 @@ class IdentitySearch:
         system, state = self._system, visit.state
         is_expanded = True
         for tree in system.trees(*(kind for kind in PREDICATES if kind != "every_step")):
-            tracked = system.run(tree, observe_state(state), ())
+            tracked = system.run_in(tree, state)
             self._compare(tree, visit, self._start_run(visit), self._outcome_of(tree, state, tracked))
             is_expanded &= bool(tracked.result) or system.instances[tree].kind not in ("bound", "always")
         if not is_expanded:  # as in the search: the state is beyond a bound, or violates an invariant

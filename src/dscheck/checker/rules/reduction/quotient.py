@@ -140,12 +140,12 @@ class Quotient:
         return bool(all_none) and all(isinstance(key, bytes) and key.startswith(all_none) for key in keys)
 
     def is_within_bounds(self, state: State) -> bool:
-        return all(self._system.run(tree, observe_state(state), ()).result for tree in self._bounds)
+        return all(self._system.run_in(tree, state).result for tree in self._bounds)
 
     def find_representative(self, state: State) -> int | None:
         """Return the number of the first state of the search that has the same view, if there is one."""
         # `leaf` is the number that stands for the result of a view in the engine's keys.
-        results = [self._system.run(tree, observe_state(state), ()).leaf for tree in self._trees]
+        results = [self._system.run_in(tree, state).leaf for tree in self._trees]
         return self._representatives.get(self._build_key(results, state))
 
     def view_of(self, state: State) -> tuple[Hashable, tuple[tuple[int, int], ...], Hashable]:
