@@ -35,7 +35,7 @@ def with_alternatives(history: History, *alternatives: Alternative) -> History:
 
 
 def with_alternative_on_keys(history: History, alternative: Alternative) -> History:
-    """Add the reading that anything may have happened on `alternative.keys`, which explains violations there.
+    """Add a reading of `alternative.keys`. Without a `change`, it explains any violation on them.
 
     In `history.versioned` the reading applies to all keys, because that history has other codes for them.
     """

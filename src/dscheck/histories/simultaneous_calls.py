@@ -19,14 +19,13 @@ too.
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial
 
 import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.option_names import format_option
-from dscheck.histories.alternatives import with_alternative_on_keys, with_alternatives
-from dscheck.histories.history import FAIL, NEVER, Alternative, History, change_versioned, select_rows
+from dscheck.histories.alternatives import with_alternative_on_keys
+from dscheck.histories.history import FAIL, NEVER, Alternative, History, select_rows
 from dscheck.specifications.meanings import match_functions
 
 Numbers = npt.NDArray[np.int64]
@@ -80,7 +79,8 @@ def doubt_order_of_instants(history: History, *, may_be_reordered: bool) -> Hist
     # cannot move to a new process: ann#2 could not release ann's lock. The keys are put in doubt instead.
     if not len(before) or _depends_on_processes(history):
         return _doubt_affected_keys(history, before, after, remedy)
-    return _allow_any_order(_make_alternative(history, before, after, remedy), history)
+    alternative = _make_alternative(history, before, after, remedy)
+    return with_alternative_on_keys(history, replace(alternative, change=_separate_instants))
 
 
 def _find_simultaneous_instants(history: History) -> tuple[Rows, Rows]:
@@ -102,15 +102,6 @@ def _depends_on_processes(history: History) -> bool:
         for datatype, name in (("mutex", "release"), ("log", "poll"))
         for function in match_functions(history.functions, datatype).values()
     )
-
-
-def _allow_any_order(alternative: Alternative, history: History) -> History:
-    """Add the reading of `_separate_instants`.
-
-    In `history.versioned` it applies to all keys, because that history has other codes for them.
-    """
-    add = partial(_allow_any_order, replace(alternative, keys=None))
-    return with_alternatives(change_versioned(history, add), replace(alternative, change=_separate_instants))
 
 
 def _separate_instants(history: History) -> History:
@@ -158,14 +149,14 @@ def _mark_lasting(starts: Numbers, ends: Numbers) -> npt.NDArray[np.bool_]:
     return lasts
 
 
-def pair_neighbours(process: Numbers, rows: Rows) -> tuple[Rows, Rows]:
-    """Pair each of these rows with the next one of its process. Return the earlier rows, and the later.
+def pair_neighbours(group: Numbers, rows: Rows) -> tuple[Rows, Rows]:
+    """Pair each of these rows with the next one of its group. Return the earlier rows, and the later.
 
-    >>> pair_neighbours(process=np.array([7, 8, 7]), rows=np.arange(3))
+    >>> pair_neighbours(group=np.array([7, 8, 7]), rows=np.arange(3))
     (array([0]), array([2]))
     """
-    rows = rows[np.argsort(process[rows], kind="stable")]
-    is_same = process[rows[:-1]] == process[rows[1:]]
+    rows = rows[np.argsort(group[rows], kind="stable")]
+    is_same = group[rows[:-1]] == group[rows[1:]]
     return rows[:-1][is_same], rows[1:][is_same]
 
 

@@ -10,17 +10,18 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
-from contextlib import suppress
 from functools import _lru_cache_wrapper, cached_property, partial
 from inspect import unwrap
 from types import FunctionType, ModuleType
 from typing import Any, Final
 
+from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.marks import declared_in
+from dscheck.checker.notation.member_code import iter_names
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.common.new_builtins import FrozenDict
-from dscheck.common.user_frames import is_dscheck, is_user_code, nested_codes
+from dscheck.common.user_frames import is_dscheck, is_user_code
 from dscheck.specifications.specification import Specification
 
 _OPERATORS: Final = tuple(
@@ -28,10 +29,6 @@ _OPERATORS: Final = tuple(
     for name in ("lt", "le", "gt", "ge", "add", "sub", "or", "and", "contains", "getitem", "call", "bool")
 )
 """Special methods that code calls without naming them."""
-
-
-def _list_names(function: FunctionType) -> list[str]:
-    return [name for code in nested_codes(function.__code__) for name in code.co_names]
 
 
 def _file_of(module: object) -> str:
@@ -101,7 +98,7 @@ class StepCode:
                 self._visit(member)
                 function = getattr(member, "fget", None) or getattr(member, "__func__", member)
                 function = unwrap(function) if isinstance(function, FunctionType) else None
-                if not (isinstance(function, FunctionType) and name in _list_names(function)):
+                if not (isinstance(function, FunctionType) and name in iter_names(function)):
                     break  # it does not call the method that it overrides
 
     def _visit(self, value: object) -> None:
@@ -143,16 +140,14 @@ class StepCode:
 
     def _visit_function(self, function: FunctionType) -> Iterator[object]:
         # The closure is followed even in a library's function: a decorator keeps the user's function there.
-        for cell in function.__closure__ or ():
-            with suppress(ValueError):  # the variable has no value yet
-                yield cell.cell_contents
+        yield from list_captured(function).values()
         namespace = function.__globals__
         if not self._is_own(namespace.get("__name__")):
             return
         is_generated = function.__name__.startswith("__") and function.__code__.co_filename.startswith("<")
         if not is_generated:  # a method that `dataclass` generates has no source file to mutate
             self.functions.append(function)
-        names = _list_names(function)
+        names = list(iter_names(function))
         self._names.update(dict.fromkeys(names))
         # A function can call a method of an object without naming its class, so all global classes count.
         yield from (value for value in namespace.values() if isinstance(value, type))

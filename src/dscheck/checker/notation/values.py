@@ -33,6 +33,7 @@ from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
 from typing import Any, ClassVar, Final, NamedTuple
 
 from dscheck._engine import InvalidValue, Packed, freeze, list_children
+from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.introspection import (
     Ranked,
     TypeInfo,
@@ -352,9 +353,7 @@ class _Formatter:
         if is_immutable(value):
             return str(value.__qualname__)
         captured: list[tuple[str, Any]] = [("name", value.__name__)]
-        for name, cell in zip(value.__code__.co_freevars, value.__closure__ or (), strict=True):
-            with suppress(ValueError):  # not assigned
-                captured.append((name, cell.cell_contents))
+        captured += list_captured(value).items()
         if value.__defaults__:
             captured.append(("defaults", value.__defaults__))
         return self._format_record(value, captured, path)

@@ -39,9 +39,8 @@ from dscheck.common.limits import Budget
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.instances import EngineFinding
     from dscheck.checker.rules.system import System
-
-EngineFinding = tuple[str, int, list[int]]
 
 
 # For each method: the runs in the two phases. Then the stored states for phase 2.

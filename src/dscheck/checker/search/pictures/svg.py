@@ -5,7 +5,6 @@ Lengths are in pixels, and y grows downwards.
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass
 from math import hypot
@@ -212,17 +211,10 @@ def arrange_rows(graph: nx.MultiDiGraph[int]) -> list[list[int]]:
     (Sugiyama, Tagawa and Toda 1981). Positions are scaled to the range 0 to 1, so that rows of different
     lengths are comparable.
     """
-    depth = {node: 0 for node in graph if graph.nodes[node].get("initial")}
-    queue = deque(depth)
-    while queue:
-        node = queue.popleft()
-        for successor in sorted(graph.successors(node)):
-            if successor not in depth:
-                depth[successor] = depth[node] + 1
-                queue.append(successor)
-    layers: list[list[int]] = [[] for _ in range(max(depth.values(), default=-1) + 1)]
-    for node in sorted(depth):
-        layers[depth[node]].append(node)
+    from networkx import bfs_layers  # slow to import
+
+    initial = [node for node in graph if graph.nodes[node].get("initial")]
+    layers = [sorted(layer) for layer in bfs_layers(graph, initial)]
     for sweep in range(_SWEEPS):
         downwards = sweep % 2 == 0
         order = layers[1:] if downwards else layers[-2::-1]

@@ -19,11 +19,11 @@ from typing import Final
 import numpy as np
 
 from dscheck.common.option_names import format_option
-from dscheck.histories.formats.columns.fields import Rows
 from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.key_value.translation import UNSET
 from dscheck.histories.history import FAIL, NEVER, History
 from dscheck.histories.remedies import ColumnRemedy
+from dscheck.histories.simultaneous_calls import pair_neighbours
 from dscheck.histories.sources.column import Mask
 from dscheck.histories.values import NIL, Codes
 
@@ -79,7 +79,7 @@ def _advances_with_writes(log: Log, codes: Codes) -> bool:
     """
     history, values, is_given = log.history, get_values(log), codes != NIL
     writes, hits = mark_writes(log) & is_given, mark_hits(log) & is_given
-    earlier, later = _pair_by_key(history, writes | hits)
+    earlier, later = pair_neighbours(history.key, np.flatnonzero(writes | hits))
     # For each write that is followed by a read of its value: how far the number of the read is ahead.
     leads = (codes[later] - codes[earlier])[
         writes[earlier] & hits[later] & (values[earlier] == values[later])
@@ -87,7 +87,7 @@ def _advances_with_writes(log: Log, codes: Codes) -> bool:
     # if reads are usually one above the write of their value, writes log the version that they replaced
     if (leads == 1).sum() > (leads == 0).sum():
         return False
-    earlier, later = _pair_by_key(history, writes)
+    earlier, later = pair_neighbours(history.key, np.flatnonzero(writes))
     # A new version usually has a higher code. That holds for texts too, which get their codes in the order of
     # first occurrence. The code need only differ if the two writes overlap, and so may take effect in either
     # order, or if a counter has restarted at 0 or 1.
@@ -166,12 +166,6 @@ def is_store_wide(log: Log, numbers: Codes) -> bool:
     # with one counter, only one key can have the number 1
     counted_from_one = np.unique(log.history.key[writes & (numbers == 1)])
     return len(counted_from_one) < 2 and _measure_rises(log.history, numbers, writes, by=1) >= _MOST
-
-
-def _pair_by_key(history: History, rows: Mask) -> tuple[Rows, Rows]:
-    ordered = np.flatnonzero(rows)[np.argsort(history.key[rows], kind="stable")]
-    is_pair = history.key[ordered[:-1]] == history.key[ordered[1:]]
-    return ordered[:-1][is_pair], ordered[1:][is_pair]
 
 
 def _measure_rises(history: History, numbers: Codes, rows: Mask, *, by: int) -> float:
