@@ -42,9 +42,9 @@ _BINARY_FORMATS: Final = ("dbcop", "cobra")
 """Formats that have records instead of lines."""
 
 
-def format_size(history: History, left_out: int = 0) -> str:
-    """Format the number of operations or transactions, plus `left_out` that the history does not contain."""
-    return plural(len(history) + left_out, "operation" if history.micro is None else "transaction")
+def format_size(history: History) -> str:
+    """Format the number of operations or transactions."""
+    return plural(len(history), "operation" if history.micro is None else "transaction")
 
 
 def format_location(history: History, row: int) -> str:

@@ -3,7 +3,7 @@
 The state has one place for each key. It holds the key's entry: `ABSENT`, which is 0, or a tuple with the
 frozen value. If the dict keeps its order, the tuple also has the key's position:
 
->>> list_entries({"b": 5, "a": 7}, has_positions=True)
+>>> list_entries({"b": 5, "a": 7})
 {'b': (5, 0), 'a': (7, 1)}
 
 So an entry is true exactly if its key is present. A run thaws an entry at its first use. Its changes stay in
@@ -39,11 +39,9 @@ Entry = Any
 MISSING: Final = object()
 
 
-def list_entries(content: Mapping[Any, Any], *, has_positions: bool) -> dict[Any, Entry]:
+def list_entries(content: Mapping[Any, Any]) -> dict[Any, Entry]:
     values = {name: pack(value, "initial value of a variable") for name, value in content.items()}
-    if has_positions:
-        return {name: (value, position) for position, (name, value) in enumerate(values.items())}
-    return {name: (value,) for name, value in values.items()}
+    return {name: (value, position) for position, (name, value) in enumerate(values.items())}
 
 
 def join_entries(collection: Collection, entries: Iterable[tuple[Any, Entry]]) -> dict[Any, Any]:

@@ -84,9 +84,9 @@ def walk(
     return islice(visit(), MAX_OBJECTS)
 
 
-def walk_state(value: object, name: str = "") -> Iterator[tuple[str, Any]]:
+def walk_state(value: object) -> Iterator[tuple[str, Any]]:
     """Like `walk`, for what a state stores of an object: without the contents of singletons."""
-    return walk([(name, value)], lambda part: find_singleton(id(part)) is None)
+    return walk([("", value)], lambda part: find_singleton(id(part)) is None)
 
 
 def sort_objects(objects: Sequence[Any], root: object) -> list[int]:

@@ -409,7 +409,7 @@ class DictVariable(ObjectVariable):
         self.initial = unpack(pack(initial, _INITIAL))
         self.empty = self.initial.copy()
         self.empty.clear()
-        self._entries = list_entries(self.initial, has_positions=True)
+        self._entries = list_entries(self.initial)
 
     def is_buffered(self, owner: Any, key: Hashable) -> bool:
         return True

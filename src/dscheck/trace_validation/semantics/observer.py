@@ -63,15 +63,6 @@ class Observer:
         finally:
             self.mismatches = None
 
-    @contextmanager
-    def suspend(self) -> Iterator[None]:
-        collected = self.mismatches, self.dependencies
-        self.mismatches = self.dependencies = None
-        try:
-            yield
-        finally:
-            self.mismatches, self.dependencies = collected
-
     def reject(self, state: State, mismatch: Mismatch) -> None:
         if self.mismatches is not None:
             self.mismatches.append(replace(mismatch, state=state, reading=self.reading, step=self.step))

@@ -65,8 +65,6 @@ class InductionCounters:
     checked: int = 0
     """Those among them that were shown to preserve all invariants."""
     queries: int = 0
-    rounds: int = 0
-    """Passes through the phases, each with larger domains."""
 
 
 class Induction:
@@ -111,7 +109,6 @@ class Induction:
     # -- solver state
 
     def _start_round(self) -> None:
-        self._counters.rounds += 1
         self._solver = Solver(self._budget)
         self._state = SymbolicState(self._solver, self._domains)
         self._unrolling: Unrolling | None = None

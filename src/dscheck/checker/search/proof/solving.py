@@ -30,7 +30,6 @@ class ProofAborted(Exception):  # noqa: N818 - an outcome of the proof, not an e
 class Solver:
     def __init__(self, budget: Budget) -> None:
         self.context: Any = z3.Context()
-        self.queries = 0
         self._budget = budget
         self._scope_depth = self._definition_count = 0
         self._scoped_definitions: list[Any] = []
@@ -82,7 +81,6 @@ class Solver:
             raise ProofAborted("memory")
         if seconds is not None:
             self._solver.set("timeout", max(_MIN_TIMEOUT_MILLISECONDS, int(seconds * 1000)))
-        self.queries += 1
         try:
             answer = self._solver.check(*(formula for formula in assumptions if formula is not True))
         except z3.Z3Exception as error:
