@@ -5,9 +5,7 @@
 //! levels also for the order of two writers of a key. Most of this file converts these proofs to tuples, in
 //! which transactions and keys have their numbers in `Facts`.
 
-use dscheck_history::isolation::polygraph::{
-    self, Edge, EdgeKind, PolygraphVerdict, Proof, ProofCase, WriteOrder,
-};
+use dscheck_history::isolation::polygraph::{self, Edge, PolygraphVerdict, Proof, ProofCase, WriteOrder};
 use dscheck_history::isolation::weak::{self, BaseOrder, CommitEdge, EdgeReason, WeakLevel};
 use dscheck_history::isolation::{ExcludedWriters, Read, ambiguous_writers};
 use dscheck_util::budget::StopReason;
@@ -42,16 +40,17 @@ type Link = (u32, u32, &'static str, i64, i64);
 /// A cycle of a weak level. A `version` edge may come with a path that shows why the reader saw its source.
 type Cycle = Vec<(Link, Vec<Link>)>;
 
-fn to_link(step: &CommitEdge) -> Link {
-    let (kind, key, reader) = match step.reason {
+fn to_link(source: u32, target: u32, reason: EdgeReason) -> Link {
+    let (kind, key, reader) = match reason {
         EdgeReason::Session => ("session", -1, -1),
         EdgeReason::RealTime => ("real-time", -1, -1),
         EdgeReason::ReadsFrom { key } => ("wr", i64::from(key), -1),
         EdgeReason::VersionOrder { key } => ("ww", i64::from(key), -1),
+        EdgeReason::AntiDependency { key } => ("rw", i64::from(key), -1),
         EdgeReason::Overwritten { reader, key } => ("version", i64::from(key), i64::from(reader)),
         EdgeReason::Unknown => ("untold", -1, -1),
     };
-    (step.source, step.target, kind, key, reader)
+    (source, target, kind, key, reader)
 }
 
 type WriterChoice = (u32, u32, u32);
@@ -124,8 +123,9 @@ pub fn check_weak_level(
         Ok(None) => ("holds", ambiguous_writers::WeakProof::default()),
         Err(stop) => (stop.name(), ambiguous_writers::WeakProof::default()),
     };
+    let link = |step: &CommitEdge| to_link(step.source, step.target, step.reason);
     let to_cycle = |steps: &[CommitEdge]| {
-        steps.iter().map(|step| (to_link(step), step.visibility_path.iter().map(to_link).collect())).collect()
+        steps.iter().map(|step| (link(step), step.visibility_path.iter().map(link).collect())).collect()
     };
     Ok(WeakLevelReport {
         verdict,
@@ -145,17 +145,7 @@ fn to_order(order: &WriteOrder) -> Order {
 }
 
 fn to_links(cycle: &[Edge]) -> Vec<Link> {
-    let link = |edge: &Edge| {
-        let (kind, key) = match edge.kind {
-            EdgeKind::Session => ("session", -1),
-            EdgeKind::RealTime => ("real-time", -1),
-            EdgeKind::WriteRead { key } => ("wr", i64::from(key)),
-            EdgeKind::WriteWrite { key } => ("ww", i64::from(key)),
-            EdgeKind::ReadWrite { key } => ("rw", i64::from(key)),
-        };
-        (edge.source, edge.target, kind, key, -1)
-    };
-    cycle.iter().map(link).collect()
+    cycle.iter().map(|edge| to_link(edge.source, edge.target, edge.kind)).collect()
 }
 
 fn to_case(case: &ProofCase) -> CaseTuple {

@@ -30,23 +30,7 @@ use crate::isolation::weak::{BaseOrder, EdgeReason, emit_base_edges};
 pub struct Edge {
     pub source: u32,
     pub target: u32,
-    pub kind: EdgeKind,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum EdgeKind {
-    Session,
-    RealTime,
-    WriteRead {
-        key: u32,
-    },
-    WriteWrite {
-        key: u32,
-    },
-    /// The target overwrote a version that the source read.
-    ReadWrite {
-        key: u32,
-    },
+    pub kind: EdgeReason,
 }
 
 #[derive(Clone, Debug)]
@@ -72,7 +56,7 @@ pub struct Explainer<'a, 'b> {
     /// Per node: its outgoing links, in insertion order.
     outgoing: Vec<Vec<u32>>,
     /// Whether each (source, target) of the base order is a session or a real-time edge.
-    base_edge_kinds: FastMap<(u32, u32), EdgeKind>,
+    base_edge_kinds: FastMap<(u32, u32), EdgeReason>,
 }
 
 impl<'a, 'b> Explainer<'a, 'b> {
@@ -83,10 +67,7 @@ impl<'a, 'b> Explainer<'a, 'b> {
         }
         let mut base_edge_kinds = FastMap::default();
         emit_base_edges(polygraph.facts, base, &mut |before: u32, after: u32, reason| {
-            base_edge_kinds.insert(
-                (before, after),
-                if reason == EdgeReason::Session { EdgeKind::Session } else { EdgeKind::RealTime },
-            );
+            base_edge_kinds.insert((before, after), reason);
         });
         Explainer { polygraph, outgoing, base_edge_kinds }
     }
@@ -143,11 +124,11 @@ impl<'a, 'b> Explainer<'a, 'b> {
             DecisionReason::Given => return None,
             DecisionReason::WriteCycle => (
                 self.polygraph.ww_edge(record.write_order.reversed()),
-                Edge { source: later, target: earlier, kind: EdgeKind::WriteWrite { key } },
+                Edge { source: later, target: earlier, kind: EdgeReason::VersionOrder { key } },
             ),
             DecisionReason::ReadCycle(reader) => (
                 self.polygraph.rw_edge(reader, earlier),
-                Edge { source: reader, target: earlier, kind: EdgeKind::ReadWrite { key } },
+                Edge { source: reader, target: earlier, kind: EdgeReason::AntiDependency { key } },
             ),
         };
         let (source, target) = edge;
@@ -216,7 +197,7 @@ impl<'a, 'b> Explainer<'a, 'b> {
                 (Some(source), None) => pending_source = Some(source),
                 (None, Some(target)) => {
                     let source = pending_source.take().unwrap_or(target);
-                    edges.push(Edge { source, target, kind: EdgeKind::RealTime });
+                    edges.push(Edge { source, target, kind: EdgeReason::RealTime });
                 }
                 _ => {}
             }
@@ -229,18 +210,22 @@ impl<'a, 'b> Explainer<'a, 'b> {
     /// A decision adds links to the later writer: a ww link from the earlier writer, and rw links from the
     /// readers of the earlier version. A link with `NO_DECISION`, which is no valid index, is a wr edge if
     /// the target read from the source, and is otherwise in the base order.
-    fn edge_kind(&self, decision: u32, source: u32, target: u32) -> EdgeKind {
+    fn edge_kind(&self, decision: u32, source: u32, target: u32) -> EdgeReason {
         if let Some(record) = self.polygraph.decisions.get(decision as usize) {
             let key = record.write_order.key;
             let is_write = record.write_order.earlier == source;
-            return if is_write { EdgeKind::WriteWrite { key } } else { EdgeKind::ReadWrite { key } };
+            return if is_write {
+                EdgeReason::VersionOrder { key }
+            } else {
+                EdgeReason::AntiDependency { key }
+            };
         }
         let facts = self.polygraph.facts;
         let start = facts.reads.partition_point(|read| read.reader < target);
         let mut reads = facts.reads[start..].iter().take_while(|read| read.reader == target);
         match reads.find(|read| read.writer == source) {
-            Some(read) => EdgeKind::WriteRead { key: read.key },
-            None => self.base_edge_kinds.get(&(source, target)).copied().unwrap_or(EdgeKind::Session),
+            Some(read) => EdgeReason::ReadsFrom { key: read.key },
+            None => self.base_edge_kinds.get(&(source, target)).copied().unwrap_or(EdgeReason::Session),
         }
     }
 }

@@ -48,7 +48,7 @@ mod windows;
 
 pub use ambiguous_reads::ReadCandidates;
 pub use encoding::{StrongLevel, WriteOrder};
-pub use explain::{Edge, EdgeKind};
+pub use explain::Edge;
 pub use proof::{Proof, ProofCase};
 pub use transaction_order::TransactionOrder;
 pub use weak_candidates::{NarrowedFacts, can_follow_sources, narrow_candidates};

@@ -23,13 +23,13 @@ use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::minimization::minimize_by_chunks;
 
 use super::encoding::{DecisionReason, Polygraph, StrongLevel, WriteOrder};
-use super::explain::{Edge, EdgeKind, Explainer, Justification, Lemma};
+use super::explain::{Edge, Explainer, Justification, Lemma};
 use super::prune::{PruneResult, prune};
 use super::{PolygraphVerdict, prune_and_solve};
 use crate::isolation::excluded_writers::ExcludedWriters;
 use crate::isolation::facts::{Facts, Read};
 use crate::isolation::subset::restrict;
-use crate::isolation::weak::BaseOrder;
+use crate::isolation::weak::{BaseOrder, EdgeReason};
 
 /// A core of at most this many transactions is not worth minimising a second time.
 const SMALL_CORE: usize = 6;
@@ -197,7 +197,7 @@ impl ProofCase {
     }
 
     pub(crate) fn uses_base_order(&self) -> bool {
-        let is_base = |edge: &Edge| matches!(edge.kind, EdgeKind::Session | EdgeKind::RealTime);
+        let is_base = |edge: &Edge| matches!(edge.kind, EdgeReason::Session | EdgeReason::RealTime);
         self.cycle.iter().any(is_base) || self.lemmas.iter().any(|lemma| lemma.cycle.iter().any(is_base))
     }
 }

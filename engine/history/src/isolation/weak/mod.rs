@@ -52,7 +52,7 @@ pub enum WeakLevel {
     Causal,
 }
 
-/// The reason why one transaction must commit before another.
+/// The reason why one transaction must precede another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum EdgeReason {
     Session,
@@ -67,6 +67,10 @@ pub enum EdgeReason {
     /// The source's write of the key is visible to `reader`, which read the key from the target.
     Overwritten {
         reader: u32,
+        key: u32,
+    },
+    /// The target overwrote a version that the source read. Only the strong levels have such edges.
+    AntiDependency {
         key: u32,
     },
     /// The budget ran out before the reason was found.

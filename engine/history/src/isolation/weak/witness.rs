@@ -132,7 +132,7 @@ fn complexity(reason: EdgeReason) -> u8 {
         EdgeReason::Session => 1,
         EdgeReason::VersionOrder { .. } => 2,
         EdgeReason::RealTime => 3,
-        EdgeReason::Overwritten { .. } => 4,
+        EdgeReason::Overwritten { .. } | EdgeReason::AntiDependency { .. } => 4,
         EdgeReason::Unknown => 5,
     }
 }
