@@ -30,7 +30,7 @@ class LogError(DscheckError):
 class Reading:
     """One possible meaning of a record: at most one step of the model, and facts about it.
 
-    Whatever a reading leaves open may have any value. docs/implementations/mapping-logs-to-steps.md describes
+    Whatever a reading leaves open may have any value. docs/reference/readings.md describes
     how values are compared.
     """
 

@@ -12,7 +12,7 @@ The action is taken out of the record first, then the fields named like its para
 A record names its step, or gives its label as in traces, such as `timeout(s1)`. An object of facts inside a
 record, such as the value of `after`, may also give the value of a Python `@property`.
 
-docs/implementations/mapping-logs-to-steps.md describes the records for users.
+docs/reference/readings.md describes the records for users.
 """
 
 from __future__ import annotations
