@@ -72,7 +72,7 @@ def get_stored(value: Any) -> Any:
 
 
 def iter_scalars(value: Any) -> Iterator[Any]:
-    if isinstance(value, Mapping | tuple | frozenset):
+    if isinstance(value, Mapping | list | tuple | frozenset):
         for item in value.values() if isinstance(value, Mapping) else value:
             yield from iter_scalars(item)
     elif isinstance(value, bytes):

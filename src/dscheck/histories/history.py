@@ -219,6 +219,8 @@ class History:
     """
     alternatives: tuple[Alternative, ...] = ()
     """Other interpretations of ambiguous input. A verdict stands only if they agree with it."""
+    parse_initial: Callable[[Any, History], History] | None = None
+    """For a table: gives a history an initial value, which it reads as it read the results."""
 
     def __len__(self) -> int:
         return len(self.process)

@@ -46,10 +46,9 @@ class CollectionSpecification(Specification):
                 f"the initial value of {with_article(self.name)} cannot contain nil: the result nil means "
                 "that it is empty"
             )
-        self._elements = tuple(elements)
 
     def initial(self) -> Hashable:
-        return self.make_state(self._elements)
+        return self.make_state(tuple(self.beginning or ()))
 
     def make_state(self, elements: tuple[Any, ...]) -> Hashable:
         """Return the state with these elements. A subclass sorts them if their order must not matter."""

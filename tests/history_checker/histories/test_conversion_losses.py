@@ -118,6 +118,8 @@ OPERATIONS = {"process", "function", "functions", "outcome", "key", "argument", 
 COMPARED_ELSEWHERE = {*OPERATIONS, "invoked", "returned", "hints", "versioned"}
 """`test_writing` changes the operations, and `test_key_value_tables` converts stores. The hints are below."""
 ONLY_FOR_MESSAGES = {"line", "name", "format", "files", "file"}
+SPELLING_OF_THE_SOURCE = {"parse_initial"}
+"""Not kept: a copy has its own spelling of values, which an initial value for that copy must follow."""
 
 METADATA_FEATURES = {
     "datatype": hint("datatype", "priority-queue"),
@@ -154,6 +156,7 @@ def test_every_field_is_classified() -> None:
         *HISTORY_FEATURES,
         *COMPARED_ELSEWHERE,
         *ONLY_FOR_MESSAGES,
+        *SPELLING_OF_THE_SOURCE,
     }
     assert set(Metadata._fields) == METADATA_FEATURES.keys()
     tested = {name for feature in FEATURES.values() for name in feature.add(build_queue()).hints}

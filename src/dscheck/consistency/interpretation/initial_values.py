@@ -105,8 +105,8 @@ def _reject_per_key_values(history: History, specification: Specification, initi
     # The value of a single sorted set is itself a map, from members to scores.
     if specification.name == "sorted-set" or not (isinstance(initial, dict) and initial and history.has_keys):
         return
-    keys = {history.values.value(int(code)) for code in np.unique(history.key)}
-    if keys.issuperset(initial):
+    keys = {str(history.values.value(int(code))) for code in np.unique(history.key)}
+    if keys.issuperset(map(str, initial)):
         raise DscheckError(
             f"{format_literal(initial)} looks like a value for each key, but `initial` applies to every key: "
             "if they differ, record a write of each as the first operations"

@@ -14,6 +14,7 @@ that were made when it interprets a part, such as the calls on some keys, or an 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any, Final
@@ -222,15 +223,11 @@ def _leave_out_extras(interpretation: Interpretation) -> Interpretation:
 
 
 def _name_functions(interpretation: Interpretation) -> Interpretation:
-    history, model, names = (
-        interpretation.history,
-        interpretation.decisions.model,
-        interpretation.decisions.names,
-    )
+    history, names = interpretation.history, interpretation.decisions.names
     if names is not None:
         renamed = rename_functions(history, names)
         return replace(interpretation, history=renamed, recorded=renamed)
-    renamed = canonicalise_functions(history, model)
+    renamed = canonicalise_functions(history, interpretation.decisions.model)
     names = {name: name for name in history.functions}
     if renamed is not history:
         # The first call of each function shows its new name.
@@ -306,6 +303,21 @@ def _check_options(interpretation: Interpretation) -> Interpretation:
     return interpretation
 
 
+def _parse_initial(interpretation: Interpretation) -> Interpretation:
+    """Read the initial value as a table's results were read: if "0" became 0 there, it does so here."""
+    history, specification = interpretation.history, interpretation.decisions.specification
+    given = history.metadata.initial if specification is None else specification.beginning
+    if history.parse_initial is None or is_own(specification) or not isinstance(given, str | float | tuple):
+        return interpretation
+    parsed = interpretation.change(partial(history.parse_initial, given))
+    if parsed.history.metadata.initial is given:
+        return parsed
+    if specification is not None:
+        specification = copy(specification)
+        specification.beginning = parsed.history.metadata.initial
+    return parsed.decide(specification=specification, initial=parsed.history.metadata.initial)
+
+
 def _normalise_results(interpretation: Interpretation) -> Interpretation:
     normalise = partial(
         normalise_results,
@@ -353,5 +365,6 @@ PASSES: Final = (
     _choose_levels,
     _choose_datatype,
     _check_options,
+    _parse_initial,
     *_VALUE_PASSES,
 )

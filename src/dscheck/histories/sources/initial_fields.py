@@ -19,6 +19,7 @@ from typing import Any, Final
 
 from dscheck.common.account import Guess
 from dscheck.common.option_names import format_option
+from dscheck.histories.accesses import iter_scalars
 from dscheck.histories.accounting import with_account
 from dscheck.histories.alternatives import with_alternative_on_keys
 from dscheck.histories.errors import shorten_input
@@ -106,10 +107,4 @@ def _collect_unwritten(history: History) -> dict[str, set[int]]:
 
 def _iter_scalars(value: Any) -> Iterator[str]:
     """Yield the strings and numbers in a value as text, since the reader may have turned "5" into 5."""
-    pending = [value]
-    while pending:
-        item = pending.pop()
-        if isinstance(item, dict | list | tuple | frozenset):
-            pending += item.values() if isinstance(item, dict) else item
-        elif item is not None and type(item) is not bool:
-            yield str(item)
+    return (str(scalar) for scalar in iter_scalars(value) if type(scalar) is not bool)

@@ -170,7 +170,7 @@ def _render_load(load: Load) -> Iterator[str]:
             entry.key,
             float(entry.reads),
             float(entry.others),
-            f"{entry.reads + entry.others:,}  {_format_share(entry.reads + entry.others, load)}",
+            f"{entry.reads + entry.others:,}  {(entry.reads + entry.others) / load.operations:.1%}",
         )
         for entry in load.top
     ]
@@ -180,10 +180,6 @@ def _render_load(load: Load) -> Iterator[str]:
     )
     legend = '<i class="reads"></i>reads <i class="others"></i>others'
     yield from _render_section("Keys", legend, note, render_bars(rows, "accesses per key"))
-
-
-def _format_share(count: int, load: Load) -> str:
-    return f"{count / load.operations:.1%}"
 
 
 def format_tooltips(series: OverTime) -> list[str]:

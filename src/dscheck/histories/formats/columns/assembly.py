@@ -40,9 +40,7 @@ from dscheck.histories.formats.columns.rows.pipelining import (
 )
 from dscheck.histories.formats.columns.rows.transactions import read_transaction_rows
 from dscheck.histories.formats.columns.status.advice import advise_on_status
-from dscheck.histories.formats.columns.status.refusals import (
-    correct_guesses,
-)
+from dscheck.histories.formats.columns.status.refusals import correct_guesses
 from dscheck.histories.formats.columns.status.resolution import OutcomeResolver, Reading
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import Alternative, History
@@ -53,6 +51,7 @@ from dscheck.histories.unused_columns import with_unused_columns
 from dscheck.histories.unwritten_values import with_misread_values
 from dscheck.histories.url_keys import doubt_queries_in_keys
 from dscheck.histories.validation import validate
+from dscheck.histories.values import NIL
 from dscheck.histories.vocabulary import has_own_functions
 
 _ROW_READERS: Final = {
@@ -83,6 +82,10 @@ def assemble_history(table: Table, dropped: int, schema: Schema, cells: Cells) -
         history = with_misread_values(history)
     if not schema.table.is_from_mapping:
         history = _doubt_missing_results(schema, doubt_queries_in_keys(history))
+        if (results := schema.table.result_field) and cells.steps is None:
+            nulls = results.cells.take((cells.value == NIL) & ~cells.functions.mark_value_arguments())
+            parse = partial(schema.table.syntax.parse_initial, results.cells.types, set(nulls.distinct))
+            history = replace(history, parse_initial=parse)
     if warnings := [*_iter_warnings(schema, history), *history.hints.get("warnings", ())]:
         history = replace(history, hints={**history.hints, "warnings": warnings})
     if columns := _collect_unused(schema):
@@ -130,11 +133,8 @@ def _separate_overlaps(schema: Schema, history: History) -> History:
         table = schema.table
         if not table.has("duration"):
             return separated
-        remedy = (
-            "leave process= out"
-            if table.is_from_mapping
-            else ColumnRemedy(f"use {format_option('columns', 'process=')}")
-        )
+        option = format_option("columns", "process=")
+        remedy = "leave process= out" if table.is_from_mapping else ColumnRemedy(f"use {option}")
         # If nearly all calls overlap, the column of durations may really hold the times of the ends.
         return doubt_constant_overlap(history.process, separated, remedy)
     if has_overlaps(history):

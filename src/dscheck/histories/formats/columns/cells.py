@@ -119,12 +119,8 @@ def parse_value(cell: Any, words: Mapping[str, bool] = _CANONICAL_BOOLEANS) -> A
     # A float is canonical if Python prints it in the same way. -0.0 equals 0.0, so it stays a string.
     if _FLOAT.fullmatch(cell) and repr(float(cell)) == cell != "-0.0":
         return float(cell)
-    return _parse_json(cell) if cell[0] in '[{"' else cell
-
-
-def _parse_json(cell: str) -> Any:
     try:
-        return _normalise(DECODER.decode(cell))
+        return _normalise(DECODER.decode(cell)) if cell[0] in '[{"' else cell
     except json.JSONDecodeError:
         return cell
 

@@ -91,7 +91,8 @@ def _encode_micro(history: History, row: int, phase: str, encode: Encode, keywor
     """The invocation of a successful transaction has nil for the values read."""
     micro, value = history.micro, history.values.value
     assert micro is not None
-    separator, parts = _get_separator(keyword), []
+    separator = " " if keyword("r") == ":r" else ","
+    parts = []
     for step in range(micro.offsets[row], micro.offsets[row + 1]):
         kind = int(micro.kind[step])
         is_known = phase != INVOKE or history.outcome[row] != OK or kind not in (READ, SCAN)
@@ -99,10 +100,6 @@ def _encode_micro(history: History, row: int, phase: str, encode: Encode, keywor
         items = (keyword(MICRO_KINDS[kind]), encode(value(int(micro.key[step]))), encode(step_value))
         parts.append(f"[{separator.join(items)}]")
     return f"[{separator.join(parts)}]"
-
-
-def _get_separator(keyword: Encode) -> str:
-    return " " if keyword("r") == ":r" else ","
 
 
 def _encode_fault(event: Event, phase: str, encode: Encode, keyword: Encode) -> list[Fields]:

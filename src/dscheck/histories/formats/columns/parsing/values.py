@@ -30,10 +30,12 @@ from dscheck.common.lexicon.cells import (
     NULLS,
     POSTGRES_BOOLEANS,
 )
+from dscheck.histories.alternatives import with_alternatives
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import MISSING, detect_booleans, parse_identifier, parse_value
 from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.functions import Functions
+from dscheck.histories.history import Alternative, History
 from dscheck.histories.values import Codes, Values
 
 VALUE_ROLES: Final = ("argument", "result", "value")
@@ -71,11 +73,35 @@ class Syntax:
         # `results` applies to a "value" column too. That is safe, because it has no word that is an argument.
         if role != "argument":
             overrides.update(self.results)
-        if not overrides:
-            return partial(parse_value, words=self.booleans)
         return lambda cell: (
-            overrides[text] if (text := _get_text(cell)) in overrides else parse_value(cell, self.booleans)
+            overrides[str(cell)]
+            if isinstance(cell, str | float) and str(cell) in overrides
+            else parse_value(cell, self.booleans)
         )
+
+    def parse_initial(self, types: set[type], nulls: set[Any], given: Any, history: History) -> History:
+        """Set the initial value, given the `types` of the results' cells and their spellings of nil."""
+
+        def parse(value: Any) -> Any:
+            if not isinstance(value, str | float) or history.values.find(value) is not None:
+                return value
+            try:
+                parsed = self.make_parser("result")(value)
+            except ValueError:
+                return value
+            # A file that has real numbers or lists distinguishes them from their texts.
+            is_distinct = type(value) is str and (list if type(parsed) is tuple else type(parsed)) in types
+            return value if parsed is None or is_distinct else parsed
+
+        if isinstance(given, tuple) and not history.values.kinds:  # each element has a cell of its own
+            return history.with_initial(tuple(map(parse, given)))
+        if isinstance(given, str) and given in nulls and history.values.find(given) is None:
+            if len(nulls) == 1 and "delete" not in history.functions:
+                return history.with_initial(None)
+            cause = f"the initial value {given!r}, which the table reads as nil, like a missing key"
+            remedy = "leave it out if it means no value, or else write it in JSON quotes in the table"
+            history = with_alternatives(history, Alternative(cause, remedy))
+        return history.with_initial(parse(given))
 
     def encode(self, column: Field, role: str, values: Values) -> Codes:
         """Return the value code of each row's cell. Raises HistoryError for an invalid one."""
@@ -198,10 +224,6 @@ def check_mixed_types(column: Field, role: str) -> None:
                 f"{column.line(earlier):,}, so they may be one {role} or two"
             )
             raise HistoryError(problem, line=column.line(row), fix="use one type for it")
-
-
-def _get_text(cell: Any) -> str:
-    return str(cell) if isinstance(cell, str | float) else ""
 
 
 def _parse_required(role: str, read: Callable[[Any], Any], cell: Any) -> Any:
