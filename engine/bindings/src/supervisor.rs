@@ -47,6 +47,7 @@ impl Supervisor {
             saves_stops: read("saves_stops")?,
             has_tcp_states: read("has_tcp_states")?,
             syncs_ranges: read("syncs_ranges")?,
+            reports_syncs: read("reports_syncs")?,
             hides_host: read("hides_host")?,
             fixes_host_files: read("fixes_host_files")?,
         };

@@ -11,4 +11,5 @@ pub struct Rules {
     pub syncs_ranges: bool,
     pub hides_host: bool,
     pub fixes_host_files: bool,
+    pub reports_syncs: bool,
 }

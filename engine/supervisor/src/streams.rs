@@ -143,10 +143,15 @@ impl Streams {
     }
 
     pub fn add_segments(&mut self, time: Time, segments: Vec<u8>) {
-        self.turn_bytes += segments.len();
-        self.must_end_turn |= self.stop_at_output || self.turn_bytes > MAX_TURN_BYTES;
         self.has_output = true;
-        self.output.push((time, segments));
+        self.add_notice(time, segments);
+    }
+
+    /// Adds output that does not end the program's start-up.
+    pub fn add_notice(&mut self, time: Time, notice: Vec<u8>) {
+        self.turn_bytes += notice.len();
+        self.must_end_turn |= self.stop_at_output || self.turn_bytes > MAX_TURN_BYTES;
+        self.output.push((time, notice));
     }
 
     /// Joins the last two segments, if they are small writes to one connection in quick succession.

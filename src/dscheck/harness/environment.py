@@ -60,6 +60,10 @@ class Fault:
     """Whether there is no reason to wait before healing it, as after a command that failed."""
     error: str = ""
     """Why a `@step` method of the user's system failed, on the last node where it did."""
+    point: str = ""
+    """The point of its step, if it began there."""
+    position: str = ""
+    """If it hit one node of a simulated application, the events of that node between which it began."""
 
     @property
     def kind(self) -> str:

@@ -21,14 +21,12 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import count
 from types import TracebackType
-from typing import Final, Self
+from typing import Self
 
 from dscheck.harness.environment import Deadline, Environment, Fault
 from dscheck.harness.partitions import PARTITIONS
+from dscheck.harness.plan import MAX_TRIGGER_WAIT as MAX_TRIGGER_WAIT
 from dscheck.harness.plan import SECOND, FaultStep
-
-MAX_TRIGGER_WAIT: Final = SECOND // 2
-"""After this time, a fault begins without the event that it waits for."""
 
 
 @dataclass(slots=True, eq=False)
@@ -153,20 +151,24 @@ class Nemesis:
             self._begin(injection, targets)
             return
 
-        def begin_after_trigger() -> None:
-            injection.watched_node = targets[0]
-            self._begin(injection, targets)
-
-        # Exactly one of the two callbacks begins the fault: `stop_watching` cancels the first, and returns
-        # whether the trigger has not occurred yet.
-        stop_watching = self._nodes.watch(targets[0], step, begin_after_trigger)
+        def begin_after_trigger(node: str) -> None:
+            stop_watching()
+            if injection.fault is None:  # two nodes may reach a point at once
+                injection.watched_node = node
+                self._begin(injection, (node,) if step.point else targets)
 
         def begin_without_trigger() -> None:
-            was_still_waiting = stop_watching()
-            if was_still_waiting:
-                self._begin(injection, targets)
+            if stop_watching():
+                self._begin(injection, targets[:1] if step.point else targets)
 
-        self._clock.schedule(self._clock.now + MAX_TRIGGER_WAIT, begin_without_trigger)
+        def stop_watching() -> bool:
+            """Cancel `begin_after_trigger`, and return whether the trigger has not occurred yet."""
+            were_waiting = [stop() for stop in stops]
+            return all(were_waiting)
+
+        watched = targets if step.point else targets[:1]
+        stops = [self._nodes.watch(node, step, partial(begin_after_trigger, node)) for node in watched]
+        self._clock.schedule(self._clock.now + step.wait, begin_without_trigger)
 
     def _choose_targets(self, step: FaultStep) -> tuple[str, ...]:
         """Return the nodes that a step hits. For a partition, these are all nodes, with the leader first."""
@@ -177,6 +179,7 @@ class Nemesis:
     def _begin(self, injection: Injection, targets: tuple[str, ...]) -> None:
         step, now = injection.step, self._clock.update()
         fault = injection.fault = Fault(step.fault, now, now + step.duration, targets)
+        fault.point = step.point if injection.watched_node else ""
         effect = self._nodes.prepare(step, injection.time, fault)
         labels = (fault.name if number == 1 else f"{fault.name} ({number})" for number in count(1))
         injection.label = next(label for label in labels if label not in self._active)

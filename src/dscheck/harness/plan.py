@@ -30,8 +30,12 @@ _MAX_TIME: Final = 7 * 24 * 3600 * SECOND
 """The limit for times in a simulation."""
 MAX_REAL_TIME: Final = 10**9 * SECOND
 """The limit for times in a real run: over 30 years, which stands for "no limit"."""
+MAX_TRIGGER_WAIT: Final = SECOND // 2
+"""By default, a fault begins after this time without the event that it waits for."""
 
-Trigger = Literal["time", "healthy", "reply", "message", "write", "rename", "clock-stall", "write-stall"]
+Trigger = Literal[
+    "time", "healthy", "reply", "message", "write", "rename", "clock-stall", "write-stall", "point"
+]
 """What a fault waits for once its time has come:
 
     time     nothing
@@ -40,6 +44,7 @@ Trigger = Literal["time", "healthy", "reply", "message", "write", "rename", "clo
     message  any other message of that node
     write    a change of one of that node's files
     rename   the renaming of one of them
+    point    that any of its `nodes` reaches its `point`; it then hits only that node
 
 With `clock-stall` and `write-stall`, a thread of that node is stalled before a read of the wall clock, or
 before a write to a file or socket. The other threads go on for a while, and then the fault begins.
@@ -105,6 +110,10 @@ class FaultStep:
     """How many of the trigger's events it waits for."""
     only: str = ""
     """The one kind of message that `drop`, `delay` or `duplicate` affects; empty for all."""
+    point: str = ""
+    """For the trigger `point`, a name such as "before sending `COMMIT` to db"."""
+    wait: int = MAX_TRIGGER_WAIT
+    """How long it waits for its trigger."""
 
     def __post_init__(self) -> None:
         for name in ("time", "duration"):
@@ -112,6 +121,9 @@ class FaultStep:
                 require_range(name, getattr(self, name), 0, MAX_REAL_TIME)
             else:
                 require_time(name, getattr(self, name))
+        require_time("wait", self.wait)
+        if bool(self.point) != (self.trigger == "point"):
+            raise OptionError('a fault needs both a point and the trigger "point", or neither')
         require_range("trigger_count", self.trigger_count, 1, MAX_CALLS)
         least, most = (-_MAX_TIME, _MAX_TIME) if self.kind == "clock" else (0, 100)
         require_range("amount", self.amount, least, most)
@@ -124,13 +136,11 @@ class FaultStep:
 
     def to_json(self) -> dict[str, Any]:
         data = {**asdict(self), "nodes": list(self.nodes)}
-        if not self.only:
-            del data["only"]
-        return data
+        return {name: value for name, value in data.items() if value != _OMITTED_DEFAULTS.get(name)}
 
     @classmethod
     def from_json(cls, data: Any) -> FaultStep:
-        data = {"trigger_count": 1, "only": "", **data}  # a file may omit these two
+        data = {"trigger_count": 1, **_OMITTED_DEFAULTS, **data}
         require_shape(data, _FAULT_SHAPE, "fault")
         fields = {name: data[name] for name in _FAULT_SHAPE}
         return cls(**fields | {"nodes": tuple(data["nodes"])})
@@ -215,7 +225,10 @@ _FAULT_SHAPE: Final[Shape] = {
     "amount": int,
     "trigger_count": int,
     "only": str,
+    "point": str,
+    "wait": int,
 }
+_OMITTED_DEFAULTS: Final = {"only": "", "point": "", "wait": MAX_TRIGGER_WAIT}
 
 
 def require_shape(data: object, shape: Shape, name: str) -> None:

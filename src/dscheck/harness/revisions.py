@@ -74,6 +74,9 @@ class Rules:
     draws_power_loss_by_plan: bool = _since(5)
     """What a server's disk loses depends on the time since the setup, whose length differs between hosts."""
 
+    reports_syncs: bool = _since(6)
+    """A server's supervisor sends a notice at the beginning and the end of each sync."""
+
     fixes_host_files: bool = _since(5)
     """The host's name, mounts and parts of /etc are fixed; consecutive calls on its files count as one."""
 

@@ -9,6 +9,7 @@ In reading order:
       shapes, plan    draw the size of the run, and its calls
       rules, styles   fault rules, and their combinations from which a seed draws
       catch_up        the one style whose faults are drawn in advance
+      points/         aims the faults of an application instead, in most runs
       rounds          follows the rules during the run; `traffic` notices their causes
     Its execution:
       run             executes a plan on one queue of `events`

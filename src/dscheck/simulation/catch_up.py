@@ -27,8 +27,8 @@ _MAX_COUNTS: Final[dict[Trigger, int]] = {"rename": 3, "write": 12, "message": 1
 
 
 def list_usable_crashes(settings: Settings) -> list[str]:
-    """Return the faults with which episodes can be drawn. They need three nodes that are all alike."""
-    if settings.nodes < 3 or settings.roles:
+    """Return the faults for episodes, which need three nodes that are all alike, and their own durations."""
+    if settings.nodes < 3 or settings.roles or settings.fault_duration:
         return []
     return [fault for fault in settings.faults if fault in CRASHES]
 

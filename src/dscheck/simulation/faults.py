@@ -81,7 +81,10 @@ class SimulatedNodes(Nodes):
     def watch(self, node: str, step: FaultStep, action: Callable[[], None]) -> Callable[[], bool]:
         if step.trigger in STALL_TRIGGERS:
             return self._stall_thread(self._nodes[node], step, action)
-        watches, watch = self._nodes[node].watches, Watch(step.trigger, step.trigger_count, action)
+        watches, watch = (
+            self._nodes[node].watches,
+            Watch(step.trigger, step.trigger_count, action, step.point),
+        )
         watches.append(watch)
 
         def stop() -> bool:
@@ -119,6 +122,8 @@ class SimulatedNodes(Nodes):
         for node in list_nodes_to_stop(self._world, step):
             node.fault_times.remove(time)
         fault.detail = join_with_and(sorted(fault.nodes))
+        if len(fault.nodes) == 1:
+            fault.position = self._nodes[fault.nodes[0]].position
         if step.kind in self._world.settings.own_steps:  # `end_when_done` runs it
             fault.detail = join_with_and(fault.nodes)
             return nullcontext()
@@ -251,10 +256,12 @@ def describe_fault_step(step: FaultStep, injection: Injection | None) -> str:
     if step.kind not in FAULT_KINDS:  # a step of the user's system
         return f"{step.kind} {fault.detail}" + (f" ({fault.error})" if fault.error else "")
     text = f"{step.kind} {fault.detail} for {format_duration(step.duration / SECOND)}"
-    if step.trigger not in (*_TRIGGER_WORDS, *STALL_TRIGGERS):
+    if step.trigger not in (*_TRIGGER_WORDS, *STALL_TRIGGERS, "point"):
         return text
     if not injection.watched_node:
         return f"{text}; its trigger did not come, so it began at {fault.begin / SECOND:.3f} s"
+    if step.point:
+        return f"{text} at {fault.begin / SECOND:.3f} s, {step.point}"
     if call := STALL_TRIGGERS.get(step.trigger):
         stall = f"a thread of {injection.watched_node} is stalled before {call} {step.trigger_count}"
         return f"{text} at {fault.begin / SECOND:.3f} s, while {stall}"

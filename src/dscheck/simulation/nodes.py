@@ -31,7 +31,7 @@ from dscheck.simulation.network import Network, Packet
 from dscheck.simulation.node_setup import NodeSetup, Pauses, quote_line
 from dscheck.simulation.services import SERVICE_NAMES
 from dscheck.simulation.settings import FILE_TRIGGERS, Settings
-from dscheck.simulation.trace import DiskEvent, Failure
+from dscheck.simulation.trace import DiskEvent, Failure, NodeEvent
 
 _BOOT_INTERVAL: Final = 3 * MILLISECOND
 """Nodes start one after another, so that generators that are seeded from the clock differ."""
@@ -50,6 +50,7 @@ class Watch:
     remaining: int
     """The number of such events that it still waits for."""
     action: Callable[[], None]
+    point: str = ""
 
 
 @dataclass(slots=True)
@@ -62,6 +63,7 @@ class Surroundings:
     network: Network
     meter: OutputMeter
     disk_events: list[DiskEvent] = field(default_factory=list)
+    node_events: list[NodeEvent] = field(default_factory=list)
     on_data_at_risk: Callable[[str], None] = lambda _node: None
     """Called with the name of a node after a turn in which a power loss could have done harm; see `Turn`."""
 
@@ -128,6 +130,8 @@ class Node:
         self.horizon = 0
         """The time up to which it has run ahead. A fault that is drawn during the run must come later."""
         self.watches: list[Watch] = []
+        self.position = ""
+        """For a node of an application, its last event, and the next if it has stopped before that."""
         self.seen_triggers: set[Trigger] = set()
         """The kinds of event that it has had after a setup. Only those are drawn as triggers of faults."""
         self.pause_faults: list[Fault] = []
@@ -375,15 +379,15 @@ class Node:
         if envelope.dest != SETUP_CLIENT:
             self._fire_watches(time, "reply" if is_client(envelope.dest) else "message")
 
-    def _fire_watches(self, time: int, trigger: Trigger) -> None:
+    def _fire_watches(self, time: int, trigger: Trigger, point: str = "") -> None:
         """Note an event of the node, and begin the faults that were waiting for it."""
-        if trigger not in self.seen_triggers and self.is_ready:
+        if not point and trigger not in self.seen_triggers and self.is_ready:
             self.seen_triggers.add(trigger)
         if trigger in FILE_TRIGGERS:
             self._surroundings.disk_events.append(DiskEvent(time, self.name, trigger))
         if not self.watches:
             return
-        for watch in [watch for watch in self.watches if watch.trigger == trigger]:
+        for watch in [watch for watch in self.watches if (watch.trigger, watch.point) == (trigger, point)]:
             watch.remaining -= 1
             if watch.remaining:
                 continue

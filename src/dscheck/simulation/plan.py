@@ -24,7 +24,7 @@ _ONE_NODE_SHARE: Final = 0.4
 
 
 def draw_plan(settings: Settings, seed: int) -> OpenPlan:
-    calls = _draw_calls(settings, Random(f"{seed} calls"))
+    calls = draw_calls(settings, Random(f"{seed} calls"))
     steps: list[Step] = list(calls)
     if choose_style(settings, seed) is CATCH_UP:
         steps += draw_episodes(settings, calls[-1].time, Random(f"{seed} episodes"))
@@ -42,14 +42,14 @@ def vary_plan(settings: Settings, parent: OpenPlan, seed: int, start: int, targe
     """
     kept = tuple(step for step in parent.steps if step.time < start)
     first_number = sum(isinstance(step, CallStep) for step in kept)
-    fresh = _draw_calls(settings, Random(f"{seed} calls"))
+    fresh = draw_calls(settings, Random(f"{seed} calls"))
     later_calls = [call for call in fresh if call.time >= start] or [replace(fresh[-1], time=start)]
     steps = (*kept, *(replace(call, number=number) for number, call in enumerate(later_calls, first_number)))
     rules = Random(f"{seed} variation").choice((parent.rules, draw_rules(settings, seed)))
     return OpenPlan(seed, steps, parent.random_seed, rules, start, target)
 
 
-def _draw_calls(settings: Settings, rng: Random) -> tuple[CallStep, ...]:
+def draw_calls(settings: Settings, rng: Random) -> tuple[CallStep, ...]:
     """Draw bursts of up to 8 calls. Handlers are so fast that evenly spread calls would never overlap."""
     names, max_burst = settings.called_names, rng.choice((1, 2, 4, 8))
     weights = [1] * len(names)

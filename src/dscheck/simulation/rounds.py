@@ -135,7 +135,7 @@ class _RuleRunner:
         self._rounds, self._world, plan = rounds, rounds.world, rounds.plan
         self._rule, self._rng = plan.rules[index], Random(f"{plan.seed} rule {index}")
         self._injections: list[Injection] = []
-        """The faults of the rule's last round."""
+        """The faults of the rule's last round, which its next round ends."""
         self._chances: dict[str, float] = {}
         """For each type of message, the chance that it causes a round."""
         self._round_count = self._restarts = 0
@@ -206,9 +206,10 @@ class _RuleRunner:
         injections = [rounds.nemesis.schedule(rounds.origin + step.time, step) for step in steps]
         for injection in self._injections:
             rounds.nemesis.end_early(injection, rounds.origin + time)
-        self._injections = injections
+        fixed_duration = self._world.settings.fault_duration or 0
+        self._injections = [] if fixed_duration else injections
         self._round_count += 1
-        self._earliest_cause = time + _MIN_ROUND
+        self._earliest_cause = time + fixed_duration + _MIN_ROUND
         if restarts := sum(len(step.nodes) for step in steps if step.kind in RESTARTS):
             self._postpone_next_crash(time, restarts)
         if self._rule.interval:
@@ -284,6 +285,8 @@ class _RuleRunner:
         """
         if step.kind in self._world.settings.own_steps:  # it lasts until its method returns
             return step
+        if self._world.settings.fault_duration:
+            return replace(step, duration=self._world.settings.fault_duration)
         duration = max(0, self._world.settings.duration - step.time)
         if action.duration or step.trigger != "time":
             longest = action.duration or self._rule.interval or duration

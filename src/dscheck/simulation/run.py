@@ -195,6 +195,7 @@ class Execution(ABC):
             call_logs={name: node.machine.call_log for name, node in world.programs.items()},
             files=files,
             disk_events=world.surroundings.disk_events,
+            node_events=world.surroundings.node_events,
             failure=failure,
             limit=self._cause if isinstance(self._cause, Limit) else None,
             outcomes=self._outcomes,

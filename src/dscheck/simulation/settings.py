@@ -5,7 +5,7 @@ A saved plan stores the fields of `Settings` under their names, so those must no
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass, fields
+from dataclasses import asdict, dataclass, fields, replace
 from typing import Any, Final, Literal
 
 from dscheck.common.options import OptionError, require_choice
@@ -32,6 +32,8 @@ DEFAULT_CLIENTS_PER_NODE: Final = 10
 MESSAGE_FAULTS: Final = ("drop", "delay", "duplicate")
 NETWORK_FAULTS: Final = ("partition", *MESSAGE_FAULTS)
 CRASHES: Final = ("kill", "power")
+OUTAGES: Final = ("partition", "pause", *CRASHES)
+"""The faults that make a node's peers take over."""
 DISK_ERROR: Final = "disk-error"
 RESTARTS: Final = (*CRASHES, DISK_ERROR)
 """The faults after which a node starts again, with only its files."""
@@ -64,6 +66,8 @@ class Settings:
     concurrency: int | None = None
     """The most calls in progress, spread evenly over the nodes. None means no limit."""
     faults: tuple[str, ...] = ()
+    fault_duration: int | None = None
+    """How long each fault lasts. None: it is drawn."""
     own_steps: tuple[str, ...] = ()
     """The kinds among `faults` that are own steps of the user's system."""
     roles: tuple[str, ...] = ()
@@ -126,6 +130,8 @@ class Settings:
             require_time(name, getattr(self, name), MILLISECOND)
         require_time("settle", self.settle)
         require_time("backlog", self.backlog)
+        if self.fault_duration is not None:
+            require_time("fault_duration", self.fault_duration, MILLISECOND)
         require_time("latency", self.latency or 0)
         if not 0 < self.rate <= MAX_CALLS * SECOND / self.duration:
             raise OptionError(f"rate={self.rate!r}: write a number above 0, for at most {MAX_CALLS:,} calls")
@@ -167,6 +173,9 @@ class Settings:
         """The number of calls in a drawn plan."""
         return max(1, round(self.rate * self.duration / SECOND))
 
+    def with_load(self, calls: int, duration: int) -> Settings:
+        return replace(self, duration=duration, rate=calls * SECOND / duration)
+
     @property
     def message_limit(self) -> int:
         """The most messages in a run.
@@ -184,7 +193,14 @@ class Settings:
 
     def to_json(self) -> dict[str, Any]:
         data = asdict(self) | {name: list(getattr(self, name)) for name in _LISTS}
-        for name in ("own_steps", "roles", "called_roles", "records_offsets", "aims_crashes"):
+        for name in (
+            "own_steps",
+            "roles",
+            "called_roles",
+            "records_offsets",
+            "aims_crashes",
+            "fault_duration",
+        ):
             if not data[name]:
                 del data[name]
         return data
@@ -215,7 +231,7 @@ _SETTINGS_SHAPE: Final[Shape] = {
     "latency_distribution": (str, None),
     "topology": str,
     "concurrency?": (int, None),
-    **dict.fromkeys(("backlog?", "keys?", "revision?"), int),
+    **dict.fromkeys(("backlog?", "keys?", "revision?", "fault_duration?"), int),
     **dict.fromkeys(("key_lifetime?", "read_weight?"), float),
     "own_steps?": [str],
     "roles?": [str],

@@ -27,6 +27,7 @@ from dscheck.simulation.settings import (
     FAULT_KINDS,
     LINK_PARTITION,
     MESSAGE_FAULTS,
+    OUTAGES,
     Settings,
 )
 
@@ -37,8 +38,6 @@ _SLOW_START_FACTOR: Final = 4
 
 A start of Python costs as much CPU time as 150 messages, and one of Go as much as six.
 """
-_OUTAGES: Final = ("partition", "pause", *CRASHES)
-"""The faults that make a node's peers take over."""
 
 
 class _Choices:
@@ -62,7 +61,7 @@ class _Choices:
         return (
             self.draw_actions(["partition"], partition_chance)
             or self.draw_actions(["pause"], chance=0.9, trigger_share=0.7)
-            or self.draw_actions(_OUTAGES)
+            or self.draw_actions(OUTAGES)
         )
 
     def draw_bridge(self) -> tuple[str, tuple[Action, ...]]:
@@ -255,19 +254,22 @@ class Style(NamedTuple):
 
     def suits(self, settings: Settings) -> bool:
         kinds = set(map(get_fault_kind, settings.faults))
+        # The styles for several nodes aim at elections. An application has none without a quorum of replicas.
+        if self.nodes > 1 and settings.roles and max(map(settings.roles.count, settings.roles)) < 3:
+            return False
         return settings.nodes >= self.nodes and not kinds.isdisjoint(self.needs)
 
 
 _MIXED: Final = Style(_mix, ())
 _STYLES: Final = (
     _MIXED,
-    Style(_change_leaders, _OUTAGES, length=3, calls=0.8, keys=(8,), nodes=2),
+    Style(_change_leaders, OUTAGES, length=3, calls=0.8, keys=(8,), nodes=2),
     Style(_contend, FAULT_KINDS, length=1.5, calls=2, keys=(2, 3)),
     Style(_crash_during_work, CRASHES, length=0.5, calls=1.5),
     Style(_fail_disks, (DISK_ERROR,), length=0.5, calls=1.5),
     Style(_pause_phases, ("pause",), length=3, calls=1.5, nodes=2),
-    Style(_overlap_leaders, (*_OUTAGES, "clock"), length=2, calls=2, keys=(1, 1, 2), nodes=2),
-    Style(_interrupt_phases, _OUTAGES, length=2, keys=(3, 8), nodes=2),
+    Style(_overlap_leaders, (*OUTAGES, "clock"), length=2, calls=2, keys=(1, 1, 2), nodes=2),
+    Style(_interrupt_phases, OUTAGES, length=2, keys=(3, 8), nodes=2),
     Style(_reorder, (*MESSAGE_FAULTS, "clock"), length=0.3, calls=2, keys=(1, 3, 8)),
     Style(_restart_the_bridge, CRASHES, length=2, calls=0.6, nodes=2),
     Style(_restart_between_phases, CRASHES, length=0.3, calls=0.6, keys=(1, 2), nodes=2),

@@ -73,6 +73,13 @@ class DiskEvent(NamedTuple):
     """`write`, `rename`, an injected `error`, or `lost data` if a power loss has discarded something."""
 
 
+class NodeEvent(NamedTuple):
+    time: int
+    node: str
+    kind: str
+    """Such as "sending `COMMIT` to db"; see `points`."""
+
+
 class Failure(NamedTuple):
     """A finding about one node, which ends the run."""
 
@@ -124,6 +131,7 @@ class Run:
     host_files: Sequence[HostFile] = ()
     """The host's files that each node has read, in the order of time."""
     disk_events: Sequence[DiskEvent] = ()
+    node_events: Sequence[NodeEvent] = ()
     failure: Failure | None
     """The finding that ended the run early, if any."""
     limit: Limit | None

@@ -23,6 +23,7 @@ use super::file_writes::get_offset;
 use crate::clock::{MILLISECOND, Time};
 use crate::disk::{ALL_BYTES, PendingSync};
 use crate::maps::Mapping;
+use crate::network::{build_notice, kind};
 use crate::thread::{Call, Event};
 use crate::{Supervisor, os};
 
@@ -135,7 +136,24 @@ impl Supervisor {
         let mut sync = sync.unwrap_or_default();
         sync.result = result;
         let duration = self.schedule.draw_duration(MAX_SYNC_DURATION);
+        self.report_sync(call, kind::SYNC);
         Action::Wait(Event::Sync(sync), self.clock.after(duration))
+    }
+
+    pub(super) fn end_sync(&mut self, call: &Call, sync: PendingSync) -> Action {
+        self.report_sync(call, kind::SYNCED);
+        Action::Return(self.disk.end_sync(sync))
+    }
+
+    /// Sends a server's notice with the name of the file, or with that of a call that has none.
+    fn report_sync(&mut self, call: &Call, kind: u8) {
+        if !self.rules.reports_syncs || self.network.is_none() {
+            return;
+        }
+        let link = format!("/proc/{}/fd/{}", call.thread.0, call.arguments[0]);
+        let path = std::fs::read_link(link).ok().filter(|_| call.number != Sysno::sync).unwrap_or_default();
+        let name = path.file_name().and_then(|name| name.to_str()).unwrap_or(call.number.name());
+        self.streams.add_notice(self.clock.now(), build_notice(kind, name.as_bytes()));
     }
 
     /// Returns the parts of files that have a shared mapping in the range of an `msync`.

@@ -273,7 +273,7 @@ impl Supervisor {
             Event::Transfer { .. } if has_expired => Action::Fail(libc::EAGAIN),
             Event::Writer { descriptor, .. } if is_interrupted => Action::Return(descriptor),
             Event::Space { file, data, written } => descriptors::continue_write(file, data, written),
-            Event::Sync(sync) if has_expired => Action::Return(self.disk.end_sync(sync)),
+            Event::Sync(sync) if has_expired => self.end_sync(&call, sync),
             Event::Retry if is_interrupted && self.rules.has_linux_calls => self.interrupt_retry(&call)?,
             Event::Retry if has_expired || is_interrupted => Action::Done,
             // With a signal pending, the kernel returns at once, and knows whether to restart the call.

@@ -44,7 +44,7 @@ use super::duplicates::Duplicate;
 use super::os;
 use connection::{Connection, Failure};
 use names::Name;
-pub use segments::{join, kind};
+pub use segments::{build_notice, join, kind};
 
 pub struct Network {
     pub address: Ipv4Addr,

@@ -23,6 +23,13 @@ pub mod kind {
     pub const WINDOW_UPDATE: u8 = 11;
     pub const ACK: u8 = 12;
     pub const ABORT: u8 = 13;
+    pub const SYNC: u8 = 14;
+    pub const SYNCED: u8 = 15;
+}
+
+/// Returns a notice that concerns no connection.
+pub fn build_notice(kind: u8, data: &[u8]) -> Vec<u8> {
+    [&[kind][..], &[0; SIZE_OFFSET - 1], &(data.len() as u32).to_be_bytes(), data].concat()
 }
 
 /// Appends a segment from the program to the machine for which `peer` stands.

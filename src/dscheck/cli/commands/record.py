@@ -194,8 +194,9 @@ _OPTIONS: Final = (
         type=parse_seconds,
         metavar="T",
         default="5s",
-        help="Time between the inject command and the heal command.",
-        no_effect=[{"fault_commands": False}],
+        help="Time between the inject command and the heal command. With --simulate, how long each fault "
+        "lasts; by default that is drawn, and is up to 90s for an application.",
+        no_effect=[{"fault_commands": False, "simulate": False}, {"faults": False, "simulate": True}],
     ),
     _fault_option(
         "--command-timeout",

@@ -17,6 +17,7 @@ from dscheck.common.text import Line
 from dscheck.consistency.operation_formatting import format_call, format_transaction
 from dscheck.consistency.verification import Verification
 from dscheck.harness.plan import SECOND, FaultStep, Plan, Step
+from dscheck.simulation.points.coverage import describe_hit
 from dscheck.simulation.rpc import quote
 from dscheck.simulation.search.starting import quote_end, quote_log
 from dscheck.simulation.search.trial import Trial
@@ -34,6 +35,8 @@ _NAMED_CLIENTS: Final = 20
 _QUOTED_NODES: Final = 3
 _QUOTED_LINES: Final = 12
 """The log lines that the nodes which did not recover share."""
+_POSITION_LINES: Final = 5
+"""Those that the faults of an application share."""
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -70,6 +73,11 @@ class FailedRun:
             "original_steps": self.original_steps,
             "is_shrunk": self.is_shrunk,
             "needed_faults": list(self.needed_faults),
+            "positions": [
+                {"fault": fault.name, "node": fault.nodes[0], "time": fault.begin, "position": fault.position}
+                for fault in self.run.faults
+                if fault.position and fault.has_struck
+            ],
             "repeats": self.repeats,
             "node_failure": self.run.failure._asdict() if self.run.failure else None,
             "verification": None if self.verification is None else self.verification.to_json(),
@@ -92,6 +100,25 @@ def explain_failure(trial: Trial, workload: WorkloadFactory, *, verbose: bool) -
         if workload.source == "lin-kv":
             for text in _describe_restated_calls(run, verification):
                 yield Paragraph(text, "note")
+
+
+def quote_positions(trial: Trial) -> Iterator[Block]:
+    """Yield where the faults hit the nodes of an application, each with the node's log up to that moment.
+
+    Of the many faults of a random schedule, that says little until shrinking has removed most.
+    """
+    run, end = trial.run, trial.run.start_time + find_failure_time(trial)
+    faults = [fault for fault in run.faults if fault.position and fault.has_struck and fault.begin <= end]
+    if len(faults) > _LAST_FAULTS and not any(fault.point for fault in faults):
+        return
+    lines: list[Line] = []
+    for fault in faults:
+        [node] = fault.nodes
+        log = b"".join(chunk.data for chunk in run.log_chunks[node] if chunk.time <= fault.begin)
+        quoted = quote_end(log, max(1, _POSITION_LINES // len(faults))) if log else []
+        lines += _format_log(f"{describe_hit(fault.name, node)} {fault.position}", "warning", quoted)
+    if lines:
+        yield Preformatted(lines)
 
 
 def quote_unrecovered_nodes(run: Run) -> Iterator[Block]:

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -30,12 +30,14 @@ from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.harness.plan import SECOND
 from dscheck.simulation.machines.machine import ROUTE_PREFIX, Caveats
+from dscheck.simulation.points.coverage import Coverage
 from dscheck.simulation.search.differences import Difference
 from dscheck.simulation.search.failed_run import (
     FailedRun,
     explain_failure,
     list_fault_facts,
     list_restarted_files,
+    quote_positions,
     quote_unrecovered_nodes,
     tabulate_steps,
 )
@@ -81,6 +83,7 @@ class Simulation(Outcome):
     """`time` or `interrupted`, if that ended the work early."""
     folder: Path | None = None
     """Where a run was saved."""
+    _coverage: Coverage = field(default_factory=Coverage)
     _setup: Setup
     _example: Trial | None
     """The run that the page and the folder show."""
@@ -165,6 +168,7 @@ class Simulation(Outcome):
     def _explain_example(self, *, verbose: bool) -> Iterator[Block]:
         if self._example and self.failure:
             yield from explain_failure(self._example, self._setup.workload, verbose=verbose)
+            yield from quote_positions(self._example)
         elif self._example:
             yield from quote_unrecovered_nodes(self._example.run)
 
@@ -180,6 +184,8 @@ class Simulation(Outcome):
         yield from self._list_faults()
         yield from self._setup.list_facts()
         yield from (Fact(title, text, "note") for title, text in self.account.rows())
+        if not self.failure:
+            yield from self._coverage.list_facts(verbose=verbose)
         if self._shows_errors and not verbose:
             yield from self._list_errors()
         if self.statistics.skipped_calls and (verbose or self.statistics.has_missed_rate):
@@ -288,6 +294,7 @@ class Simulation(Outcome):
             "real_time_reason": self.real_time_reason or None,
             "stop": self.stop or None,
             "account": self.account.to_json(),
+            **self._coverage.to_json(),
             "caveats": {
                 "system_calls": sorted(self.caveats.system_calls),
                 "syncs": sorted(self.caveats.syncs),
@@ -332,6 +339,7 @@ def build_result(runner: Runner, tally: Tally, example: Trial | None, seconds: f
         statistics=tally.statistics,
         simulated_seconds=(tally.simulated_time + unfinished_time) / SECOND,
         seconds=seconds,
+        _coverage=tally.coverage,
         _setup=runner.setup,
         _example=example,
         _undecided_doubt=next(iter(tally.undecided.values()), None),

@@ -27,6 +27,7 @@ from typing import Final, NamedTuple
 
 from dscheck.harness.plan import CallStep
 from dscheck.simulation.plan import draw_plan, vary_plan
+from dscheck.simulation.points.aiming import Aiming
 from dscheck.simulation.rules import OpenPlan
 from dscheck.simulation.search.features import Feature, Occurrence, find_features
 from dscheck.simulation.settings import Settings
@@ -82,11 +83,14 @@ class Seeds:
     3. Once `add` has been called for all of 0 to 9, `take` returns 12 and 14.
     4. Seeds 10 and 11 are handed out only when 22 needs them.
 
-    Without `varies`, every seed is a new plan, and none is postponed.
+    Without `varies`, every seed is a new plan, and none is postponed. A seed to which `aiming` gives aims is
+    neither a variation nor a parent.
     """
 
-    def __init__(self, settings: Settings, seeds: range, *, varies: bool) -> None:
-        self._settings, self._varies, self.range = settings, varies, seeds
+    def __init__(
+        self, settings: Settings, seeds: range, *, varies: bool, aiming: Aiming | None = None
+    ) -> None:
+        self._settings, self._varies, self.range, self._aiming = settings, varies, seeds, aiming
         self._upcoming: Iterator[int] = iter(seeds)
         self._postponed: list[int] = []
         """The variations that wait for their possible parents, in order."""
@@ -134,7 +138,7 @@ class Seeds:
     def add(self, seed: int, parent: Parent | None) -> None:
         """Note that the run of a seed has ended. `parent` is None if it was cut short."""
         ended = self._ended[seed // SERIES]
-        ended[seed] = parent
+        ended[seed] = None if self._is_aimed(seed) else parent
         if len(ended) == SERIES:  # no seed needs this series any more
             del self._ended[seed // SERIES]
 
@@ -143,8 +147,11 @@ class Seeds:
         self._upcoming = takewhile(lambda seed: seed < end, self._upcoming)
         self._postponed = [seed for seed in self._postponed if seed < end]
 
+    def _is_aimed(self, seed: int) -> bool:
+        return bool(self._aiming and self._aiming.list_tries(seed))
+
     def _list_possible_parents(self, seed: int) -> range:
-        if not self._varies or seed % GENERATION not in _VARIATIONS:
+        if not self._varies or seed % GENERATION not in _VARIATIONS or self._is_aimed(seed):
             return range(0)
         return range(seed - seed % SERIES, seed - seed % GENERATION)
 
@@ -153,6 +160,8 @@ class Seeds:
 
     def _draw(self, seed: int) -> Draft:
         """Return a variation if the seed has a parent with a usable feature, and otherwise a new plan."""
+        if self._aiming and self._is_aimed(seed):
+            return Draft(*self._aiming.draw(seed))
         parents = (self._ended[seed // SERIES][other] for other in self._list_possible_parents(seed))
         if draft := _vary([parent for parent in parents if parent], seed):
             return draft

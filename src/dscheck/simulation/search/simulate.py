@@ -29,6 +29,8 @@ from dscheck.harness.plan import Plan
 from dscheck.recording.workloads.workload import Workload
 from dscheck.simulation.levels import resolve_levels
 from dscheck.simulation.machines.program import Program
+from dscheck.simulation.points.aiming import Aiming, list_aimed_roles
+from dscheck.simulation.points.survey import plan_survey, read_survey
 from dscheck.simulation.search.cluster import run_on_cluster
 from dscheck.simulation.search.differences import compare_runs
 from dscheck.simulation.search.folder import check_new_folder, save_run, saving_failed_start
@@ -39,7 +41,7 @@ from dscheck.simulation.search.seeds import run_locally, search_seeds
 from dscheck.simulation.search.series import Seeds, find_cheap_start
 from dscheck.simulation.search.shrinking import Shrinker
 from dscheck.simulation.search.starting import check_process_arguments, require_start
-from dscheck.simulation.search.tally import Tally
+from dscheck.simulation.search.tally import Summary, Tally
 from dscheck.simulation.search.trial import CHECK_SECONDS, Runner, Setup, Trial, open_runner
 from dscheck.simulation.settings import Distribution, Settings
 from dscheck.simulation.trace import Run
@@ -217,8 +219,23 @@ class _Search:
         elif runs == sys.maxsize:  # only the time limit ends the search, so any seeds will do
             # Skip ahead if many seeds before `first` would have to run only so that later ones can vary them.
             first = find_cheap_start(first)
-        seeds = Seeds(settings, range(first, first + runs), varies=runner.host.is_virtual)
-        search_seeds(seeds, run, self._tally, self._report_progress)
+        aiming = self._survey(settings, first)
+        if not self._tally.has_failure:
+            seeds = Seeds(settings, range(first, first + runs), varies=runner.host.is_virtual, aiming=aiming)
+            search_seeds(seeds, run, self._tally, self._report_progress)
+
+    def _survey(self, settings: Settings, first: int) -> Aiming | None:
+        """Find the points of an application. That run counts only if it fails, and then as the first seed."""
+        if not any(list_aimed_roles(fault, settings.roles) for fault in settings.faults):
+            return None
+        with self._runner.pinned():
+            trial = self._attempt(*plan_survey(settings, first))
+        if trial.has_failed:
+            self._tally.add(Summary.of(trial, self._runner.setup.workload))
+            return None
+        aiming = Aiming(settings, read_survey(trial.run))
+        self._tally.coverage.aims = aiming.aims
+        return aiming
 
     def _shrink(self) -> None:
         run = self._tally.example

@@ -25,6 +25,7 @@ from dscheck.harness.account import NO_FINAL_READ, explain_failed_step, warn_of_
 from dscheck.harness.plan import SECOND, get_fault_kind
 from dscheck.simulation.machines.machine import ROUTE_PREFIX, Caveats, Host
 from dscheck.simulation.machines.restrictions import explain
+from dscheck.simulation.points.coverage import Coverage
 from dscheck.simulation.search.differences import Difference
 from dscheck.simulation.search.failure_doubts import describe_denials, describe_outside_files
 from dscheck.simulation.search.series import Parent
@@ -49,6 +50,7 @@ class Summary:
     doubt: Doubt | None = None
     """Why it is vacuous, too large or undecided."""
     statistics: Statistics = field(default_factory=Statistics)
+    coverage: Coverage = field(default_factory=Coverage)
     caveats: Caveats = field(default_factory=Caveats)
     remarks: Account = field(default_factory=Account)
     """The assumptions and warnings of its check."""
@@ -74,6 +76,7 @@ class Summary:
             status=trial.status,
             doubt=trial.doubt,
             statistics=Statistics.measure(trial, workload),
+            coverage=Coverage.of(trial.run),
             caveats=trial.run.caveats,
             remarks=Account(assumptions=account.assumptions, warnings=account.warnings),
             simulated_time=trial.run.simulated_time,
@@ -105,6 +108,8 @@ class Tally:
         self.difference: Difference | None = None
         """Where the two runs of the first of those seeds began to differ."""
         self.caveats = Caveats()
+        self.coverage = Coverage()
+        """That of the runs that passed."""
         self.has_failure = False
         self.example: Run | None = None
         """The run that the report shows: the failure, or else the first undecided run, or else the first run.
@@ -140,6 +145,7 @@ class Tally:
         self._assumptions.update(dict.fromkeys(summary.remarks.assumptions))
         if has_passed:
             self.passed += 1
+            self.coverage.update(summary.coverage)
             if summary.remarks.warnings:
                 self._warnings[summary.seed] = summary.remarks.warnings
 

@@ -27,7 +27,8 @@ from dscheck.simulation.servers.segments import Address, Kind, Segment, decode_s
 from dscheck.simulation.servers.transport import Transport
 
 _MESSAGE_TRIGGERS: Final = frozenset({"reply", "message"})
-_KINDS_WITH_DATA: Final = (Kind.DATA, Kind.DATAGRAM)
+KINDS_WITH_DATA: Final = (Kind.DATA, Kind.DATAGRAM)
+SYNC_NOTICES: Final = (Kind.SYNC, Kind.SYNCED)
 
 
 class ServerNode(Node):
@@ -111,9 +112,11 @@ class ServerNode(Node):
             self._emit(time, segment)
 
     def _emit(self, time: int, segment: Segment) -> None:
+        if segment.kind in SYNC_NOTICES:
+            return
         self._events.schedule(time, self._send_segment, segment)
         is_watched = self.watches or not self.seen_triggers.issuperset(_MESSAGE_TRIGGERS)
-        if is_watched and segment.data and segment.kind in _KINDS_WITH_DATA:
+        if is_watched and segment.data and segment.kind in KINDS_WITH_DATA:
             # A fault of the plan may be waiting for this node's next reply to a client, or other message.
             is_reply = is_client(self._find_name(segment.destination))
             self._fire_watches(time, "reply" if is_reply else "message")

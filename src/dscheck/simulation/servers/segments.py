@@ -58,6 +58,9 @@ class Kind(IntEnum):
     """The receive buffer is full."""
     WINDOW_UPDATE = 11
     """It has space again."""
+    SYNC = 14
+    """A sync has begun. The data is the name of the file."""
+    SYNCED = 15
 
     # The notices to a supervisor.
     ACK = 12

@@ -17,7 +17,7 @@ from dscheck.common.limits import Progress
 from dscheck.common.options import OptionError, from_arguments
 from dscheck.common.platforms import require_posix
 from dscheck.consistency.levels import split_levels
-from dscheck.harness.plan import get_fault_kind
+from dscheck.harness.plan import get_fault_kind, to_nanoseconds
 from dscheck.harness.roles import list_role_faults
 from dscheck.recording.faults import FAILOVER
 from dscheck.recording.faults import FAULTS as REAL_FAULTS
@@ -51,6 +51,7 @@ def simulate_system(
     program: str | os.PathLike[str] | None = None,
     server_settings: Mapping[str, str] | None = None,
     faults: Sequence[str] = (),
+    fault_duration: float | None = None,
     seconds: float | None = None,
     rate: float | None = None,
     clients: int = 8,
@@ -84,6 +85,8 @@ def simulate_system(
         program: the server's executable, or its folder.
         server_settings: settings of the servers, by their own names.
         faults: those of `simulate`, `failover`, and the system's own steps. `kill:api` aims at a role.
+        fault_duration: the simulated seconds that each fault lasts. By default it is drawn: up to 90 for an
+            application, and a few for other systems.
         rate: the operations per second of all clients together.
         keys: the number of keys; fewer keys cause more contention.
         skew: the Zipf exponent for choosing a key; with 0, all keys are equally likely.
@@ -142,6 +145,7 @@ def simulate_system(
     settings = replace(
         request.build_settings(),
         faults=tuple(sorted({*request.faults, *own, *aimed})),
+        fault_duration=None if fault_duration is None else to_nanoseconds(fault_duration),
         roles=roles,
         called_roles=target.system_class._called_roles,
         own_steps=tuple(sorted(set(map(get_fault_kind, own)))),

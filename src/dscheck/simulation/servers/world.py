@@ -29,6 +29,7 @@ from dscheck.simulation.servers.client_program.node import ClientNode
 from dscheck.simulation.servers.early_transport import EarlyNode, EarlyTransport
 from dscheck.simulation.servers.files import list_changes
 from dscheck.simulation.servers.nodes import ServerNode, TcpNode
+from dscheck.simulation.servers.role_node import RoleNode
 from dscheck.simulation.servers.segments import CLIENT_HOST, Address, Kind, Segment, get_segment, pack_host
 from dscheck.simulation.servers.sockets import ClientHost
 from dscheck.simulation.servers.tasks import Tasks
@@ -107,8 +108,9 @@ class ServerWorld(World):
         name, machine = self._names[host], self.machine_host.create_machine_for(program, ServerMachine)
         self._machines.enter_context(closing(machine)).join_network(pack_host(host))
         parts = name, machine, self.surroundings, self._send, self._find_name
+        node_class = RoleNode if self.settings.roles else TcpNode
         self.servers[name] = (
-            TcpNode(self.transport, *parts) if isinstance(self.transport, Transport) else EarlyNode(*parts)
+            node_class(self.transport, *parts) if isinstance(self.transport, Transport) else EarlyNode(*parts)
         )
         self.servers[name].assertions = self.assertions
         self._first_programs[name], self._copied_files[name] = program, {}

@@ -1,0 +1,89 @@
+"""Finds the points of an application's roles, in a short run without faults.
+
+    0 to 4 s     a few calls, so that the nodes have started and connected; these events do not count
+    4 to 20 s    one call a second
+    20 to 36 s   no calls
+
+An event that is as frequent without calls comes from a timer, such as a heartbeat or a poll.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import cycle, pairwise
+from typing import Final, NamedTuple
+
+from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, Plan
+from dscheck.simulation.settings import Settings
+from dscheck.simulation.trace import NodeEvent, Run
+
+_START: Final = 4 * SECOND
+_CALLS: Final = 16
+_IDLE: Final = _START + _CALLS * SECOND
+_END: Final = _IDLE + _CALLS * SECOND
+_SAME_MOMENT: Final = 50 * MILLISECOND
+"""Two events may share the point between them if they are at most this far apart."""
+
+
+class Point(NamedTuple):
+    role: str
+    name: str
+    interval: int
+    """Roughly how long it takes to reach it, with one call a second."""
+    needs_calls: bool
+    is_repeated: bool
+    """Whether it came more than once. If not, its name may contain an id, and never come again."""
+
+
+class Survey(NamedTuple):
+    points: Sequence[Point]
+    idle_rate: float
+    """The events of all nodes in a second without calls, as a measure of what a long fault costs."""
+
+
+def plan_survey(settings: Settings, seed: int) -> tuple[Settings, Plan]:
+    """Return the survey's input. It is the same run for any `seed`, which only names it if it fails."""
+    first_times = [SECOND] * len(settings.called_names)
+    times = zip([*first_times, *range(_START, _IDLE, SECOND), _END], cycle(settings.called_names))
+    calls = tuple(CallStep(time, node, number) for number, (time, node) in enumerate(times))
+    latency = MILLISECOND if settings.latency is None else settings.latency
+    return replace(settings.with_load(len(calls), _END), latency=latency), Plan(seed, calls, origin=0)
+
+
+def read_survey(run: Run) -> Survey:
+    shifted = (event._replace(time=event.time - run.start_time) for event in run.node_events)
+    events = [event for event in shifted if _START <= event.time < _END]
+    roles = dict(zip(run.settings.node_names, run.settings.roles, strict=True))
+    points: list[Point] = []
+    for role in dict.fromkeys(run.settings.roles):
+        points += _list_points(role, [event for event in events if roles[event.node] == role])
+    return Survey(points, sum(event.time >= _IDLE for event in events) * SECOND / (_END - _IDLE))
+
+
+def _list_points(role: str, events: Sequence[NodeEvent]) -> Iterator[Point]:
+    times = defaultdict[str, list[int]](list)
+    for event in events:
+        times[event.kind].append(event.time)
+    followed = _find_directly_followed(events)
+    for kind, own in times.items():
+        idle = sum(time >= _IDLE for time in own)
+        interval = max(own[0] - _START, (_END - _START) // len(own))
+        needs_calls = len(own) - idle > 1.5 * idle
+        for side in ["before"] if kind in followed else ["before", "after"]:
+            yield Point(role, f"{side} {kind}", interval, needs_calls, is_repeated=len(own) > 1)
+
+
+def _find_directly_followed(events: Sequence[NodeEvent]) -> set[str]:
+    """Return each kind of message A for which "after receiving A" is the same point as "before B".
+
+    That is so if the node always does B directly after A, and never otherwise.
+    """
+    counts = Counter(event.kind for event in events)
+    pairs = Counter(
+        (first.kind, second.kind)
+        for first, second in pairwise(sorted(events, key=lambda event: event.node))
+        if first.node == second.node and second.time - first.time <= _SAME_MOMENT
+    )
+    return {first for (first, second), count in pairs.items() if count == counts[first] == counts[second]}

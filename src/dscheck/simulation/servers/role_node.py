@@ -1,0 +1,120 @@
+"""A node of an application. It records its events, and stops at the points for which faults are waiting.
+
+While a fault waits, each turn ends with the first segment or notice, before the thread has gone on:
+
+    point              the node stops
+    before sending     in the write, whose segment is held back until the node resumes; a crash discards it
+    after sending      in the write, whose segment is on its way
+    before receiving   as the segment arrives, before any thread runs
+    after receiving    before its next send or sync, or else at the end of its next turn
+    before syncing     in the sync, whose data is not durable yet
+    after syncing      at the end of the sync
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import Any
+
+from dscheck.simulation.network import Packet
+from dscheck.simulation.nodes import Process
+from dscheck.simulation.points.messages import Conversation, mask_ids
+from dscheck.simulation.servers.nodes import KINDS_WITH_DATA, SYNC_NOTICES, TcpNode
+from dscheck.simulation.servers.segments import EPHEMERAL_PORTS, Address, Kind, Segment, get_segment
+from dscheck.simulation.trace import NodeEvent
+
+
+class RoleNode(TcpNode):
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self._roles = dict(enumerate(self._surroundings.settings.roles, 1))
+        """The role of each host."""
+        self._conversations = defaultdict[tuple[Address, Address], Conversation](Conversation)
+        """By the addresses of the requester and the server."""
+        self._arrived: list[str] = []
+        """The events of the messages that it has not had time to handle."""
+        self._held: list[Segment] = []
+        """The segment before which it has stopped, and the later ones of the same connection."""
+        self._last_point = "after its start"
+
+    def receive(self, packet: Packet) -> None:
+        super().receive(packet)
+        segment = get_segment(packet)
+        if self._process and segment.kind in KINDS_WITH_DATA:
+            time = max(self._events.now, self._process.time)
+            event = f"receiving {self._name(segment)} from {self._name_peer(segment.source)}"
+            self._begin_event(time, event)
+            self._arrived.append(event)
+
+    def _take_turn(self, process: Process, time: int) -> None:
+        earlier = process.time
+        super()._take_turn(process, time)
+        if process.time != earlier:
+            self._end_arrivals(process.time)
+
+    def _emit(self, time: int, segment: Segment) -> None:
+        if segment.kind in SYNC_NOTICES:
+            event = f"syncing `{mask_ids(segment.data.decode(errors='replace'))}`"
+            self._end_arrivals(time, before=event)
+            (self._begin_event if segment.kind is Kind.SYNC else self._end_event)(time, event)
+        elif any(
+            (one.source, one.destination) == (segment.source, segment.destination) for one in self._held
+        ):
+            self._held.append(segment)
+        elif segment.kind in KINDS_WITH_DATA and self._process and not self._pauses.active:
+            event = f"sending {self._name(segment)} to {self._name_peer(segment.destination)}"
+            self._end_arrivals(time, before=event)
+            self._begin_event(time, event)
+            if self._pauses.active:  # it has just stopped
+                self._held.append(segment)
+            else:
+                self._note_position(f"after {event}")
+                super()._emit(time, segment)
+                self._end_event(time, event)
+        else:
+            super()._emit(time, segment)
+
+    def _name(self, segment: Segment) -> str:
+        if segment.destination.port in EPHEMERAL_PORTS:
+            return self._conversations[segment.destination, segment.source].name_reply(segment.data)
+        return self._conversations[segment.source, segment.destination].name_request(segment.data)
+
+    def _name_peer(self, address: Address) -> str:
+        return self._roles.get(address.host, "a client")
+
+    def _begin_event(self, time: int, event: str) -> None:
+        self._surroundings.node_events.append(NodeEvent(time, self.name, event))
+        if not self._pauses.active:
+            self.position = f"{self._last_point}, before {event}"
+            self._fire_watches(time, "point", f"before {event}")
+
+    def _end_event(self, time: int, event: str, before: str = "") -> None:
+        """`before` is the node's next event, if that is known."""
+        if not self._pauses.active:
+            self._note_position(f"after {event}", before)
+            self._fire_watches(time, "point", f"after {event}")
+
+    def _end_arrivals(self, time: int, before: str = "") -> None:
+        while self._arrived and not self._pauses.active:
+            self._end_event(time, self._arrived.pop(0), before)
+
+    def _note_position(self, last_point: str, before: str = "") -> None:
+        self._last_point = last_point
+        self.position = f"{last_point}, before {before}" if before else last_point
+
+    def resume(self) -> None:
+        if self._pauses.active == 1:
+            self._release()
+        super().resume()
+
+    def kill(self, *, loses_power: bool) -> bool:
+        self._held = [segment for segment in self._held if segment.kind not in KINDS_WITH_DATA]
+        self._release()
+        self._arrived.clear()
+        self._note_position("after its start")
+        return super().kill(loses_power=loses_power)
+
+    def _release(self) -> None:
+        for segment in self._held:
+            self._after_output(self._send_segment, segment)
+        self._held.clear()
