@@ -201,15 +201,19 @@ class Recovery:
         unread = self._list_unread() if self._rules.has_final_read else []
         return list(dict.fromkeys([*self._silent_nodes, *stuck])) or unread or self._list_present()
 
-    def build_account(self) -> Account:
+    def describe_settling(self) -> str:
+        """Return what a violation in the final reads assumes; empty if they followed no pause."""
         rules = self._rules
-        assumptions = [_ABSENT] if self._nodes.list_absent() else []
-        if self._has_settled and rules.settle:
-            event = "the replicas caught up" if len(self._nodes.names) > 1 else "all writes became visible"
-            assumptions.append(
-                f"{event} in the {rules.settle / SECOND:g} s without faults or calls before "
-                f"the final reads{rules.settle_advice}"
-            )
+        if not (self._has_settled and rules.settle):
+            return ""
+        has_replicas = len(self._nodes.called_names or self._nodes.names) > 1
+        return (
+            f"{'the replicas caught up' if has_replicas else 'all writes became visible'} in the "
+            f"{rules.settle / SECOND:g} s without faults or calls before the final reads{rules.settle_advice}"
+        )
+
+    def build_account(self) -> Account:
+        assumptions = filter(None, [_ABSENT if self._nodes.list_absent() else "", self.describe_settling()])
         doubts = list(self._find_unread_data())
         if not self._nodes.list_failed():  # a failed node is a violation, and the likely cause of these
             doubts = [*self._find_unavailability(), *doubts, *self._find_stuck_nodes()]

@@ -30,7 +30,7 @@ class Harness:
     def __init__(self, environment: Environment, rules: RecoveryRules) -> None:
         self._clock, self._nodes, self._load = environment
         self._timeout = rules.timeout
-        self._recovery = Recovery(environment, rules)
+        self.recovery = Recovery(environment, rules)
         self._sequential_steps: list[FaultStep] = []
         """The faults with the trigger `healthy`. Each waits until the system has recovered from the last."""
         self._last_time = 0
@@ -72,7 +72,7 @@ class Harness:
             self._wait_until(max(self._last_time, duration))
             nemesis.wait_until_healed()
         self.recovery_time = self._clock.update()
-        self._recovery.run(had_faults=any(injection.fault for injection in nemesis.injections))
+        self.recovery.run(had_faults=any(injection.fault for injection in nemesis.injections))
 
     def _wait_until(self, time: int) -> bool:
         """Wait for a time of the plan. Return False as soon as no further fault may be injected."""
@@ -87,13 +87,13 @@ class Harness:
 
     def list_unrecovered_nodes(self) -> list[str]:
         """Return the nodes that seem to be the reason why the recovery phase did not succeed."""
-        return [] if self.recovery_time is None else self._recovery.list_unrecovered_nodes()
+        return [] if self.recovery_time is None else self.recovery.list_unrecovered_nodes()
 
     def build_partial_account(self) -> Account:
         """Return the account of a run that a finding has ended. A time limit may have decided that."""
         when = "before its final reads" if self.recovery_time is None else "in its recovery phase"
         doubt = Doubt(f"a finding ended the run {when}")
-        return Account(assumptions=self._recovery.build_account().assumptions, untested=(doubt,))
+        return Account(assumptions=self.recovery.build_account().assumptions, untested=(doubt,))
 
     def build_account(self) -> Account:
         doubts = [self._nodes.interruption] if self._nodes.interruption else []
@@ -101,4 +101,4 @@ class Harness:
         # anyway.
         if self._nodes.is_healed and not self._nodes.list_failed():
             doubts += find_unrecovered_faults(self.nemesis.injections)
-        return Account(untested=tuple(doubts)) + self._recovery.build_account()
+        return Account(untested=tuple(doubts)) + self.recovery.build_account()

@@ -203,6 +203,7 @@ class Execution(ABC):
             assertions=assertions,
             finding=self._finding,
             account=account,
+            settling_assumption=self._harness.recovery.describe_settling(),
             recovery_doubts=self._recovery_account.untested,
             unrecovered_nodes=self._unrecovered_nodes,
             caveats=caveats,

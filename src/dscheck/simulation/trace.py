@@ -144,6 +144,8 @@ class Run:
     """What a client or an assertion has found, if that ended the run."""
     account: Account
     """What the run has exercised and assumed, and why it cannot pass."""
+    settling_assumption: str = ""
+    """The assumption of the account that limits only a violation."""
     recovery_doubts: Sequence[Doubt] = ()
     """The doubts of the account that say that the nodes did not recover, or were not read at the end."""
     unrecovered_nodes: Sequence[str] = ()

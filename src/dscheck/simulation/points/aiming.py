@@ -43,6 +43,8 @@ _REST: Final = 4 * SECOND
 _AMOUNTS: Final = {"drop": 60, "delay": 100, "duplicate": 100, DISK_ERROR: 100, "clock": 30 * SECOND}
 _WITHOUT_EFFECT: Final = re.compile(r"`(H?M?GET|SELECT|EXISTS|BEGIN|WATCH|CLIENT|HELLO|PING|INFO)")
 """Requests that usually change nothing, so that a fault before one is like a fault before the next."""
+_BEYOND_NETWORK: Final = re.compile(r"^before receiving|^\w+ syncing|sending .* to a client$")
+"""A fault of the network affects neither a message that has arrived, nor files, nor clients."""
 
 
 class Aim(NamedTuple):
@@ -77,10 +79,10 @@ class Aiming:
     def _list_aims(self, fault: str, points: Sequence[Point]) -> list[Aim]:
         roles = list_aimed_roles(fault, self._settings.roles)
         usable = [point for point in points if point.role in roles]
-        if get_fault_kind(fault) in NETWORK_FAULTS:  # they affect neither files nor clients
-            usable = [point for point in usable if not re.search(r"^\w+ syncing| a client$", point.name)]
+        if get_fault_kind(fault) in NETWORK_FAULTS:
+            usable = [point for point in usable if not _BEYOND_NETWORK.search(point.name)]
         Random(fault).shuffle(usable)  # neighbouring points tend to show the same bugs
-        return [Aim(fault, point) for point in sorted(usable, key=_rank)]
+        return sorted((Aim(fault, point) for point in usable), key=_rank)
 
     def list_tries(self, seed: int) -> range:
         """Return a seed's positions in the endless series of passes; none if its schedule is random."""
@@ -128,11 +130,16 @@ class Aiming:
         )
 
 
-def _rank(point: Point) -> tuple[bool, ...]:
-    """Order the points. Other nodes see only what a node sends, so those before its writes differ most."""
-    is_before_output = point.name.startswith(("before sending", "before syncing"))
+def _rank(aim: Aim) -> tuple[bool, ...]:
+    """Order the aims. Other nodes see only what a node sends, so the points before its writes differ most.
+
+    A fault of the network matters as much after a request, whose reply is then lost.
+    """
+    point = aim.point
+    other = "after sending" if get_fault_kind(aim.fault) in NETWORK_FAULTS else "before syncing"
+    is_at_output = point.name.startswith(("before sending", other))
     is_read = bool(_WITHOUT_EFFECT.search(point.name))
-    return not point.is_repeated, not is_before_output, is_read, not point.needs_calls
+    return not point.is_repeated, not is_at_output, is_read, not point.needs_calls
 
 
 def _draw_episodes(settings: Settings, faults: Sequence[FaultStep], rng: Random) -> Iterator[Step]:

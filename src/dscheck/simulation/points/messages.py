@@ -1,9 +1,9 @@
 r"""Names the kind of a message by what it requests, without the ids and values that vary between calls.
 
 >>> redis = Conversation()
->>> redis.name_request(b"*3\r\n$5\r\nBLPOP\r\n$7\r\njobs:17\r\n$1\r\n5\r\n")
+>>> redis.name_request(0, b"*3\r\n$5\r\nBLPOP\r\n$7\r\njobs:17\r\n$1\r\n5\r\n")
 '`BLPOP jobs:*`'
->>> redis.name_reply(b"*-1\r\n")
+>>> redis.name_reply(5, b"*-1\r\n")
 'an empty reply to `BLPOP jobs:*`'
 
 A poor name only merges two points, or splits one. But saved plans name their points, so a change to these
@@ -16,6 +16,10 @@ import re
 from hashlib import sha1
 from typing import Final
 
+from dscheck.harness.plan import MILLISECOND
+
+_MAX_GAP: Final = 15 * MILLISECOND
+"""The longest time between two writes of one message. It allows for a stall of the thread."""
 _EXAMINED_BYTES: Final = 4096
 _MAX_NAME: Final = 60
 _DIGEST_LENGTH: Final = 7
@@ -36,24 +40,37 @@ _EMPTY_REPLY: Final = re.compile(rb"\A(?:[$*]-1|\*0|_)\r\n\Z|(?:SELECT|UPDATE|DE
 
 
 class Conversation:
-    """The messages of one connection. Requests come from the side that has opened it."""
+    """The messages of one connection. Requests come from the side that has opened it.
+
+    A segment that only continues a message gets an empty name.
+    """
 
     def __init__(self) -> None:
         self._statements: dict[str, str] = {}
         """The kind of each prepared statement."""
-        self._request, self._is_answered = "a new connection", True
+        self._request = "a new connection"
+        """The first request since the last reply."""
+        self._was_reply, self._last_time = True, -_MAX_GAP
 
-    def name_request(self, data: bytes) -> str:
+    def name_request(self, time: int, data: bytes) -> str:
         words = "".join(filter(str.isprintable, self._summarise(data)[:_MAX_NAME])).strip()
         name = f"`{words}`" if words else f"under {1 << len(data).bit_length()} bytes"
-        if self._is_answered:  # otherwise this may be the rest of the same request
-            self._request, self._is_answered = name, False
-        return name
+        if self._was_reply:
+            self._request = name
+        is_rest = self._add_segment(time, is_reply=False) and (not words or name == self._request)
+        return "" if is_rest else name
 
-    def name_reply(self, data: bytes) -> str:
-        self._is_answered = True
-        is_empty = _EMPTY_REPLY.search(data, endpos=_EXAMINED_BYTES)
+    def name_reply(self, time: int, data: bytes) -> str:
+        if self._add_segment(time, is_reply=True):
+            return ""
+        is_empty = _EMPTY_REPLY.search(data[:_EXAMINED_BYTES])
         return f"{'an empty' if is_empty else 'the'} reply to {self._request}"
+
+    def _add_segment(self, time: int, *, is_reply: bool) -> bool:
+        """Return whether it directly follows another in the same direction."""
+        follows = is_reply == self._was_reply and time - self._last_time < _MAX_GAP
+        self._was_reply, self._last_time = is_reply, time
+        return follows
 
     def _summarise(self, data: bytes) -> str:
         text = data[:_EXAMINED_BYTES].decode("latin-1")

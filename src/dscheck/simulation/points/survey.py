@@ -66,19 +66,21 @@ def _list_points(role: str, events: Sequence[NodeEvent]) -> Iterator[Point]:
     times = defaultdict[str, list[int]](list)
     for event in events:
         times[event.kind].append(event.time)
-    followed = _find_directly_followed(events)
+    duplicates = set(_find_duplicates(events))
     for kind, own in times.items():
         idle = sum(time >= _IDLE for time in own)
         interval = max(own[0] - _START, (_END - _START) // len(own))
         needs_calls = len(own) - idle > 1.5 * idle
-        for side in ["before"] if kind in followed else ["before", "after"]:
-            yield Point(role, f"{side} {kind}", interval, needs_calls, is_repeated=len(own) > 1)
+        for name in (f"before {kind}", f"after {kind}"):
+            if name not in duplicates:
+                yield Point(role, name, interval, needs_calls, is_repeated=len(own) > 1)
 
 
-def _find_directly_followed(events: Sequence[NodeEvent]) -> set[str]:
-    """Return each kind of message A for which "after receiving A" is the same point as "before B".
+def _find_duplicates(events: Sequence[NodeEvent]) -> Iterator[str]:
+    """Yield the points that another stands for.
 
-    That is so if the node always does B directly after A, and never otherwise.
+    "After A" is the same as "before B" if a node always does B directly after A, and never otherwise. Of
+    these two, the point at a receipt goes, since a partition there would come too late for the message.
     """
     counts = Counter(event.kind for event in events)
     pairs = Counter(
@@ -86,4 +88,6 @@ def _find_directly_followed(events: Sequence[NodeEvent]) -> set[str]:
         for first, second in pairwise(sorted(events, key=lambda event: event.node))
         if first.node == second.node and second.time - first.time <= _SAME_MOMENT
     )
-    return {first for (first, second), count in pairs.items() if count == counts[first] == counts[second]}
+    for (first, second), count in pairs.items():
+        if count == counts[first] == counts[second]:
+            yield f"before {second}" if second.startswith("receiving") else f"after {first}"

@@ -42,7 +42,7 @@ from dscheck.simulation.search.failed_run import (
     tabulate_steps,
 )
 from dscheck.simulation.search.statistics import Statistics
-from dscheck.simulation.search.tally import Tally, doubt_run
+from dscheck.simulation.search.tally import Tally, doubt_run, list_limits_of_pass
 from dscheck.simulation.search.trial import CHECK_SECONDS, Runner, Setup, Trial
 
 _REPEAT_PHRASES: Final = {
@@ -84,6 +84,7 @@ class Simulation(Outcome):
     folder: Path | None = None
     """Where a run was saved."""
     _coverage: Coverage = field(default_factory=Coverage)
+    _limits_of_pass: tuple[str, ...] = ()
     _setup: Setup
     _example: Trial | None
     """The run that the page and the folder show."""
@@ -131,7 +132,7 @@ class Simulation(Outcome):
     def report(self, *, verbose: bool = False) -> Report:
         """Return the verdict, the evidence, the account and the next command.
 
-        `verbose` adds the other steps and anomalies of a failed run, messages, latencies and limits.
+        `verbose` adds a failed run's other steps and anomalies, all counts and assumptions, and the limits.
         """
         blocks = [
             Facts(list(self._list_doubts())),
@@ -183,9 +184,12 @@ class Simulation(Outcome):
     def _list_facts(self, *, verbose: bool) -> Iterator[Fact]:
         yield from self._list_faults()
         yield from self._setup.list_facts()
-        yield from (Fact(title, text, "note") for title, text in self.account.rows())
+        account = self.account if verbose else self._shorten_account()
+        if self and not verbose:
+            yield Fact("checked", ", ".join([plural(self.runs, "run"), *self.statistics.summarise()]), "note")
         if not self.failure:
             yield from self._coverage.list_facts(verbose=verbose)
+        yield from (Fact(title, text, "note") for title, text in account.rows())
         if self._shows_errors and not verbose:
             yield from self._list_errors()
         if self.statistics.skipped_calls and (verbose or self.statistics.has_missed_rate):
@@ -208,6 +212,14 @@ class Simulation(Outcome):
             yield from (Fact.warning(text) for text in self.account.warnings if text not in reasons)
         if self.difference:
             yield from self.difference.list_facts()
+
+    def _shorten_account(self) -> Account:
+        """Return only what limits the verdict. If that is undecided, any count may show why."""
+        if self.verdict is Verdict.UNDECIDED or self._example is None:
+            return self.account
+        needless = self._limits_of_pass if self.failure else (self._example.run.settling_assumption,)
+        assumptions = tuple(text for text in self.account.assumptions if text not in needless)
+        return replace(self.account, exercised=(), assumptions=assumptions)
 
     @property
     def _shows_errors(self) -> bool:
@@ -340,6 +352,7 @@ def build_result(runner: Runner, tally: Tally, example: Trial | None, seconds: f
         simulated_seconds=(tally.simulated_time + unfinished_time) / SECOND,
         seconds=seconds,
         _coverage=tally.coverage,
+        _limits_of_pass=tuple(list_limits_of_pass(runner)),
         _setup=runner.setup,
         _example=example,
         _undecided_doubt=next(iter(tally.undecided.values()), None),

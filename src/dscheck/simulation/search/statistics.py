@@ -15,6 +15,7 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.account import Exercise
+from dscheck.common.formatting import plural
 from dscheck.common.report.tree import Fact
 from dscheck.harness.plan import MILLISECOND, CallStep
 from dscheck.histories.history import OK, History
@@ -118,6 +119,15 @@ class Statistics:
         for name, count in sorted(self.injected.items()):
             yield Exercise(f"{name} fault", count, {"struck": self.struck[name]})
         yield from self.assertions.list_exercises()
+
+    def summarise(self) -> Iterator[str]:
+        """Yield the totals of `list_exercises`, such as "148 calls". Only the faults that struck count."""
+        outcomes = sum(self.outcomes.values(), Counter[str]())
+        calls = plural(outcomes.total(), "call")
+        yield calls if outcomes["ok"] == outcomes.total() else f"{calls} ({outcomes['ok']:,} ok)"
+        if self.injected:
+            yield plural(self.struck.total(), "fault")
+        yield from map(str, self.assertions.list_exercises())
 
     @property
     def has_missed_rate(self) -> bool:

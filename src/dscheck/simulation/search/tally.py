@@ -276,7 +276,8 @@ def _name_runs(seeds: list[int]) -> str:
     return f"{'run' if len(seeds) == 1 else 'runs'} {join_first(list(map(str, seeds)), 5)}"
 
 
-def _list_assumptions(runner: Runner, caveats: Caveats) -> Iterator[str]:
+def list_limits_of_pass(runner: Runner) -> Iterator[str]:
+    """Yield the assumptions that can hide a failure, but cannot cause one."""
     if runner.host.is_virtual:
         yield "threads switch only at system calls"
         if "power" in map(get_fault_kind, runner.setup.settings.faults):
@@ -284,6 +285,10 @@ def _list_assumptions(runner: Runner, caveats: Caveats) -> Iterator[str]:
                 yield "under power, creating, renaming and deleting a file are durable at once"
             else:
                 yield "under power, a deletion or any sync makes all earlier creations and renames durable"
+
+
+def _list_assumptions(runner: Runner, caveats: Caveats) -> Iterator[str]:
+    yield from list_limits_of_pass(runner)
     yield from _describe_routes(caveats.withheld)
     if not runner.host.is_isolated:
         yield "the nodes share no files or sockets (they were not isolated)"

@@ -40,9 +40,9 @@ class RoleNode(TcpNode):
     def receive(self, packet: Packet) -> None:
         super().receive(packet)
         segment = get_segment(packet)
-        if self._process and segment.kind in KINDS_WITH_DATA:
+        if self._process and (name := self._name(self._events.now, segment)):
             time = max(self._events.now, self._process.time)
-            event = f"receiving {self._name(segment)} from {self._name_peer(segment.source)}"
+            event = f"receiving {name} from {self._name_peer(segment.source)}"
             self._begin_event(time, event)
             self._arrived.append(event)
 
@@ -61,8 +61,8 @@ class RoleNode(TcpNode):
             (one.source, one.destination) == (segment.source, segment.destination) for one in self._held
         ):
             self._held.append(segment)
-        elif segment.kind in KINDS_WITH_DATA and self._process and not self._pauses.active:
-            event = f"sending {self._name(segment)} to {self._name_peer(segment.destination)}"
+        elif self._process and not self._pauses.active and (name := self._name(time, segment)):
+            event = f"sending {name} to {self._name_peer(segment.destination)}"
             self._end_arrivals(time, before=event)
             self._begin_event(time, event)
             if self._pauses.active:  # it has just stopped
@@ -74,10 +74,13 @@ class RoleNode(TcpNode):
         else:
             super()._emit(time, segment)
 
-    def _name(self, segment: Segment) -> str:
+    def _name(self, time: int, segment: Segment) -> str:
+        """Return the kind of the message that a segment begins; empty if it begins none."""
+        if segment.kind not in KINDS_WITH_DATA:
+            return ""
         if segment.destination.port in EPHEMERAL_PORTS:
-            return self._conversations[segment.destination, segment.source].name_reply(segment.data)
-        return self._conversations[segment.source, segment.destination].name_request(segment.data)
+            return self._conversations[segment.destination, segment.source].name_reply(time, segment.data)
+        return self._conversations[segment.source, segment.destination].name_request(time, segment.data)
 
     def _name_peer(self, address: Address) -> str:
         return self._roles.get(address.host, "a client")
