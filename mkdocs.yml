@@ -149,23 +149,25 @@ nav:
           - histories/undecided.md
           - histories/large-histories.md
   - Faults:
-      - faults/faults-and-recovery.md
-      - faults/record.md
-      - faults/running-servers.md
-      - faults/record-workloads.md
-      - faults/isolation-matrix.md
-      - faults/your-own-server.md
       - faults/applications.md
-      - faults/system-classes.md
+      - faults/record.md
+      - faults/isolation-matrix.md
+      - faults/running-servers.md
+      - faults/object-stores.md
+      - faults/your-own-server.md
+      - faults/your-own-workload.md
       - faults/simulated-servers.md
       - faults/simulate.md
-      - faults/simulate-workloads.md
+      - faults/simulation-reports.md
+      - faults/simulation-limits.md
+      - faults/containers.md
   - Implementations:
       - implementations/follow.md
       - implementations/mapping-logs-to-steps.md
+      - implementations/several-logs.md
+      - implementations/scenarios.md
       - implementations/conform.md
       - implementations/shared-objects.md
-      - implementations/shared-object-checks.md
   - Catalogue:
       - catalogue/index.md
       - catalogue/by-topic.md
@@ -191,6 +193,17 @@ nav:
           - reference/versioned-kv.md
           - reference/deliveries.md
           - reference/durable.md
+      - Faults:
+          - reference/faults.md
+          - reference/systems.md
+          - reference/workloads.md
+          - reference/system-classes.md
+          - reference/sessions.md
+          - reference/node-protocol.md
+      - Implementations:
+          - reference/readings.md
+          - reference/adapter-protocol.md
+          - reference/shared-object-checks.md
   - Evidence:
       - benchmarks.md
       - comparison.md

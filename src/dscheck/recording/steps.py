@@ -86,7 +86,7 @@ def select_steps(system: type[System], faults: Iterable[str], built_in: Collecti
             advice = "To run that method, mark it with @step" if is_method else ""
             kind, _, role = fault.partition(":")
             if role in system._node_roles and kind in built_in:
-                advice = f"In this mode, {kind} cannot aim at a role; see `dscheck guide applications`"
+                advice = f"In this mode, {kind} cannot aim at a role; see `dscheck guide faults`"
             raise OptionError(
                 f"there is no fault {fault!r:.80}. {advice or suggest(fault, [*own, *built_in])}"
             )

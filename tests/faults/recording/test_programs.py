@@ -120,7 +120,7 @@ def test_running_system_is_checked_too(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize(("product", "version"), MIN_VERSIONS.items())
 def test_documented_versions_are_enforced(product: str, version: str) -> None:
-    reference = (Path(__file__).parents[3] / "docs/faults/record.md").read_text()
+    reference = (Path(__file__).parents[3] / "docs/reference/systems.md").read_text()
     assert f"| {product} {version} |" in reference
     require_supported(f"{product} {version}.0")
     with pytest.raises(DscheckError, match="too old"):

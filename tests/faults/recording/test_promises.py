@@ -1,6 +1,6 @@
 """For each promise of each workload, a system that breaks only that promise is caught.
 
-The promises are those of docs/faults/record-workloads.md and docs/faults/running-servers.md.
+The promises are those of docs/reference/workloads.md and docs/faults/running-servers.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """For each promise of each workload, a server that breaks only that promise is caught.
 
-The promises are those of docs/faults/simulate-workloads.md.
+The promises are those of docs/reference/node-protocol.md.
 """
 
 from __future__ import annotations

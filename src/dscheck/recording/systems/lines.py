@@ -37,8 +37,7 @@ class JsonLinesSystem(CommandSystem):
         ["read", 3]         {"no": "not the leader"}      a definite failure
         ["leads"]           {"ok": true}                  whether this node is the leader
 
-    Any other reply, or none, leaves the outcome unknown. The guide "Test a server that speaks JSON lines"
-    lists all requests.
+    Any other reply, or none, leaves the outcome unknown. `dscheck guide system-classes` lists all requests.
     """
 
     levels: ClassVar = {"own": "read"}
