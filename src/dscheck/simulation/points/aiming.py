@@ -133,11 +133,12 @@ class Aiming:
 def _rank(aim: Aim) -> tuple[bool, ...]:
     """Order the aims. Other nodes see only what a node sends, so the points before its writes differ most.
 
-    A fault of the network matters as much after a request, whose reply is then lost.
+    A fault of the network matters as much after a request, whose reply is then lost. So does a crash after a
+    reply, which may have acknowledged what is then lost.
     """
-    point = aim.point
-    other = "after sending" if get_fault_kind(aim.fault) in NETWORK_FAULTS else "before syncing"
-    is_at_output = point.name.startswith(("before sending", other))
+    point, is_network = aim.point, get_fault_kind(aim.fault) in NETWORK_FAULTS
+    after = "after sending" if is_network else "after sending the reply"
+    is_at_output = point.name.startswith(("before sending", "before syncing", after))
     is_read = bool(_WITHOUT_EFFECT.search(point.name))
     return not point.is_repeated, not is_at_output, is_read, not point.needs_calls
 
@@ -148,10 +149,8 @@ def _draw_episodes(settings: Settings, faults: Sequence[FaultStep], rng: Random)
     for fault in faults:
         yield replace(fault, time=start)
         first_call = start + MILLISECOND
-        times += [
-            first_call,
-            *_draw_times(first_call, fault.wait // 2, min(12, fault.wait // SECOND // 2), rng),
-        ]
+        times += [first_call] * rng.randint(1, 2)
+        times += _draw_times(first_call, fault.wait // 2, min(12, fault.wait // SECOND // 2), rng)
         if fault.duration > _REST:
             times += _draw_times(start + fault.duration * 3 // 4, fault.duration // 4, 5, rng)
         times.append(first_call + fault.duration)  # it competes with the call that the fault has interrupted

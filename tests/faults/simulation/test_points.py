@@ -1,0 +1,207 @@
+"""Faults that are aimed at the points of an application."""
+
+import json
+from dataclasses import replace
+from hashlib import sha1
+from itertools import pairwise
+from pathlib import Path
+
+import pytest
+
+from dscheck import Verdict, simulate_system
+from dscheck.common.limits import Budget, Limits
+from dscheck.common.stored import StoredFileError
+from dscheck.harness.plan import SECOND, CallStep, FaultStep, Plan
+from dscheck.simulation.points.aiming import Aiming
+from dscheck.simulation.points.messages import Conversation
+from dscheck.simulation.points.survey import Point, Survey
+from dscheck.simulation.search.series import Seeds
+from dscheck.simulation.search.trial import open_runner
+from dscheck.simulation.settings import Settings
+from support.command import dscheck
+
+JOBS = str(Path(__file__).with_name("job_queue.py"))
+SETTINGS = Settings(
+    roles=("db", "api", "api"), called_roles=("api",), faults=("pause:api",), drawn=("duration", "rate")
+)
+POINTS = [Point(role, f"before sending {n}", SECOND, True, True) for role in ("db", "api") for n in range(20)]
+supervised = pytest.mark.usefixtures("needs_supervisor")
+
+
+def redis(*words):
+    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in words)
+
+
+@pytest.mark.parametrize(
+    ("data", "name"),
+    [
+        (redis(b"hset", b"job:dae6da57-abcd-4aba-9ea2-ae010cb45e52", b"x"), "`HSET job:*`"),
+        (redis(b"MULTI") + redis(b"ZADD", b"started"), "`ZADD started`"),
+        (redis(b"EVAL", b"return 1", b"0"), "`EVALSHA e0e1f9f`"),
+        (redis(b"evalsha", sha1(b"return 1").hexdigest().encode()), "`EVALSHA e0e1f9f`"),
+        (redis(b"AUTH", b"secret"), "`AUTH`"),
+        (redis(b"GET", b"a\x1bb\n"), "`GET ab`"),
+        (b"POST /orders/17?token=secret HTTP/1.1\r\n", "`POST /orders/*`"),
+        (b"Q\0\0\0\x0bCOMMIT\0", "`COMMIT`"),
+        (b'P\0\0\0\x41\0insert into "jobs" values ($1)\0', "`INSERT jobs`"),
+        (b"\x20\0\0\0\x03UPDATE `jobs` SET done = 1", "`UPDATE jobs`"),
+        (b'{"type": "vote", "term": 3}', "`type vote`"),
+        (b"\x17\x03\x03\x00\x20\xffab cd", "under 16 bytes"),
+    ],
+)
+def test_kinds_of_requests(data, name):
+    assert Conversation().name_request(0, data) == name
+
+
+def test_prepared_statement_keeps_its_name_and_is_one_message():
+    sql, bind = Conversation(), b"B\0\0\0\x10\0s1\0"
+    writes = [b"P\0\0\0\x20s1\0DELETE FROM jobs\0", bind, b"S\0\0\0\x04"]
+    assert [sql.name_request(0, data) for data in writes] == ["`DELETE jobs`", "", ""]
+    assert sql.name_reply(1, b"C\0\0\0\x0dDELETE 0\0") == "an empty reply to `DELETE jobs`"
+    assert sql.name_request(2, bind) == sql.name_request(SECOND, bind) == "`DELETE jobs`"
+
+
+def draw_faults(seed, **changes):
+    settings, plan = Aiming(replace(SETTINGS, **changes), Survey(POINTS, 1)).draw(seed)
+    plan.validate(settings)
+    assert Plan.from_json(plan.to_json()).steps == plan.steps
+    return [step for step in plan.steps if isinstance(step, FaultStep)]
+
+
+def test_each_point_of_the_role_is_tried_before_any_is_repeated():
+    runs = [draw_faults(seed) for seed in range(3)]
+    faults = [fault for run in runs for fault in run]
+    assert len(faults) == len({fault.point for fault in faults}) == 20
+    assert {(*sorted(fault.nodes), fault.duration) for fault in faults} == {("api-1", "api-2", 90 * SECOND)}
+    assert all(one.time + one.wait + one.duration < later.time for one, later in pairwise(runs[1]))
+
+
+def test_options_set_the_durations():
+    assert {fault.duration for fault in draw_faults(9, fault_duration=600 * SECOND)} == {600 * SECOND}
+    last = draw_faults(1, drawn=("rate",), duration=3 * SECOND)[-1]
+    assert last.time + last.wait + last.duration <= 3 * SECOND
+    assert draw_faults(1, drawn=("duration",))[-1].duration == 90 * SECOND
+
+
+@pytest.mark.parametrize(("faults", "random"), [(("kill",), [3, 7, 8]), (("kill", "drop"), [0, 3, 7, 8])])
+def test_some_seeds_keep_random_schedules(faults, random):
+    settings = replace(SETTINGS, faults=faults)
+    seeds = Seeds(settings, range(9), varies=True, aiming=Aiming(settings, Survey(POINTS, 1)))
+    plans = [draft.plan for draft in iter(seeds.take, None)]
+    assert [plan.seed for plan in plans if all(isinstance(one, CallStep) for one in plan.steps)] == random
+
+
+def test_a_stored_point_needs_its_trigger():
+    step = FaultStep(0, "kill", 1, ("db",)).to_json() | {"point": "after syncing `log`"}
+    with pytest.raises(StoredFileError, match=r"steps\[0\].*both a point and the trigger"):
+        Plan.from_json({"seed": 0, "steps": [step]})
+
+
+@pytest.fixture(scope="module")
+def setups():
+    return []
+
+
+@pytest.fixture
+def run_at(needs_supervisor, setups):
+    """Return a function that runs one job, with a fault at a point."""
+    if not setups:
+        setups.append(simulate_system(JOBS, runs=1, seconds=0.1)._setup)
+
+    def run(fault, point, duration):
+        nodes = ("store",) if fault.endswith("store") else ("worker-1", "worker-2")
+        step = FaultStep(SECOND, fault, int(duration * SECOND), nodes, "point", point=point, wait=5 * SECOND)
+        with open_runner(setups[0]) as runner:
+            return runner.attempt(Plan(0, (step, CallStep(2 * SECOND, "store", 0))), Budget(Limits())).run
+
+    return run
+
+
+def list_words(run, node, end):
+    return b"".join(chunk.data for chunk in run.log_chunks[node] if chunk.time < end).decode().split()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("fault", "point", "store_has_paid", "worker_knows", "payments"),
+    [
+        ("kill:worker", "before sending `PAY` to store", False, False, 1),
+        ("kill:worker", "after sending `PAY` to store", True, False, 2),
+        ("kill:worker", "before receiving the reply to `PAY` from store", True, False, 2),
+        ("kill:worker", "after receiving the reply to `PAY` from store", True, True, 2),
+        ("pause:worker", "before sending `PAY` to store", False, False, 1),
+        ("partition:worker", "before sending `PAY` to store", False, False, 1),
+        ("partition:worker", "after sending `PAY` to store", True, False, 1),
+    ],
+)
+def test_a_fault_begins_exactly_at_its_point(fault, point, store_has_paid, worker_knows, payments, run_at):
+    run = run_at(fault, point, duration=0.2)
+    [hit] = run.faults
+    assert (hit.point, hit.has_struck) == (point, True)
+    assert point in hit.position
+    assert ("PAY" in list_words(run, "store", hit.end)) == store_has_paid
+    assert ("paid" in list_words(run, hit.nodes[0], hit.end)) == worker_knows
+    assert run.logs["store"].count(b"PAY 10\n") == payments
+    # Only a crash discards a message that was held back, so that the job is taken again.
+    taken = sum(log.count(b"took 10\n") for log in run.logs.values())
+    assert taken == (2 if fault == "kill:worker" else 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("side", ["before", "after"])
+def test_data_is_durable_only_after_its_sync(side, run_at):
+    run = run_at("power:store", f"{side} syncing `journal-*`", duration=0.2)
+    assert list_words(run, "store", run.faults[0].end)[-2:] == ["ADD", "10"]
+    assert run.files["store"]["data/journal-1"].startswith(b"10\n") == (side == "after")
+
+
+@pytest.mark.slow
+def test_a_point_that_does_not_come_is_not_covered(run_at):
+    run = run_at("pause:worker", "before sending `REFUND` to store", duration=3)
+    assert [(fault.nodes, fault.point) for fault in run.faults] == [(("worker-1",), "")]
+    assert "its trigger did not come" in run.step_descriptions[0]
+
+
+@pytest.mark.slow
+@supervised
+def test_the_first_run_outlasts_a_lease_and_the_report_names_the_point(tmp_path):
+    result = simulate_system(JOBS, faults=["pause:worker"], runs=1, shrink=6, into=tmp_path / "run")
+    assert result.verdict is Verdict.VIOLATED
+    [hit] = result.to_json()["failure"]["positions"]
+    assert "`PAY`" in hit["position"]
+    report = str(result).partition(f"paused {hit['node']} after")[2].partition("Steps of")[0]
+    assert "log: took" in report
+    assert "it repeated exactly" in dscheck("replay", tmp_path / "run").output
+
+
+@pytest.mark.slow
+@supervised
+@pytest.mark.parametrize("seed", [0, 3])
+def test_pauses_of_a_given_duration_stay_within_the_lease(seed, tmp_path):
+    options = ("--fault", "pause:worker", "--fault-duration", "3s", "--runs", "1", "--seed", str(seed))
+    result = dscheck("record", JOBS, "--simulate", *options, "--into", tmp_path / "run")
+    assert result.exit_code == 0, result.output
+    assert f"paused worker at {0 if seed else 4} of" in result.output
+    assert "longest pause 3.0 s" in result.output
+    assert "untried" in result.output
+    steps = json.loads((tmp_path / "run/plan.json").read_text())["plan"]["steps"]
+    assert {step["duration"] for step in steps if "fault" in step} == {3 * SECOND}
+
+
+@pytest.mark.exhaustive
+@supervised
+def test_a_correct_application_passes_at_all_points():
+    faults = ["kill:worker", "pause:worker", "partition:worker"]
+    result = simulate_system(JOBS, faults=faults, server_settings={"SAFE": "1"}, runs=6, workers=2)
+    assert (result.verdict, result.differing) == (Verdict.HOLDS, ())
+    points = result.to_json()["points"]
+    assert {point["fault"] for point in points} == set(faults)
+    assert all(point["tried"] for point in points)
+
+
+@pytest.mark.slow
+@supervised
+def test_a_failure_of_the_run_without_faults_is_reported():
+    result = simulate_system(JOBS, faults=["kill"], server_settings={"LEASE": "0"}, seed=5, runs=1, shrink=0)
+    assert (result.verdict, result.failure.seed, result.failure.repeats) == (Verdict.VIOLATED, 5, True)
+    assert not result.failure.run.faults
