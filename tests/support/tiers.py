@@ -37,6 +37,7 @@ ON_BOTH_VERSIONS = (
     "model_checker/rules/*",
     "model_checker/processes/*",
     "faults/recording/test_assertions.py",
+    "faults/recording/test_effects.py",
     "concurrency/test_bytecode.py",
     "concurrency/test_correct_objects.py",
     "concurrency/test_object_shapes.py",

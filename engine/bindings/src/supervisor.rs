@@ -48,6 +48,7 @@ impl Supervisor {
             has_tcp_states: read("has_tcp_states")?,
             syncs_ranges: read("syncs_ranges")?,
             reports_syncs: read("reports_syncs")?,
+            fixes_imports: read("fixes_imports")?,
             hides_host: read("hides_host")?,
             fixes_host_files: read("fixes_host_files")?,
         };

@@ -100,6 +100,7 @@ pub fn build(has_network: bool, rules: Rules) -> Vec<sock_filter> {
     }
     allowed.retain(|call| !(rules.hides_host && STATUS_CALLS.contains(call)));
     allowed.retain(|call| !(rules.saves_stops && CLOSING_CALLS.contains(call)));
+    allowed.retain(|&call| !(rules.fixes_imports && call == getdents64));
     let mut program = vec![
         load(std::mem::offset_of!(libc::seccomp_data, arch)),
         skip_if_equal(AUDIT_ARCH_X86_64, 1),

@@ -9,6 +9,7 @@ pub struct Rules {
     pub saves_stops: bool,
     pub has_tcp_states: bool,
     pub syncs_ranges: bool,
+    pub fixes_imports: bool,
     pub hides_host: bool,
     pub fixes_host_files: bool,
     pub reports_syncs: bool,

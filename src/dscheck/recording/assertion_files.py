@@ -16,6 +16,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
+from glob import glob
 from itertools import count
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -46,8 +47,8 @@ class _File:
 
     def has_overwriting_opener(self) -> bool:
         for process in self.openers if len(self.openers) > 1 else ():
-            with suppress(OSError):
-                for descriptor in Path(f"/proc/{process}/fd").iterdir():
+            for descriptor in map(Path, glob(f"/proc/{process}/fd/*")):
+                with suppress(OSError):
                     if descriptor.samefile(self.path):
                         words = Path(f"/proc/{process}/fdinfo/{descriptor.name}").read_text("utf-8").split()
                         if not int(words[words.index("flags:") + 1], 8) & os.O_APPEND:

@@ -16,7 +16,9 @@ from faults.simulation.test_host_files import with_and_without_namespaces
 
 pytestmark = pytest.mark.usefixtures("needs_supervisor")
 HERE = Path(__file__).parent
-LIBRARY = 'name, größe = "\\N{BULLET}", [1 is 1]\n'
+LIBRARY = (
+    'name, größe = "\\N{BULLET}", [1 is 1]\naddresses = [id(x) for x in [bytes(n) for n in range(600)]]\n'
+)
 """Compiling it imports `unicodedata`, and prints a warning."""
 SENSITIVE = """
 import gc, importlib.metadata
@@ -43,7 +45,8 @@ def test_office():
 @pytest.mark.parametrize("level", [0, 1])
 def test_python_node_is_the_same_with_missing_and_stale_bytecode(isolate, level, tmp_path, recwarn):
     code = (
-        "import gc, sys, time; sys.path += sys.argv[1:]; import library; print(time.time(), gc.get_count())"
+        "import gc, sys, time; sys.path += sys.argv[1:]; import library\n"
+        "print(time.time(), gc.get_count(), library.addresses)"
     )
     command = [sys.executable, "-OSc" if level else "-Sc", code, str(tmp_path)]
     (tmp_path / "library.py").write_text(f"{LIBRARY}print(__debug__)", "utf-8")
@@ -51,7 +54,9 @@ def test_python_node_is_the_same_with_missing_and_stale_bytecode(isolate, level,
     assert first[0].startswith(str(not level))
     compileall.compile_dir(tmp_path, quiet=1, optimize=level)
     assert supervise(command, 0, isolate=isolate) == first
-    os.utime(tmp_path / "library.py", (1, 1))
+    (tmp_path / "saved").mkdir()
+    (tmp_path / "saved/host-files.json").touch()
+    os.utime(tmp_path / "library.py", (1.7e9, 1.7e9))
     assert supervise(command, 0, isolate=isolate) == first
 
 

@@ -11,8 +11,9 @@
 //! ```
 
 use std::collections::{HashMap, HashSet};
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::os::fd::AsRawFd;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -30,6 +31,11 @@ use crate::{Supervisor, os};
 
 /// After this many calls in series without a wait, each counts again, so that time passes in an endless loop.
 const MAX_UNCOUNTED_CALLS: i64 = 50_000;
+/// The offsets of the length and the name in a `linux_dirent64`.
+const ENTRY_LENGTH: usize = 16;
+const ENTRY_NAME: usize = 19;
+/// The last result of the `compiler` is a fixed file with this path, whose `fstat` needs no second stop.
+const BYTECODE: &str = "/dscheck-bytecode";
 const STATX_SIZE: usize = 256;
 /// The device of the fixed files, which no real file has, and their time, 2020-01-01.
 const FIXED_DEVICE: u64 = libc::makedev(0, 99_999);
@@ -39,7 +45,7 @@ type Compiler = Box<dyn Fn(&Path) -> Option<Vec<u8>>>;
 
 #[derive(Default)]
 pub struct HostFiles {
-    /// Returns the content for a `.pyc` file of Python that is missing or stale.
+    /// Returns the content for a `.pyc` file of Python in place of the host's.
     pub compiler: Option<Compiler>,
     /// The inode number and the content of each fixed file.
     fixed: HashMap<PathBuf, (u64, Vec<u8>)>,
@@ -69,6 +75,9 @@ impl Supervisor {
             open => Some(call.arguments[1] as i32),
             openat => Some(call.arguments[2] as i32),
             stat | lstat | fstat | newfstatat | statx => None,
+            read if self.threads[call.thread].host_file.as_deref() == Some(BYTECODE.as_ref()) => {
+                return Ok(Some(Action::Execute));
+            }
             _ => return Ok(None),
         };
         if self.threads[call.thread].host_file.is_none() {
@@ -84,10 +93,38 @@ impl Supervisor {
         }
         self.host_files.note_use(self.clock.now(), &path);
         let compiler = self.host_files.compiler.as_ref().filter(|_| path.extension() == Some("pyc".as_ref()));
-        let content = fixed.map(|(_, content)| content).or_else(|| compiler?(&path));
-        let Some(content) = content else { return Ok(None) };
+        if let Some(content) = compiler.and_then(|compile| compile(&path)) {
+            let (descriptor, _) = self.open_in_memory(call, BYTECODE, flags, &content)?;
+            self.host_files.fixed.insert(BYTECODE.into(), (0, content));
+            return Ok(Some(Action::Return(descriptor)));
+        }
+        let Some((_, content)) = fixed else { return Ok(None) };
         let (descriptor, _) = self.open_in_memory(call, &path.to_string_lossy(), flags, &content)?;
         Ok(Some(Action::Return(descriptor)))
+    }
+
+    /// Lists a folder of the host without Python's caches and dscheck's saved runs. Python keeps the names in
+    /// memory, so one more shifts the addresses of its objects, and thereby the order of its sets.
+    pub(super) fn list_folder(&mut self, call: &Call) -> io::Result<Action> {
+        let Some(folder) = self.find_host_file(call) else { return Ok(Action::Execute) };
+        let Ok(size @ 1..) = usize::try_from(self.execute(call)?) else { return Ok(Action::Done) };
+        let (entries, mut shown) = (call.thread.read(call.arguments[1], size), Vec::new());
+        let mut rest = &entries[..];
+        while let Some(&[low, high, kind]) = rest.get(ENTRY_LENGTH..ENTRY_NAME) {
+            let entry;
+            (entry, rest) = rest.split_at(u16::from_le_bytes([low, high]).into());
+            let name = entry[ENTRY_NAME..].split(|&byte| byte == 0).next().unwrap_or_default();
+            let is_saved_run =
+                kind == libc::DT_DIR && folder.join(OsStr::from_bytes(name)).join("host-files.json").exists();
+            if !(is_saved_run || matches!(name, b"__pycache__" | b".pytest_cache")) {
+                shown.extend_from_slice(entry);
+            }
+        }
+        if shown.is_empty() {
+            return Ok(Action::Done); // no entry would mean the end of the folder
+        }
+        call.thread.write(call.arguments[1], &shown);
+        Ok(Action::Return(shown.len() as i64))
     }
 
     /// Takes note of a new program and its loader, which the kernel has opened.
@@ -122,7 +159,7 @@ impl Supervisor {
         let (folder, address) = match call.number {
             open | stat | lstat | mkdir | unlink => (libc::AT_FDCWD as u64, first),
             openat | newfstatat | statx => (first, second),
-            read | fstat | fcntl | ioctl => (first, 0),
+            read | fstat | fcntl | ioctl | getdents64 => (first, 0),
             mmap => (fifth, 0),
             close => return Some(PathBuf::new()), // within a series, nearly always of the file just read
             _ => return None,

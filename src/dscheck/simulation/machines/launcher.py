@@ -24,6 +24,7 @@ entries of the real folders that the program needs, such as /tmp/raft, are mount
 
 from __future__ import annotations
 
+import _imp
 import marshal
 import os
 import socket
@@ -34,10 +35,11 @@ import warnings
 from collections import deque
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
-from functools import cache
+from functools import partial
 from importlib.machinery import ExtensionFileLoader, ModuleSpec
-from importlib.util import MAGIC_NUMBER, source_from_cache
+from importlib.util import MAGIC_NUMBER, source_from_cache, source_hash
 from itertools import islice
+from tempfile import TemporaryDirectory
 from types import ModuleType
 from typing import Any, Final
 
@@ -241,25 +243,42 @@ def _change_owner(path: str, owner: tuple[int, int]) -> None:
         raise _ChownError(error.errno, error.strerror, path) from error
 
 
-@cache
-def _compile_if_stale(path: str) -> bytes | None:
-    """Return what a `.pyc` file should contain. After None or an error, the node gets the real file.
+def _provide_bytecode(path: str) -> bytes | None:
+    """Return the content for a `.pyc` file. After None or an error, the node gets the real file, if any.
 
-    A node that compiled a module itself would read the clock and collect its garbage at other moments.
+    It depends only on the source. If a node compiled that itself, or read another encoding of the same code,
+    its objects would have other addresses, and its garbage would be collected at other moments.
     """
     _, tag, *level, _ = os.path.basename(path).split(".")
-    if tag != sys.implementation.cache_tag:
+    is_standard = path.startswith(os.path.dirname(os.__file__)) and "-packages/" not in path
+    if tag != sys.implementation.cache_tag or (is_standard and os.path.exists(path)):
         return None
     status = os.stat(source := source_from_cache(path))
     header = MAGIC_NUMBER + struct.pack("<III", 0, int(status.st_mtime), status.st_size)
-    with suppress(OSError), open(path, "rb", buffering=0) as file:
-        if (found := file.read(len(header))) == header or any(found[4:8]):  # with flags, it has a hash
-            return None
-    optimize = int(level[0].removeprefix("opt-")) if level else 0
-    with open(source, "rb") as text, warnings.catch_warnings(action="ignore"):
-        return header + marshal.dumps(
-            compile(text.read(), source, "exec", dont_inherit=True, optimize=optimize)
-        )
+    name = source_hash(os.fsencode(f"{path} {status.st_ino} {status.st_ctime_ns}")).hex()
+    opener = partial(os.open, dir_fd=_bytecode_folder)
+    with suppress(OSError), open(name, "rb", buffering=0, opener=opener) as cached:
+        return cached.read()
+    code = _load_code(path, header, int(level[0].removeprefix("opt-")) if level else 0)
+    _imp._fix_co_filename(code, source)  # type: ignore[attr-defined]
+    content, unfinished = header + marshal.dumps(code), os.urandom(8).hex()
+    with suppress(OSError):
+        with open(unfinished, "wb", opener=opener) as file:
+            file.write(content)
+        os.rename(unfinished, name, src_dir_fd=_bytecode_folder, dst_dir_fd=_bytecode_folder)
+    return content
+
+
+def _load_code(path: str, header: bytes, optimize: int) -> Any:
+    """Its encoding shows reference counts and interned characters, so both must not depend on its origin."""
+    for character in range(256):
+        sys.intern(chr(character))
+    with suppress(OSError), open(path, "rb") as file:
+        if file.read(len(header)) == header:
+            return marshal.loads(file.read())
+    with open(source_from_cache(path), "rb") as source, warnings.catch_warnings(action="ignore"):
+        code = compile(source.read(), source.name, "exec", dont_inherit=True, optimize=optimize)
+    return marshal.loads(marshal.dumps(code))
 
 
 def _launch_machines(engine: ModuleType) -> None:
@@ -304,8 +323,6 @@ def _run_machine(engine: ModuleType, stream: socket.socket) -> None:
             # Only a child enters the new namespace of process ids.
             os.waitpid(_fork(_supervise, engine, connection, True, folders, visible, aliases), 0)
         else:
-            from tempfile import TemporaryDirectory  # slow to import
-
             with TemporaryDirectory(prefix="dscheck-", dir=folders[0], ignore_cleanup_errors=True) as folder:
                 _supervise(engine, connection, False, [folder], [], {})
     except OSError as error:
@@ -342,7 +359,7 @@ def _supervise(
                 if method == "read_files":
                     connection.reply(read_files(roots, unsaved))
                 elif method == "set_compiler":
-                    connection.reply(supervisor.set_compiler(_compile_if_stale))
+                    connection.reply(supervisor.set_compiler(_provide_bytecode))
                 elif method == "create_home":
                     connection.reply(create_home(homes, *arguments))
                 elif method in ("take_changes", "refresh"):
@@ -377,4 +394,6 @@ def _set_limits() -> None:
 
 if __name__ == "__main__":
     _set_limits()
-    _launch_machines(_load_engine(sys.argv[1]))
+    with TemporaryDirectory(prefix="dscheck-") as _path:
+        _bytecode_folder = os.open(_path, os.O_RDONLY)  # it stays writable in the machines' namespaces
+        _launch_machines(_load_engine(sys.argv[1]))

@@ -121,6 +121,7 @@ class _Program(Runtime):
 
     def adopt_environment(self, variables: Mapping[str, str], home: str) -> None:
         """Take the caller's variables and search path. XDG folders move from its `home` to the node's."""
+        gc.disable()  # until `reset_collector`
         for name, value in variables.items():
             moves = {home: os.environ["HOME"]} if name.startswith("XDG_") else {}
             os.environ.setdefault(name, replace_paths(value, moves))
@@ -131,6 +132,7 @@ class _Program(Runtime):
         """Make the moments of garbage collection independent of what has been allocated so far."""
         gc.freeze()
         gc.collect()
+        gc.enable()
 
     def load(self, module: str, name: str, variables: Mapping[str, str]) -> None:
         """Import the system's class, in the user's current folder and with the user's environment."""

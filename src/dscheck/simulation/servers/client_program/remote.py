@@ -53,7 +53,6 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
         variables = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
         if rules.fixes_imports:
             node.peer.call_root("adopt_environment", variables, os.path.expanduser("~"))
-            node.peer.call_root("reset_collector")
             world.tasks.wait(_LOAD_TIME - world.events.now % _LOAD_TIME)
         node.peer.call_root("load", place.module, place.name, {} if rules.fixes_imports else variables)
         if not isinstance(target.origin, str):
