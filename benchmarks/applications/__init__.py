@@ -1,0 +1,1 @@
+"""Documented failures of application libraries, each with a safe variant."""

@@ -1,0 +1,50 @@
+import json
+import sys
+from http.client import HTTPException
+from pathlib import Path
+from urllib.request import urlopen
+
+from dscheck.recording import Application, Role, Workload
+
+ROOT = Path(__file__).resolve().parents[1]
+ENVIRONMENT = {
+    "HOST": "{node.host}",
+    "PORT": "{node.port}",
+    "QUEUE_FILE": "{node.folder}/huey.db",
+    "PYTHONPATH": str(ROOT / "site"),
+}
+
+
+def roles_with(mode):
+    return {"api": Role([sys.executable, "app.py", mode], environment=ENVIRONMENT, serves_clients=True)}
+
+
+class Faulty(Application):
+    roles = roles_with("fast")
+    errors = (HTTPException,)
+
+    def submit(self, node, order):
+        urlopen(f"http://{node.address}/{order}", b"", timeout=2).close()
+
+    def queued(self, node):
+        with urlopen(f"http://{node.address}/queued", timeout=2) as reply:
+            return json.load(reply)
+
+
+class Safe(Faulty):
+    roles = roles_with("fsync")
+
+
+class Orders(Workload):
+    def prepare(self, session):
+        super().prepare(session)
+        self.accepted = set()
+
+    def act(self, client):
+        order = client.next()
+        client.run("submit", order)
+        self.accepted.add(order)
+
+    def finish(self, client):
+        missing = self.accepted - set(client.run("queued"))
+        assert not missing, "an accepted task is no longer queued"
