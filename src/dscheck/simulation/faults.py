@@ -261,7 +261,7 @@ def describe_fault_step(step: FaultStep, injection: Injection | None) -> str:
     if not injection.watched_node:
         return f"{text}; its trigger did not come, so it began at {fault.begin / SECOND:.3f} s"
     if step.point:
-        return f"{text} at {fault.begin / SECOND:.3f} s, {step.point}"
+        return f"{text}, {step.point}"
     if call := STALL_TRIGGERS.get(step.trigger):
         stall = f"a thread of {injection.watched_node} is stalled before {call} {step.trigger_count}"
         return f"{text} at {fault.begin / SECOND:.3f} s, while {stall}"

@@ -184,6 +184,9 @@ class Execution(ABC):
                 for injection in self._nemesis.injections
                 if injection.fault and (injection.has_struck or injection.fault.error)
             ),
+            point_times={
+                one.step: one.fault.begin for one in self._nemesis.injections if one.fault and one.step.point
+            },
             skipped_calls=sum(
                 isinstance(step, CallStep) and step.number in world.clients.unstarted for step in plan.steps
             ),

@@ -173,6 +173,10 @@ class Settings:
         """The number of calls in a drawn plan."""
         return max(1, round(self.rate * self.duration / SECOND))
 
+    @property
+    def draws_load(self) -> bool:
+        return {"duration", "rate"}.issubset(self.drawn)
+
     def with_load(self, calls: int, duration: int) -> Settings:
         return replace(self, duration=duration, rate=calls * SECOND / duration)
 

@@ -120,6 +120,8 @@ class Run:
     """One for each step of the plan, without its time."""
     struck_steps: frozenset[Step] = frozenset()
     """The plan's faults that took effect, or may have."""
+    point_times: Mapping[Step, int] = field(default_factory=dict)
+    """When each aimed fault began, which may be long after the time of its step."""
     skipped_calls: int = 0
     """The number of the plan's calls that found no idle client."""
     log_chunks: Mapping[str, Sequence[Chunk]]

@@ -49,7 +49,7 @@ def test_slow_worker_passes_unless_it_loses_a_job(tmp_path, body):
 
 
 def test_check_without_values_allows_for_the_calls_and_for_an_outage(tmp_path):
-    work_off(tmp_path, OPAQUE, jobs=400, seconds=1)
+    work_off(tmp_path, OPAQUE, jobs=400, seconds=9)
     work_off(tmp_path, OPAQUE, jobs=10, outage=90)
     with pytest.raises(FailedAssertionError, match="after 10 s without faults, and 20 s more"):
         work_off(tmp_path, OPAQUE, jobs=2, outage=90, lost=1)

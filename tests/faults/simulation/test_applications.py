@@ -584,3 +584,13 @@ Office.both = lambda self, node: (self.generate(node), self.refused(node))
 @supervised
 def test_refusal_after_a_request_is_no_definite_failure_in_the_client_program(record):
     expect(record(*SIMULATED, code=PARTIAL_FAILURES), 1, "each call had its error")
+
+
+@pytest.mark.slow
+@supervised
+@pytest.mark.parametrize("check", ["assert len(self.seen) < 12", "range(12)[len(self.seen)]"])
+def test_a_load_that_the_user_has_set_is_all_that_counts(check, record):
+    """The run that finds the points makes more calls."""
+    code = f"    def finish(self, client):\n        client.run('generate')\n        {check}\n"
+    options = ("--simulate", "--runs", "1", "--for", "1s", "--rate", "5", "--fault", "kill:desk")
+    expect(record(*options, code=code), 0, "no violation in 1 run")

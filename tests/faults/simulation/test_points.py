@@ -171,6 +171,8 @@ def test_the_first_run_outlasts_a_lease_and_the_report_names_the_point(tmp_path)
     assert "`PAY`" in hit["position"]
     report = str(result).partition(f"paused {hit['node']} after")[2].partition("Steps of")[0]
     assert "log: took" in report
+    steps = str(result).partition("Steps of")[2]
+    assert steps.index("ADD") < steps.index("pause worker")
     assert "it repeated exactly" in dscheck("replay", tmp_path / "run").output
 
 

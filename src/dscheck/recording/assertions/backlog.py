@@ -2,7 +2,8 @@
 
 A correct worker may be slower than the clients, or have been down during all their calls. So a check gets:
 
-1. Its limit, and the length of the run again. In a simulation, that is at least a second for each call.
+1. Its limit, and the length of the run again. In a simulation, that is at least a second for each call, or ten
+   if it shows no count, so that its progress cannot be seen.
 2. Its limit anew whenever it *advances*: one of its counts, or the difference of two, is lower than ever.
 
 A clock or a counter that keeps changing does not advance it for long. No call adds more than the limit.
@@ -26,12 +27,15 @@ class BacklogDeadline:
         self.time = min(self._latest, limit + (max(duration, calls) if is_simulated else duration))
         self.give_up_time = self._latest if is_simulated else 2 * self.time
         """In real time, a check that still advances then is undecided: it might take hours."""
+        self._time_without_counts = min(self._latest, limit + 10 * calls) if is_simulated else 0
         self._lowest: dict[Hashable, int] = {}
 
     def note_failure(self, now: float, values: Mapping[str, object], steps: int) -> None:
         """`steps` is the number of calls and assertions that succeeded in the attempt."""
-        has_advanced = not self._lowest
-        for name, count in [(None, -steps), *_measure(values)]:
+        has_advanced, counts = not self._lowest, list(_measure(values))
+        if not counts:
+            self.time = max(self.time, self._time_without_counts)
+        for name, count in [(None, -steps), *counts]:
             if count < self._lowest.setdefault(name, count):
                 self._lowest[name], has_advanced = count, True
         if has_advanced:

@@ -198,7 +198,7 @@ class LibrarySystem(CommandSystem):
     def _wait_for_ports(self, nodes: Sequence[Node]) -> None:
         """Wait until the nodes listen, which is cheaper to poll than a library's client."""
         for node in nodes:
-            goal = f"{self._name_node(node)} to listen at `node.address`"
+            goal = f"{self._name_node(node)} to listen at `node.address`, whose port the test uses"
             self.servers[node].wait_until(partial(self._is_listening, node), goal)
 
     def _is_listening(self, node: int) -> bool:

@@ -129,12 +129,13 @@ def _get_shape(event: LogEvent | MessageEvent) -> Hashable:
 
 
 def _select_nearest(events: Sequence[Event], count: int) -> list[Event]:
-    """Keep the `count` events closest to the witness, or else to the end, in their original order.
+    """Keep the `count` events closest to an aimed fault, and to the witness or else the end, in order.
 
     The distance of a fault or a phase is divided by 100, so that these are shown from much farther away.
     """
     anchors = [i for i, event in enumerate(events) if isinstance(event, MessageEvent) and event.is_witness]
-    anchors = anchors or [len(events) - 1]
+    hits = [i for i, event in enumerate(events) if isinstance(event, FaultEvent) and event.fault.point]
+    anchors = sorted([*hits, *(anchors or [len(events) - 1])])
 
     def measure_distance(index: int) -> float:
         after = bisect_left(anchors, index)

@@ -63,18 +63,15 @@ class Aiming:
         by_fault = [self._list_aims(fault, survey.points) for fault in settings.faults]
         self.aims = [aim for aims in zip_longest(*by_fault) for aim in aims if aim]
         """In the order of the first pass, in which the faults take turns."""
-        affordable = _MAX_IDLE_EVENTS * SECOND / (_LONG_FAULT * (1 + survey.idle_rate))
-        if not self._draws_load:
+        longest = max(_LONG_FAULT, settings.fault_duration or 0)
+        affordable = _MAX_IDLE_EVENTS * SECOND / (longest * (1 + survey.idle_rate))
+        if not settings.draws_load:
             affordable = settings.duration / (settings.fault_duration or SECOND)
         self._episodes = max(1, min(_EPISODES, int(affordable)))
         # Even a search of one run must have each fault take effect. Only a random schedule tries all.
         are_outages = all(get_fault_kind(fault) in OUTAGES for fault in settings.faults)
         self._first_episodes = max(len(by_fault), self._episodes // 2) if all(by_fault) and are_outages else 0
         """Those of seed 0, which is short because it is run twice."""
-
-    @property
-    def _draws_load(self) -> bool:
-        return {"duration", "rate"}.issubset(self._settings.drawn)
 
     def _list_aims(self, fault: str, points: Sequence[Point]) -> list[Aim]:
         roles = list_aimed_roles(fault, self._settings.roles)
@@ -100,7 +97,7 @@ class Aiming:
         settings, rng = self._settings, Random(f"{seed} aims")
         faults = [self._draw_fault(position, rng) for position in self.list_tries(seed)]
         steps: list[Step]
-        if self._draws_load:
+        if settings.draws_load:
             steps = list(_draw_episodes(settings, faults, rng))
             settings = settings.with_load(len(steps) - len(faults), steps[-1].time)
         else:

@@ -206,10 +206,12 @@ def tabulate_steps(trial: Trial, *, verbose: bool) -> Iterator[Section]:
     advice = "; a saved plan.json has all"
     pairs = zip(run.plan.steps, run.step_descriptions, strict=True)
     listed = [pair for pair in pairs if trial.has_failed or isinstance(pair[0], FaultStep)]
+    times = {step: run.point_times.get(step, run.start_time + step.time) for step, _ in listed}
+    listed.sort(key=lambda pair: times[pair[0]])
     for is_shown, group in groupby(listed, key=lambda pair: pair[0] in shown):
         if is_shown:
             for step, description in group:
-                cells = [f"{(run.start_time + step.time) / SECOND:.3f} s", shorten(description, 200)]
+                cells = [f"{times[step] / SECOND:.3f} s", shorten(description, 200)]
                 rows.append(Row(cells, "warning" if isinstance(step, FaultStep) else "plain"))
         else:
             rows.append(Row(["", f"{plural(len(list(group)), 'step')} not shown{advice}"], "note"))

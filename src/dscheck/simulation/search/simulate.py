@@ -40,7 +40,7 @@ from dscheck.simulation.search.result import Simulation, build_result
 from dscheck.simulation.search.seeds import run_locally, search_seeds
 from dscheck.simulation.search.series import Seeds, find_cheap_start
 from dscheck.simulation.search.shrinking import Shrinker
-from dscheck.simulation.search.starting import check_process_arguments, require_start
+from dscheck.simulation.search.starting import StartError, check_process_arguments, require_start
 from dscheck.simulation.search.tally import Summary, Tally
 from dscheck.simulation.search.trial import CHECK_SECONDS, Runner, Setup, Trial, open_runner
 from dscheck.simulation.settings import Distribution, Settings
@@ -225,12 +225,20 @@ class _Search:
             search_seeds(seeds, run, self._tally, self._report_progress)
 
     def _survey(self, settings: Settings, first: int) -> Aiming | None:
-        """Find the points of an application. That run counts only if it fails, and then as the first seed."""
+        """Find the points of an application. That run counts only if it fails, and then as the first seed.
+
+        If the user has set the load, the survey may exceed it, and so never counts.
+        """
         if not any(list_aimed_roles(fault, settings.roles) for fault in settings.faults):
             return None
-        with self._runner.pinned():
-            trial = self._attempt(*plan_survey(settings, first))
-        if trial.has_failed:
+        try:
+            with self._runner.pinned():
+                trial = self._attempt(*plan_survey(settings, first))
+        except DscheckError as error:
+            if settings.draws_load or isinstance(error, StartError):
+                raise
+            return None
+        if trial.has_failed and settings.draws_load:
             self._tally.add(Summary.of(trial, self._runner.setup.workload))
             return None
         aiming = Aiming(settings, read_survey(trial.run))
