@@ -150,6 +150,7 @@ nav:
           - histories/large-histories.md
   - Faults:
       - faults/applications.md
+      - faults/aimed-faults.md
       - faults/record.md
       - faults/isolation-matrix.md
       - faults/running-servers.md

@@ -9,6 +9,7 @@ A comment in a page is the source of a picture. It takes effect where it stands,
     click: summary | Parameters
     -->
 
+* `example` is a folder of examples/, whose files the commands need.
 * `run` is a command that the page does not show.
 * `open` is a file that a command has written (`*` matches any name), or a command `dscheck step ...`. It
   is by default the picture's own name. An SVG picture is a copy of the file, and a PNG is a screenshot.
@@ -24,6 +25,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -41,7 +43,7 @@ from support.source_tree import ROOT
 
 ASSETS = ROOT / "docs" / "assets"
 SOURCE = re.compile(r"^<!-- picture: (\S+)(.*?)-->", re.MULTILINE | re.DOTALL)
-INSTRUCTIONS = ("run", "open", "size", "click", "point", "scroll", "press", "crop")
+INSTRUCTIONS = ("example", "run", "open", "size", "click", "point", "scroll", "press", "crop")
 IS_IDLE = "document.body?.getAttribute('aria-busy') !== 'true'"
 
 
@@ -76,6 +78,8 @@ def list_blocks_and_pictures(document: Path) -> list[Block | Picture]:
 
 def prepare(picture: Picture, session: Session) -> Path | None:
     """Run a picture's commands, and return the file that it shows, unless it shows `dscheck step`."""
+    if example := picture.get("example"):
+        shutil.copytree(ROOT / "examples" / example, session.folder, dirs_exist_ok=True)
     commands = [argument for instruction, argument in picture.instructions if instruction == "run"]
     output = "".join(session.run_command(Command(line, "")) for line in commands)
     if picture.is_of_stepping:

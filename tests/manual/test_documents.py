@@ -40,7 +40,7 @@ from support.source_tree import PACKAGE, ROOT, list_files
 
 DOCUMENTS = [ROOT / "README.md", *list_files(".md", "docs")]
 QUICK = ("README", "first-history", "history-format", "networks-and-faults")
-NEED_SERVERS = ("first-server", "your-own-server")
+NEED_SERVERS = ("aimed-faults", "first-server", "your-own-server")
 
 
 def make_case(document: Path):
@@ -78,6 +78,9 @@ def test_examples_are_true(
 
 def assert_picture_is_current(picture: Picture, session: Session) -> None:
     """A screenshot depends on the browser and its fonts, so it is enough that its page gets written."""
+    if picture.get("example"):  # its commands take minutes, and the example's own tests run them
+        assert (ROOT / "examples" / picture.get("example")).is_dir()
+        return
     file = prepare(picture, session)
     if picture.name.endswith(".svg"):
         is_current = file.read_text("utf-8") == (ASSETS / picture.name).read_text("utf-8")

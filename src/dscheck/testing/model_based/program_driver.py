@@ -7,8 +7,8 @@
     {"op": "allows", "name": "acquire", "args": {"client": "c2"}, "choices": []}  {"allows": false}
 
 A refused step, a crash or a hang raises `DriverError`, which is a finding about the implementation. An
-invalid reply raises `ProtocolError`, which is a mistake in the adapter. docs/reference/adapter-protocol.md has
-the protocol.
+invalid reply raises `ProtocolError`, which is a mistake in the adapter. docs/reference/adapter-protocol.md
+has the protocol.
 """
 
 from __future__ import annotations
