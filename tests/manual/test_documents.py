@@ -78,7 +78,7 @@ def test_examples_are_true(
 
 def assert_picture_is_current(picture: Picture, session: Session) -> None:
     """A screenshot depends on the browser and its fonts, so it is enough that its page gets written."""
-    if picture.get("example"):  # its commands take minutes, and the example's own tests run them
+    if picture.get("example"):  # its commands take minutes, and the example has tests of its own
         assert (ROOT / "examples" / picture.get("example")).is_dir()
         return
     file = prepare(picture, session)
