@@ -87,9 +87,8 @@ def select_steps(system: type[System], faults: Iterable[str], built_in: Collecti
             kind, _, role = fault.partition(":")
             if role in system._node_roles and kind in built_in:
                 advice = f"In this mode, {kind} cannot aim at a role; see `dscheck guide faults`"
-            raise OptionError(
-                f"there is no fault {fault!r:.80}. {advice or suggest(fault, [*own, *built_in])}"
-            )
+            advice = advice or suggest(fault.replace("crash", "kill", 1), [*own, *built_in])
+            raise OptionError(f"there is no fault {fault!r:.80}. {advice}")
     return selected
 
 

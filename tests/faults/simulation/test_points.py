@@ -174,13 +174,16 @@ def test_the_first_run_outlasts_a_lease_and_the_report_names_the_point(tmp_path)
     steps = str(result).partition("Steps of")[2]
     assert steps.index("ADD") < steps.index("pause worker")
     assert "it repeated exactly" in dscheck("replay", tmp_path / "run").output
+    plan = tmp_path / "run/plan.json"
+    plan.write_text(plan.read_text().replace("`PAY`", "`REFUND`").replace("`ACK`", "`REFUND`"))
+    assert "store, which did not happen" in dscheck("replay", tmp_path / "run").output
 
 
 @pytest.mark.slow
 @supervised
 @pytest.mark.parametrize("seed", [0, 3])
 def test_pauses_of_a_given_duration_stay_within_the_lease(seed, tmp_path):
-    options = ("--fault", "pause:worker", "--fault-duration", "3s", "--runs", "1", "--seed", str(seed))
+    options = ("--fault", "pause:worker", "--fault-duration", "3000ms", "--runs", "1", "--seed", str(seed))
     result = dscheck("record", JOBS, "--simulate", *options, "--into", tmp_path / "run")
     assert result.exit_code == 0, result.output
     assert f"paused worker at {0 if seed else 4} of" in result.output

@@ -189,13 +189,13 @@ _OPTIONS: Final = (
         metavar="A,B,C",
         help="The names for {node}, in the order of the nodes.  [default: the URL's hosts, or 1,2,3]",
     ),
-    _fault_option(
+    _system_option(
         "--fault-duration",
         type=parse_seconds,
         metavar="T",
         default="5s",
-        help="Time between the inject command and the heal command. With --simulate, how long each fault "
-        "lasts; by default that is drawn, and is up to 90s for an application.",
+        help="How long each fault of --simulate or --fault-command lasts.  [default: 5s for a command; in a "
+        "simulation it varies, up to 90s for an application]",
         no_effect=[{"fault_commands": False, "simulate": False}, {"faults": False, "simulate": True}],
     ),
     _fault_option(

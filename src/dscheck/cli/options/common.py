@@ -133,7 +133,7 @@ def parse_positive(text: str | float) -> float:
 
 
 def parse_seconds(text: str) -> float:
-    units = {"": 1, "s": 1, "m": 60, "min": 60, "h": 3600}
+    units = {"": 1, "ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600}
     return _parse_quantity(text, units, "a time such as 90, 90s, 5m or 2h", _MAX_SECONDS)
 
 
@@ -143,7 +143,7 @@ def parse_size(text: str) -> int:
     return max(1, int(_parse_quantity(text, units, "a size such as 500M or 2G", _MAX_INTEGER // 2)))
 
 
-def _parse_quantity(text: str, units: dict[str, int], expected: str, maximum: int) -> float:
+def _parse_quantity(text: str, units: dict[str, float], expected: str, maximum: int) -> float:
     """`units` has the factor of each unit, and `expected` describes a valid value in errors."""
     match = re.fullmatch(r"(?P<number>\d+(?:\.\d+)?)\s*(?P<unit>[a-z]*)", text.strip().lower())
     if match is None or match["unit"] not in units or float(match["number"]) == 0:

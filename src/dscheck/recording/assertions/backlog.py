@@ -2,8 +2,8 @@
 
 A correct worker may be slower than the clients, or have been down during all their calls. So a check gets:
 
-1. Its limit, and the length of the run again. In a simulation, that is at least a second for each call, or ten
-   if it shows no count, so that its progress cannot be seen.
+1. Its limit, and the length of the run again. In a simulation, that is at least a second for each call, or
+   ten if it shows no count, so that its progress cannot be seen.
 2. Its limit anew whenever it *advances*: one of its counts, or the difference of two, is lower than ever.
 
 A clock or a counter that keeps changing does not advance it for long. No call adds more than the limit.

@@ -19,6 +19,7 @@ from dscheck.common.platforms import require_posix
 from dscheck.common.report.tree import Fact
 from dscheck.common.text import escape_unprintable
 from dscheck.common.verdict import Verdict
+from dscheck.harness.plan import FaultStep
 from dscheck.simulation.search.differences import compare_with_saved
 from dscheck.simulation.search.folder import (
     SavedRun,
@@ -67,8 +68,12 @@ class Replay(Simulation):
         return f"run {trial.run.plan.seed} {finding}; {comparison}"
 
     def _list_faults(self) -> Iterator[Fact]:
-        """Yield nothing: a replay does not test which faults are needed."""
-        yield from ()
+        """Yield the points that the run has missed. A replay does not test which faults are needed."""
+        run = self._example.run
+        reached = {fault.point for fault in run.faults}
+        for step in run.point_times:
+            if isinstance(step, FaultStep) and step.point not in reached:
+                yield Fact("missed", f"{step.fault} was aimed {step.point}, which did not happen", "warning")
 
     def _list_next_steps(self) -> Iterator[Fact]:
         yield from self._file_differences
