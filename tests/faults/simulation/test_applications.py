@@ -545,7 +545,7 @@ def shop(tmp_path_factory):
 )
 def test_shop_fails_with_each_bug_and_passes_without(shop, monkeypatch, database, bug, faults, text):
     monkeypatch.chdir(shop)
-    options = {"runs": 3 if bug == "none" else 20, "seconds": 3, "rate": 50, "shrink": 0}
+    options = {"runs": 3 if bug == "none" else 2, "shrink": 0}
     result = simulate_system("./shop.py", server_settings={"bug": bug}, faults=faults, **options)
     assert (result.verdict is Verdict.HOLDS, text in str(result)) == (bug == "none", True), str(result)
 
