@@ -12,7 +12,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from itertools import takewhile
-from types import CodeType, FunctionType
+from types import CodeType, FunctionType, ModuleType
+from typing import Any
 
 from dscheck.checker.notation.bytecode import may_catch, may_have_string, may_pass_keyword
 from dscheck.checker.notation.marks import mark_of
@@ -57,6 +58,16 @@ def used_names(code: CodeType) -> set[str]:
     """Return the globals and attributes that a function names, and its free variables with a prefix."""
     names = {name for nested in nested_codes(code) for name in nested.co_names}
     return names | {_FREE_PREFIX + name for name in code.co_freevars}
+
+
+def reach_modules(values: Iterable[Any], names: set[str]) -> list[ModuleType]:
+    """Return the modules among the values, and those that the names lead to from there, as in `os.path`."""
+    modules, pending = [], list(values)
+    while pending:
+        if issubclass(type(value := pending.pop(0)), ModuleType) and value not in modules:
+            modules.append(value)
+            pending += [vars(value)[name] for name in sorted(names & vars(value).keys())]
+    return modules
 
 
 def may_inspect_proxy(code: CodeType) -> bool:

@@ -65,6 +65,7 @@ class NamedObjects:
         """`modules` are those of `Precision`."""
         self.type_substitutes = TypeSubstitutes()
         self._functions: list[FunctionType] = []
+        self._calls = CallGraph()
         self._unnamed: set[FunctionType] = set()
         """Those that code can call without using their name, as through an operator, an alias or a dict."""
         self._names: set[str] = set()
@@ -140,9 +141,7 @@ class NamedObjects:
         """A function gets a variable from its callers, or from what it or they call."""
         if not exposing:
             return frozenset()
-        graph, names = CallGraph(), {function: used_names(function.__code__) for function in self._functions}
-        for function, used in names.items():
-            graph.add(function, function.__name__, used)
+        graph, names = self._calls, {function: used_names(function.__code__) for function in self._functions}
         sought = {function.__name__ for function in exposing}
         exposing |= {function for function, used in names.items() if not sought.isdisjoint(graph.reach(used))}
         called = {"setup"}.union(*names.values())
@@ -156,13 +155,10 @@ class NamedObjects:
 
     def list_called(self, function: FunctionType) -> list[FunctionType]:
         """Return a function, and those that it may call."""
-        graph = CallGraph()
-        for one in self._functions:
-            graph.add(one, one.__name__, used_names(one.__code__))
-        reached = graph.reach(
+        reached = self._calls.reach(
             {name for one in (function, *self._unnamed) for name in used_names(one.__code__)}
         )
-        named = (one for one in self._functions if one in self._unnamed or graph.is_named(one, reached))
+        named = (one for one in self._functions if one in self._unnamed or CallGraph.is_named(one, reached))
         return list(dict.fromkeys([function, *named]))
 
     def may_use(self, name: str) -> bool:
@@ -301,6 +297,7 @@ class NamedObjects:
     def _note_container_uses(self, function: FunctionType) -> None:
         self.type_substitutes.add_uses(function)
         self._functions.append(function)
+        self._calls.add(function, function.__name__, used_names(function.__code__))
         self._namespaces[id(function.__globals__)] = function.__globals__
 
     def _uses_library(self, function: FunctionType) -> bool:

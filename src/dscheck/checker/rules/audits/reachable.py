@@ -37,11 +37,7 @@ from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, Modul
 from typing import Any
 
 from dscheck.checker.notation.bytecode import list_bound_names, may_use_is
-from dscheck.checker.notation.code_names import (
-    CallGraph,
-    find_setup_methods,
-    used_names,
-)
+from dscheck.checker.notation.code_names import CallGraph, find_setup_methods, reach_modules, used_names
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.find_globals import find_named_objects, find_package
 from dscheck.checker.notation.introspection import inspect_type
@@ -201,10 +197,9 @@ class Reachable:
         modules = [(module, sys.modules.get(module)) for module in imported]
         for used, value in sorted([*referents.items(), *modules], key=lambda named: named[0]):
             self.may_be_nondeterministic |= randomness.may_use_source(value, names)
-            if isinstance(value, ModuleType):
-                self._note_library(value)
-                yield from self._visit_module(value, names)
-            else:
+            for module in reach_modules([value], names):
+                yield from self._visit_module(module, names)
+            if not isinstance(value, ModuleType):
                 yield used, value
 
     def _watch_closure(self, function: FunctionType) -> dict[str, Any]:
@@ -230,6 +225,7 @@ class Reachable:
 
         Of a library, only NumPy's global random generator, `mtrand._rand`, is yielded.
         """
+        self._note_library(module)
         if module.__name__ == "numpy" and "random" in names:
             yield "numpy.random", module.random.mtrand._rand  # NumPy imports `random` on first access
         elif module.__name__ == "numpy.random":

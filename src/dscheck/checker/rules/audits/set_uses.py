@@ -12,7 +12,7 @@ from __future__ import annotations
 import ast
 import gc
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from types import CodeType, FunctionType, ModuleType
@@ -20,7 +20,7 @@ from typing import Any, Final
 
 from dscheck._engine import Packed
 from dscheck.checker.notation.bytecode import list_bound_names, may_build_set
-from dscheck.checker.notation.code_names import used_names
+from dscheck.checker.notation.code_names import reach_modules, used_names
 from dscheck.checker.notation.layout import Layout
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
@@ -100,7 +100,9 @@ class SetUses:
         if not _DYNAMIC.isdisjoint(names) or list_bound_names(code, "module"):
             return _UNKNOWN
         own = (subject.__closure__, subject.__defaults__, subject.__kwdefaults__, vars(subject))
-        reach = _walk([*own, *_list_globals(subject, names)])
+        named = [subject.__globals__.get(name) for name in names]
+        members = [vars(module).get(name) for module in reach_modules(named, names) for name in names]
+        reach = _walk([*own, *named, *members])
         return replace(reach, has_set=reach.has_set or _builds_set(code, names))
 
 
@@ -123,18 +125,6 @@ def _walk(roots: Iterable[Any]) -> _Reach:
         else:
             pending += _list_parts(value)
     return reach
-
-
-def _list_globals(function: FunctionType, names: set[str]) -> Iterator[Any]:
-    """Yield the globals with these names, also those of the modules among them."""
-    namespaces, modules = [function.__globals__], set()
-    for namespace in namespaces:
-        for value in (namespace[name] for name in names if name in namespace):
-            if not issubclass(type(value), ModuleType):
-                yield value
-            elif value not in modules:
-                modules.add(value)
-                namespaces.append(vars(value))
 
 
 def list_entry_points(instances: Iterable[Instance]) -> list[Any]:
