@@ -187,7 +187,7 @@ def _split_event_words(field: Field, guesses: Guesses) -> tuple[list[str], list[
         and marks_calls
         and not any(lookup_status(text.lower()) is Status.OK for text in of_calls)
     ):
-        return [*of_calls], [*(texts.keys() - of_calls)]  # only invocations have a function
+        return [*of_calls], sorted(texts.keys() - of_calls)  # only invocations have a function
     for text in texts:
         words = set(split_name(ARROW_EVENTS.get(text, text))) - set(guesses.meanings)
         if words & RETURN_EVENTS or any(map(lookup_status, words)):
