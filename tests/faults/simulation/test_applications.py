@@ -126,7 +126,9 @@ def test_partition_cuts_off_its_role(record, mode):
     require_network()
     code = "Office.election_seconds = 2"
     expect(
-        record(*mode, "--rate", "50", "--fault", "partition:counter", code=code), 0, "partition:counter fault"
+        record(*mode, "--rate", "50", "--fault", "partition:counter", "--verbose", code=code),
+        0,
+        "partition:counter fault",
     )
 
 
@@ -261,7 +263,7 @@ def test_power_loss_does_not_depend_on_the_length_of_the_setup(record, monkeypat
     expect(record(*SIMULATED, "--fault", "power:desk", "--workers", "1"), 0)
     plan = json.loads(Path("run/plan.json").read_text())
     fault = next(step for step in plan["plan"]["steps"] if "fault" in step)
-    plan["plan"]["steps"] = [fault | {"trigger": "time", "nodes": ["desk-1"]}]
+    plan["plan"]["steps"] = [fault | {"trigger": "time", "point": "", "nodes": ["desk-1"]}]
     Path("run/plan.json").write_text(json.dumps(plan))
     seeds.clear()
     dscheck("replay", "run")
@@ -420,7 +422,7 @@ def test_built_in_system_is_a_role(record, mode, system, statement):
         "    def generate(self, node):\n"
         f"        return self.run_on('extra', '{statement}') and super().generate(node)\n"
     )
-    expect(record(*mode, "--fault", "kill:extra", code=code, name="More"), 0, "kill:extra fault")
+    expect(record(*mode, "--fault", "kill:extra", "--verbose", code=code, name="More"), 0, "kill:extra fault")
     assert Path("run/extra.log").stat().st_size
 
 
@@ -594,3 +596,16 @@ def test_a_load_that_the_user_has_set_is_all_that_counts(check, record):
     code = f"    def finish(self, client):\n        client.run('generate')\n        {check}\n"
     options = ("--simulate", "--runs", "1", "--for", "1s", "--rate", "5", "--fault", "kill:desk")
     expect(record(*options, code=code), 0, "no violation in 1 run")
+
+
+@pytest.mark.slow
+@supervised
+def test_an_assertion_that_errors_swallows_gets_a_warning(record):
+    code = """
+def generate(self, node, generate=Office.generate):
+    assert (ticket := generate(self, node)) != 2
+    return ticket
+
+Office.errors, Office.generate = (Exception,), generate
+"""
+    expect(record(*SIMULATED, "--strict", code=code), 3, "counted as a failed request")

@@ -175,7 +175,7 @@ def test_a_failure_is_shrunk_and_replayed(container: Container) -> None:
 @pytest.mark.exhaustive
 def test_a_node_leaves_no_cache_for_the_next_run(container: Container) -> None:
     (container.folder / "main.py").write_text("import gossip_node")
-    assert "1 identical" in container.run((), *SIMULATE, "--", sys.executable, "-S", "main.py")
+    assert "1 identical" in container.run((), *SIMULATE, "--verbose", "--", sys.executable, "-S", "main.py")
     assert not (container.folder / "__pycache__").exists()
 
 

@@ -194,8 +194,11 @@ def interrupt_when(condition: Callable[[Any], bool], error: BaseException) -> Ca
 def test_pass_has_an_account() -> None:
     result = run(Gossip, faults=["power"], runs=3).check()
     assert (result.sentence(), result.repeated, result.differing) == ("no violation in 3 runs", 1, ())
-    for text in ("switch only at system calls", "renames durable", "power fault", "read calls"):
+    for text in ("switch only at system calls", "renames durable", "3 runs, ", "longest power"):
         assert text in str(result)
+    for text in ("power fault", "read calls", "the replicas caught up"):
+        assert text not in str(result)
+        assert any(text in line.text for line in result.lines(verbose=True))
     assert not list(Path().iterdir())
 
 
@@ -255,7 +258,7 @@ def test_stable_latency_is_the_time_until_every_read_has_an_element(latency: int
 def test_cas_that_finds_another_value_is_counted_apart() -> None:
     result = simulate("lin-kv", [sys.executable, "Store"], nodes=1, runs=1, into="saved").check()
     swaps = Path("saved/messages.jsonl").read_bytes().count(b"cas_ok")
-    assert re.search(rf"cas calls: {swaps} ok, \d+ mismatched", str(result))
+    assert re.search(rf"cas calls: {swaps} ok, \d+ mismatched", dict(result.account.rows())["checked"])
 
 
 @pytest.mark.slow

@@ -212,7 +212,8 @@ OUTCOMES = [
 @pytest.mark.parametrize(("action", "verdict", "text"), OUTCOMES)
 def test_outcome_of_a_simulated_step(action: Action, verdict: Verdict, text: str) -> None:
     result = simulate(with_step(action), "act", start_timeout=2, recovery_timeout=2)
-    assert (result.verdict, text in str(result)) == (verdict, True), str(result)
+    report = "\n".join(line.text for line in result.lines(verbose=True))
+    assert (result.verdict, text in report) == (verdict, True), report
 
 
 @pytest.mark.exhaustive

@@ -160,7 +160,7 @@ class WorkloadAssertions:
         """The nodes for which `finish` has been called."""
         self._repetitions: dict[str, Repetition] = {}
         self._returning_false: set[str] = set()
-        self._has_used_memory = False
+        self._has_used_memory = self._has_system_asserted = False
         self._acts = 0
         self._first_act_time = inf
         self._calls: int | None = None
@@ -206,9 +206,12 @@ class WorkloadAssertions:
             assumptions.append("the run's load explains why a check with @eventually exceeded its limit")
         if self._is_forked and self._has_reached_any:
             assumptions.append(_ASSUMED_OF_COPIES)
-        return Account(
-            assumptions=tuple(assumptions), warnings=tuple(map(str, self._find_ignored_failures()))
-        )
+        warnings = list(map(str, self._find_ignored_failures()))
+        if self._has_system_asserted:
+            warnings.append(
+                "an assertion of the system failed, and counted as a failed request; move it to the workload"
+            )
+        return Account(assumptions=tuple(assumptions), warnings=tuple(warnings))
 
     @property
     def _has_reached_any(self) -> bool:
@@ -275,6 +278,7 @@ class WorkloadAssertions:
             raise
         except (Exception, SystemExit) as error:
             self._raise_if_mistake(error)
+            self._has_system_asserted |= isinstance(error.__cause__, AssertionError)
             raise
         finally:
             current_observer.reset(token)
