@@ -1,4 +1,4 @@
-"""The run that docs/benchmarks.md reports: `python -m benchmarks --into DIR`, in about 100 CPU minutes.
+"""The run that docs/benchmarks.md reports: `python -m benchmarks --into DIR`, in about 40 CPU minutes.
 
 Each part's output is saved as DIR/PART.txt. A part that has its file is not run again, so an interrupted run
 continues; delete the file to repeat a part. The exit code is 1 if that of a part was not 0, which for
@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import os
 import shlex
 import shutil
 import subprocess
@@ -25,7 +24,6 @@ class Part(NamedTuple):
     command: str
     """A module of this package, and its arguments. A name in braces stands for the path of that option."""
     programs: str = ""
-    needs_root: bool = False
 
     def list_arguments(self, paths: Mapping[str, object]) -> list[str]:
         """Return the arguments of `python -m`. Raise KeyError if a path is missing."""
@@ -44,50 +42,40 @@ _SPACES: Final = (
     *("two_phase_commit-7", "ring_election", "philosophers", "small_raft", "single_copy_register-6"),
     "ring_of_processes",
 )
-_SYMBOLIC_MODELS: Final = (
-    *("two_phase_commit nodes=9", "two_phase_commit nodes=50", "raft", "plain_raft terms=1"),
-    *("paxos", "single_copy_register"),
+_SPECIFICATIONS: Final = ("btree", "key_value_store", "elevator", "allocator", "write_through_cache", "jobs")
+"""Those with fewer than 500,000 states."""
+_TRANSACTIONS: Final = (
+    "^(rw-register|list-append)/.*/(default|snapshot-isolation)/(none/correct|bursts/.*)/100000$"
 )
-_BOTH_ENGINES: Final = "--method 'saturation, all properties' --method 'explicit, all properties'"
-_CHECKS: Final = ("etcd", "register-1-20-1k", "queue-1M", "list-append-100k", "causal-1M", "si-5k")
 _SERVERS: Final = ("redis", "etcd", "nats", "postgres-replica", "zookeeper")
 
 PARTS: Final = {
-    # Counts come before timings. A sample is chosen by position, size or age, never by its result.
+    # A sample is chosen by position or size, never by its result.
+    "start-up": Part("startup"),
+    "tlc": Part(
+        f"specifications --tlc {{tlc}} --examples {{examples}} --runs 1 {_only(*_SPECIFICATIONS)}",
+        "java unshare",
+    ),
+    "spin": Part(f"explore --one-thread {_only(*_SPACES)}", "spin cc cargo"),
+    "spin-large": Part("explore --one-thread --runs 1 --only two_phase_commit-9", "spin cc cargo"),
+    "naive": Part("naive --time 600"),
+    "porcupine": Part("verify.whole_commands --runs 3", "go"),
+    "general-search": Part("verify.general --only basic", "go"),
+    "conditional-writes": Part("versioned_kv --only 'keys*' --up-to 20000", "go"),
+    "small-histories": Part("verify --logs {logs} --only etcd", "go"),
+    "transactions": Part(f"verify.scaling --seed 2 {_only(_TRANSACTIONS)}"),
+    "timeouts": Part("verify.scaling --seed 2 --only '/bursts/.*/10000$'"),
     "slips": Part(_detect("explore")),
-    "logs": Part(_detect("verify")),
-    "queues": Part("detection.queues --seed 40000 --runs 1200"),
-    "long-queues": Part("detection.queues --speed"),
-    "stores": Part(_detect("stores")),
-    "log-verdicts": Part("verify.log_verdicts --seed 100000"),
-    "lost-writes": Part("detection.durability --seed 20000 --runs 200"),
-    "forbidden-logs": Part(_detect("follow --seed 1")),
-    "implementations": Part(_detect("conforms --every 8")),
-    "views": Part("views --every 10"),
-    "races": Part(_detect("linearizable --seed 3 --every 7")),
     "walks": Part(_detect("walks --every 8")),
-    "system-calls": Part("simulation.linux", "unshare go"),
-    "service": Part(_detect("record --quick --only '*_*' --only panics"), needs_root=True),
+    "logs": Part(_detect("verify --every 3")),
+    "lost-writes": Part("detection.durability --seed 20000 --runs 200"),
+    "queues": Part("detection.queues --seed 40000 --runs 1200"),
+    "implementations": Part(_detect("conforms --every 8")),
+    "forbidden-logs": Part(_detect("follow --seed 1")),
+    "races": Part(_detect("linearizable --seed 3 --every 7")),
     "node-bugs": Part(_detect("simulate --seed 1 --every 3 --correct-runs 6"), "go"),
     "languages": Part("simulation --seeds 3", "go rustc node javac"),
     "servers": Part(f"servers repeat --runs 1 {_only(*_SERVERS)}", "redis-server etcd nats-server java"),
-    "start-up": Part("startup"),
-    "stepping": Part("stepping"),
-    "follow": Part("follow 20000 --only generated"),
-    "reading": Part("histories.logs --rows 250000"),
-    "revisions": Part("versioned_kv --only revisions --scale 0.25"),
-    "rewrites": Part("rewrites"),
-    "naive": Part("naive --runs 1"),
-    "symbolic": Part(f"symbolic --runs 1 {_only(*_SYMBOLIC_MODELS)} {_BOTH_ENGINES}"),
-    "porcupine": Part("verify.whole_commands --runs 3", "go"),
-    "general-search": Part("verify.general --seed 3", "go"),
-    "scaling": Part("verify.scaling --seed 2 --only '/(none|bursts)/|/10000$'"),
-    "porcupine-stores": Part("versioned_kv --up-to 20000", "go"),
-    "checks": Part(f"verify --logs {{logs}} {_only(*_CHECKS)}", "go"),
-    "spin": Part(f"explore --one-thread {_only(*_SPACES)}", "spin cc cargo"),
-    "spin-large": Part("explore --one-thread --runs 1 --only two_phase_commit-9", "spin cc cargo"),
-    "tlc": Part("specifications --tlc {tlc} --examples {examples} --runs 1", "java unshare"),
-    "pluscal": Part("pluscal --tlc {tlc} --examples {examples}", "java unshare"),
 }
 
 
@@ -113,8 +101,6 @@ def _list_missing(part: Part, paths: Mapping[str, Path]) -> list[str]:
     missing = [program for program in part.programs.split() if not shutil.which(program)]
     options = [option for option in ("tlc", "examples", "logs") if f"{{{option}}}" in part.command]
     missing += [f"--{option}" for option in options if option not in paths]
-    if part.needs_root and os.geteuid() != 0:
-        missing.append("root")
     return missing
 
 
