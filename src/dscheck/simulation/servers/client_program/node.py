@@ -181,5 +181,5 @@ class ClientNode(TcpNode):
         log = self.read_log().decode(errors="replace")
         raise DscheckError(f"the process of the system's class has ended: {find_error_line(log)}")
 
-    def _fire_watches(self, time: int, trigger: Trigger) -> None:
+    def _fire_watches(self, time: int, trigger: Trigger, point: str = "") -> None:
         """Do nothing, since no fault waits for a client."""
