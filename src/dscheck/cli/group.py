@@ -32,7 +32,7 @@ from dscheck.common.text import Line, escape_lines
 from dscheck.common.verdict import EXIT_BUG, Verdict
 from dscheck.common.version import version
 
-_ARGUMENTS: Final = "dscheck.arguments"
+_ARGUMENTS: Final = "dscheck.typed_arguments"
 """The key in `Context.meta` of the typed arguments: those after the command's name once that is known."""
 _COMMANDS_BY_TASK: Final = {
     "Check a design": {
