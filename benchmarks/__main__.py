@@ -74,6 +74,7 @@ PARTS: Final = {
     "forbidden-logs": Part(_detect("follow --seed 1")),
     "races": Part(_detect("linearizable --seed 3 --every 7")),
     "node-bugs": Part(_detect("simulate --seed 1 --every 3 --correct-runs 6"), "go"),
+    "applications": Part("applications --into {into}/libraries", "go npm redis-server etcd"),
     "languages": Part("simulation --seeds 3", "go rustc node javac"),
     "servers": Part(f"servers repeat --runs 1 {_only(*_SERVERS)}", "redis-server etcd nats-server java"),
 }
