@@ -180,7 +180,7 @@ def test_account_names_disabled_actions_and_unchecked_formulas() -> None:
 @pytest.mark.slow
 def test_action_that_the_budget_leaves_out_is_a_doubt() -> None:
     with pytest.raises(
-        DscheckError, match=r"hidden in reset \(the model reaches it in 31 steps.*raise budget"
+        DscheckError, match=r"(?s)hidden in reset \(the model reaches it in 31 steps.*remedy +raise budget"
     ):
         conforms(Counter, CounterAdapter, budget=20)
     assert "accepted" in summarise(Counter, CounterAdapter, budget=20, allow_vacuous=True)

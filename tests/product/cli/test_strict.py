@@ -102,7 +102,7 @@ def test_every_command_that_accepts_doubts_can_be_strict():
         "sweep raft",
         "mutate raft",
         "follow raft bits.py",
-        "verify bits.py",
+        "verify .",
         "record sqlite",
         "matrix sqlite",
     ],
