@@ -305,6 +305,8 @@ def _search_system(
     if report.finding is None:
         # "Impossible" relies on the cached runs of the methods, so a sample of them is run again as a check.
         system.audit(AUDIT_SAMPLE_SIZE, budget.seconds_left)
+        if report.stop == "exhausted" and budget.is_expired:  # that check may have left out some runs
+            raise LimitReached("time")
         return _SearchResult(None, (), furthest, report)
     trace, finding, _ = build_counterexample(system, report, seconds=budget.seconds_left, minimize=False)
     assert trace is not None

@@ -36,9 +36,10 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.direct.runner import DirectRunner
 
-# The limits of the extended audit, for a model that has changed an object outside the state. They grow with
-# the search: by one footprint for each 1,000 runs of methods, and by 2 % of the time of those runs.
-_SAMPLE_AFTER_CHANGE, _SECONDS_AFTER_CHANGE = 1000, 3.0
+_SAMPLE_AFTER_CHANGE = 1000
+"""The footprints of the extended audit, for a model that has changed an object outside the state."""
+_RUNS_PER_EARNED_FOOTPRINT = 1000
+"""That sample grows by one footprint for this many runs of the search."""
 _ROUNDS = 3
 """How often the footprints are repeated at the end without restoring anything, so that changes accumulate."""
 
@@ -48,7 +49,7 @@ def audit(
 ) -> int:
     """Repeat stored footprints, and return how many, not counting those of the extended audit.
 
-    `sample` is the number of footprints to repeat, or None for all. `seconds` is the time limit, if any.
+    `sample` is the number of footprints to repeat, or None for all. `seconds` is the user's time limit.
     `direct` repeats a sample of its own runs.
     """
     budget = Budget(Limits(seconds=seconds))
@@ -65,12 +66,11 @@ def audit(
     direct.audit(budget)
     if surroundings is not None and surroundings.changed:
         if sample is not None:
-            sample = _SAMPLE_AFTER_CHANGE + system.python_calls // 1000
-            budget = Budget(budget.remaining(_SECONDS_AFTER_CHANGE + system.python_seconds / 50))
+            sample = _SAMPLE_AFTER_CHANGE + system.python_calls // _RUNS_PER_EARNED_FOOTPRINT
         footprints = list(islice(_sample_footprints(system, sample, Random(seed)), sample))
         footprints += islice(_track_direct_runs(system, direct, budget, Random(seed)), sample)
         _audit_changes(system, surroundings, footprints, budget)
-        surroundings.are_changes_audited = True
+        surroundings.are_changes_audited = not budget.is_expired
     return count
 
 

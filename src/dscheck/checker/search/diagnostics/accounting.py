@@ -38,7 +38,11 @@ def build_account(system: System, result: Result) -> Account:
         ),
         left_out=tuple(_find_omissions(system, result)),
         assumptions=(*_list_assumptions(model, result), *system.list_assumptions()),
-        untested=(*_find_untested(result), *(find_unaudited(system) if must_be_audited else ())),
+        untested=(
+            *_find_untested(result),
+            *_find_unaudited_changes(system, result),
+            *(find_unaudited(system) if must_be_audited else ()),
+        ),
         allow_vacuous=result.request.allow_vacuous,
     )
 
@@ -142,6 +146,19 @@ def find_unaudited(system: System) -> Iterator[Doubt]:
     for audited in filter(None, (system, system.spec)):
         for assumption in audited.dict_order_audit.describe_assumption():
             yield Doubt(f"it is only assumed that {assumption}", remedy)
+
+
+def _find_unaudited_changes(system: System, result: Result) -> Iterator[Doubt]:
+    """Yield a doubt if steps have changed a global, and a limit has ended the test whether that matters."""
+    if result.finding is not None or not result.is_finished or result.audit_is_complete:
+        return
+    for audited in filter(None, (system, system.spec)):
+        surroundings = audited.surroundings
+        if surroundings is not None and surroundings.changed and not surroundings.are_changes_audited:
+            yield Doubt(
+                f"the audit stopped before testing whether the changes to {surroundings.changed} matter",
+                "raise the limits, or keep what changes in a variable",
+            )
 
 
 def _find_untested(result: Result) -> Iterator[Doubt]:

@@ -158,6 +158,7 @@ class _Prover:
         self._base_stats: BaseCaseStats | None = None
         self._domains: Domains | None = None
         self._has_searched_all = False
+        self._is_set_order_audited = False
         self._is_prepared = False
         """Whether `_system` and `_footprints` exist. A limit or Ctrl-C can prevent that."""
 
@@ -198,18 +199,22 @@ class _Prover:
         try:
             cti = self._check_inductive_step()
         except ProofAborted:  # the search may still serve as the proof
-            if self._has_searched_all:
-                audit_set_order(self._system, report, None, self._budget)
+            if self._has_searched_all:  # the induction may have used up the time; the watchdog still applies
+                self._audit_set_order(report, Budget(Limits()))
             raise
         self._system.audit_precision((), report.states, self._budget, mode, scope="any")
         if cti is None:
-            if self._budget.is_expired:  # the induction has not been tried with other orders of keys
-                raise ProofAborted("time")
             self._audited = self._system.audit(_AUDIT_SAMPLE_SIZE, self._budget.seconds_left)
-        audit_set_order(self._system, report, None, self._budget)
+        self._audit_set_order(report, self._budget)
         if cti is not None:
             return partial(self._report_cti, cti)
+        if self._budget.is_expired:  # the audits may have left out some runs
+            raise ProofAborted("time")
         return partial(self._build_proof, "proved" if self._is_closed else "domains")
+
+    def _audit_set_order(self, report: Report, budget: Budget) -> None:
+        audit_set_order(self._system, report, None, budget)
+        self._is_set_order_audited = not budget.is_expired
 
     def _check_base_case(self) -> Report:
         """Run the bounded search. Search again after dropping a violated lemma or advisory property."""
@@ -331,7 +336,9 @@ class _Prover:
         has_searched_all = self._has_searched_all and finding is None
         is_proved = verdict is Verdict.HOLDS or has_searched_all
         mistakes = find_mistakes_in_source(self._system, selected, is_complete=False) if is_proved else ()
-        of_order = warn_of_order(self._system.set_order_dependences) if self._is_prepared else ()
+        of_order = list(warn_of_order(self._system.set_order_dependences)) if self._is_prepared else []
+        if verdict is Verdict.HOLDS and not self._is_set_order_audited:
+            of_order.append("the audit stopped early, before it had tested the order of sets")
         return Proof(
             verdict=verdict,
             mistakes=(*list_import_warnings(self._model), *of_order, *dict.fromkeys(mistakes)),

@@ -43,7 +43,8 @@ def format_warnings(result: SearchOutcome) -> Iterator[str]:
         yield result.revision_note
     if result.checkpoint_error:
         yield f"the checkpoint {result.checkpoint} is out of date: {result.checkpoint_error}"
-    if result.request.audit == "all" and not result.audit_is_complete:
+    rests_on_audit = result.is_finished and result.finding is None
+    if not result.audit_is_complete and (rests_on_audit or result.request.audit == "all"):
         yield f"the audit stopped early, after {plural(result.audited, 'run')}"
 
 
