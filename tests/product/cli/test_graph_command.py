@@ -16,6 +16,19 @@ from support.browser import match_colour, needs_browser, screenshot
 from support.command import dscheck
 
 OVERSHOOTS = f"{Path(ladder_models.__file__)}:Overshoots"
+METER = """
+import signal
+from dscheck import Model, action, var
+
+class Meter(Model):
+    level: int = var(0)
+
+    @action
+    def fill(self):
+        self.level = (self.level + 1) % 20
+        if self.level == 3:
+            {statement}
+"""
 
 
 def test_without_a_file_the_text_for_graphviz_is_printed() -> None:
@@ -99,6 +112,32 @@ def test_accepts_a_mutant_and_parameters() -> None:
     result = dscheck("graph", "two_phase_commit", "--mutant", "CommitsOnMajority", "--nodes", "1")
     assert result.stderr.startswith("CommitsOnMajority has ")
     assert dscheck("graph", "two_phase_commit", "--nodes", "0").exit_code == 2
+
+
+@pytest.mark.parametrize(
+    ("statement", "exit_code", "reason"),
+    [
+        ("1 // 0", 4, "ZeroDivisionError"),
+        ("assert False", 4, "AssertionError"),
+        ("signal.raise_signal(signal.SIGINT)", 3, "interrupted"),
+    ],
+)
+def test_a_search_that_does_not_finish_gives_no_graph(
+    statement: str, exit_code: int, reason: str, tmp_path: Path
+) -> None:
+    (file := tmp_path / "meter.py").write_text(METER.format(statement=statement))
+    result = dscheck("graph", file)
+    assert (result.exit_code, result.stdout) == (exit_code, "")
+    assert reason in result.stderr
+
+
+@pytest.mark.parametrize("option", ["--svg", "--dot", "--graphml"])
+def test_each_format_says_whether_the_depth_has_cut_the_graph(option: str) -> None:
+    cut = dscheck("graph", OVERSHOOTS, "--depth", "1", option, "-")
+    assert cut.exit_code == 0
+    assert "the states at depth 1 were not expanded" in cut.stdout
+    assert cut.stderr.startswith("Incomplete graph")
+    assert "incomplete" not in dscheck("graph", OVERSHOOTS, "--depth", "9", option, "-").output.lower()
 
 
 @pytest.mark.exhaustive

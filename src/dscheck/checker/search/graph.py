@@ -3,34 +3,47 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.properties import evaluate_property
 from dscheck.common.errors import DscheckError
+from dscheck.common.limits import STOP_REASONS
 
 if TYPE_CHECKING:
     import networkx as nx
 
-    from dscheck._engine import Search
+    from dscheck._engine import Report, Search
     from dscheck.checker.rules.slot import State
     from dscheck.checker.rules.system import System
+
+_STOP_REASONS: Final = STOP_REASONS | {
+    "states": "the state limit was reached",
+    "violation": "the search stopped at a violation or an exception",
+}
+
+
+def format_caveat(graph: nx.MultiDiGraph[int]) -> str:
+    """Return the caption of an incomplete graph; nothing for a whole one."""
+    reason = graph.graph.get("incomplete")
+    return f"Incomplete graph: {reason}." if reason else ""
 
 
 class StateGraph:
     """The states that a breadth-first search has stored, and the transitions between them."""
 
-    def __init__(self, system: System, search: Search, states: int, merged: Collection[int] = ()) -> None:
-        """`states` is the number of stored states. `merged` has the numbers of those that the graph leaves
-        out."""
+    def __init__(self, system: System, search: Search, report: Report, merged: Collection[int] = ()) -> None:
+        """`merged` has the numbers of the stored states that the graph leaves out."""
         self.system, self.search = system, search
-        self._states, self._merged = states - len(merged), merged
+        self._states, self._merged = sum(report.stored) - len(merged), merged
+        self._report = report
 
-    def to_networkx(self, limit: int) -> nx.MultiDiGraph[int]:
+    def to_networkx(self, limit: int, stop: str) -> nx.MultiDiGraph[int]:
         """Return the graph, with states numbered in order of discovery.
 
         A node has the attributes `variables`, `messages` (as traces show them), `initial`, and `broken`, the
         names of the invariants that are false there. An edge has `action`, the name of its method, and
-        `label`, which includes the arguments.
+        `label`, which includes the arguments. The graph's own attribute `incomplete` says why states or
+        transitions may be missing, and is empty if none are. `stop` is that of the result.
         """
         if self._states > limit:
             raise DscheckError(
@@ -41,7 +54,8 @@ class StateGraph:
 
         from dscheck.checker.traces.from_engine import count_messages, format_variables
 
-        graph: nx.MultiDiGraph[int] = nx.MultiDiGraph()
+        graph: nx.MultiDiGraph[int] = nx.MultiDiGraph(incomplete="; ".join(self._list_gaps(stop)))
+        graph.name = format_caveat(graph)  # which `print(graph)` shows
         indices = sorted({*range(self._states + len(self._merged))}.difference(self._merged))
         for index in indices:
             state = self.search.state(index)
@@ -59,6 +73,17 @@ class StateGraph:
                 if not instance.repeats_steps:
                     graph.add_edge(index, target, action=instance.name, label=instance.label())
         return graph
+
+    def _list_gaps(self, stop: str) -> Iterator[str]:
+        report = self._report
+        if report.stop == "depth":
+            yield f"the states at depth {report.depth} were not expanded"
+        elif report.stop != "exhausted":  # the result may also have stopped later, in the check of liveness
+            yield _STOP_REASONS[stop]
+        if report.pruned:
+            yield "the states beyond a @bound were not expanded"
+        if self._merged:
+            yield "one state stands for all with the same @view"
 
     def _find_violated_invariants(self, state: State) -> Iterator[str]:
         model = self.system.model

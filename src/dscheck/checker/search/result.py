@@ -110,6 +110,8 @@ class Result(SearchOutcome):
     def to_networkx(self, limit: int = 10_000) -> nx.MultiDiGraph[int]:
         """Return the state graph; `StateGraph.to_networkx` lists its attributes.
 
+        It has only what the search has visited. If that is not all, `graph.graph["incomplete"]` says why.
+
         Raises:
             DscheckError: it has more than `limit` states, or this kind of search stores no graph.
         """
@@ -117,6 +119,8 @@ class Result(SearchOutcome):
             raise DscheckError("a cluster keeps no state graph: explore without cluster=...")
         if self.graph is None and self.remainder is not None:
             raise DscheckError("with keep_going, only the last search keeps its state graph: use `remainder`")
+        if self.graph is None and self.depth == -1:
+            raise DscheckError(f"there is no state graph, since {self.sentence()}")
         if self.graph is None:
             if self.request.walks:
                 subject = "random walks keep"
@@ -127,7 +131,7 @@ class Result(SearchOutcome):
             raise DscheckError(
                 f"{subject} no state graph: explore without walks=..., engine=... and symmetry=..."
             )
-        return self.graph.to_networkx(limit)
+        return self.graph.to_networkx(limit, self.stop)
 
     def to_json(self) -> dict[str, Any]:
         """Return the result as JSON-compatible data, as described in docs/reference/json.md#explore."""

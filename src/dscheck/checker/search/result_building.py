@@ -185,7 +185,7 @@ class FinishedSearch:
         if not has_all_states or self.search is None or not isinstance(report, Report):
             return None
         merged = () if self.quotient is None else self.quotient.merged
-        return StateGraph(self.system, self.search, sum(report.stored), merged)
+        return StateGraph(self.system, self.search, report, merged)
 
     def _describe_revision(self, finding: Finding | None) -> str:
         """Return the warning that another revision of a catalogue model may give another verdict, if so."""

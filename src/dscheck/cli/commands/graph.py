@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any, Final
 
 import click
 
 from dscheck.checker.search.explore import explore as search
+from dscheck.checker.search.graph import format_caveat
 from dscheck.checker.search.pictures.dot import render_dot
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.common import derive_option
@@ -45,15 +47,26 @@ def graph(ctx: click.Context, /, depth: int | None, limit: int, **options: Any) 
     """Render the state graph of a small MODEL: all reachable states and the transitions between them.
 
     States that violate an @always invariant are marked. Without an output file, the graph is printed in
-    Graphviz format.
+    Graphviz format. If the model raises an exception, that is reported instead.
     """
     output_files = _outputs.pop_files(options)
     model, params = get_model(ctx), pop_model_params(options)
     with located_errors(model):
         # No property is checked, since a violation would end the search early. The search may find one state
         # more than the limit, which shows that the graph is too large.
-        result = search(model(**params), depth=depth, states=limit + 1, properties=(), deadlock=False)
-        if result.states > limit:
+        result = search(
+            model(**params),
+            depth=depth,
+            states=limit + 1,
+            properties=(),
+            deadlock=False,
+            raise_on_interrupt=True,
+        )
+        if not result.is_finished and result.stop != "states":
+            show(replace(result, invocation=None).lines(), err=True)
+            show([Line("note", "no graph was written, since the search did not finish")], err=True)
+            ctx.exit(result.exit_code)
+        if result.stop == "states" or result.states > limit:
             raise DscheckError(
                 f"{result.model} has more than {limit:,} states, too many to render: "
                 "choose smaller parameters, --depth N, or a larger --limit"
@@ -63,5 +76,10 @@ def graph(ctx: click.Context, /, depth: int | None, limit: int, **options: Any) 
         write_text(STDOUT, render_dot(state_graph))
     _outputs.write(state_graph, output_files)
     transitions = state_graph.number_of_edges()
-    summary = f"{result.model} has {result.states:,} states and {transitions:,} transitions"
-    show([Line("plain", summary)], err=True)
+    size = f"{len(state_graph):,} states and {transitions:,} transitions"
+    if caveat := format_caveat(state_graph):
+        summary = f"{caveat} It shows {size} of {result.model}."
+    else:
+        summary = f"{result.model} has {size}"
+    warnings = [Line("warning", f"warning: {mistake}") for mistake in result.mistakes]
+    show([Line("plain", summary), *warnings], err=True)

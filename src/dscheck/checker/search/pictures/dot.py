@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from dscheck.checker.search.graph import format_caveat
 from dscheck.checker.traces.pictures.dot import quote
 
 if TYPE_CHECKING:
@@ -17,6 +18,8 @@ def render_dot(graph: nx.MultiDiGraph[int]) -> str:
 
 
 def _render_lines(graph: nx.MultiDiGraph[int]) -> Iterator[str]:
+    if caveat := format_caveat(graph):
+        yield f'graph [label={quote(caveat)}, labelloc=t, fontname="monospace", fontsize=9];'
     yield 'node [shape=box, style="rounded,filled", fillcolor=white, fontname="monospace", fontsize=9];'
     yield 'edge [fontname="monospace", fontsize=9];'
     for node, data in graph.nodes(data=True):

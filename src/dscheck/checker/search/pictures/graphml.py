@@ -13,6 +13,8 @@ def render_graphml(graph: nx.MultiDiGraph[int]) -> str:
     import networkx as nx
 
     flat: nx.MultiDiGraph[int] = nx.MultiDiGraph()
+    if reason := graph.graph.get("incomplete"):
+        flat.graph["incomplete"] = reason
     for node, data in graph.nodes(data=True):
         attributes = {
             "initial": data["initial"],

@@ -11,6 +11,7 @@ from math import hypot
 from statistics import fmean
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.search.graph import format_caveat
 from dscheck.common.html.document import asset, colours
 from dscheck.common.html.svg import element, text, text_width, title
 from dscheck.common.text import wrap_words
@@ -61,11 +62,13 @@ def svg(graph: nx.MultiDiGraph[int]) -> str:
     bottom = max((box.y + box.height / 2 for box in boxes.values()), default=0.0) + _MARGIN
     caption = "States show their differences from state 0." if len(graph) <= _MAX_DETAILED_STATES else ""
     caption = f"{caption} Hover over a state or a step for details.".strip()
-    width = max(right, *(text_width(label) + 66 for label in (caption, *actions)))
+    caveat = format_caveat(graph)
+    width = max(right, *(text_width(label) + 66 for label in (caveat, caption, *actions)))
     height = bottom + 42 + 18 * len(actions)
     return element(
         "svg",
         element("style", f"{colours()}\n{asset(__package__, 'graph.css')}"),
+        text(caveat, x=16.0, y=20.0) if caveat else "",
         *_render_edges(graph, boxes, actions),
         *(_render_state(graph, node, box) for node, box in boxes.items()),
         *_render_legend(actions, bottom + 8),
