@@ -166,7 +166,10 @@ def _is_closed(system: System, cycle: Sequence[EngineStep]) -> bool:
 
 def _finds_goal_nearby(system: System, tree: int, state: State) -> bool:
     search = Search(system.rules, system, [list(state)], direct=system.direct)
-    count = sum(search.breadth_first(states=_MAX_UNMERGED_STATES).stored)
+    report = search.breadth_first(states=_MAX_UNMERGED_STATES)
+    if report.stop == "interrupted":
+        raise KeyboardInterrupt
+    count = sum(report.stored)
     return any(evaluate_liveness(system, tree, search.state(index)) & GOAL for index in range(count))
 
 
@@ -177,6 +180,8 @@ def _is_goal_unreachable(system: System, tree: int, state: State) -> bool:
         return False
     search = Search(system.rules, system, [list(state)], direct=system.direct, view=quotient)
     report = search.breadth_first(states=_MAX_REPLAY_STATES)
+    if report.stop == "interrupted":
+        raise KeyboardInterrupt
     if report.finding is not None:  # another failure has stopped the search, so it proves nothing
         return False
     if report.stop == "states":

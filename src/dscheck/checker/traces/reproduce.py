@@ -55,7 +55,10 @@ def _reproduce_refinement(system: System, path: Sequence[EngineStep], finding: F
         return None
     # A search of depth 1 stores the abstract state itself, which stands for stuttering, and its successors.
     search = Search(spec.rules, spec, [system.abstract_state(before)])
-    count = sum(search.breadth_first(depth=1).stored)
+    report = search.breadth_first(depth=1)
+    if report.stop == "interrupted":
+        raise KeyboardInterrupt
+    count = sum(report.stored)
     reached = [format_variables(spec, search.state(index)) for index in range(count)]
     if format_variables(spec, system.abstract_state(after)) in reached:
         return None
