@@ -106,6 +106,9 @@ def _describe_liveness_assumptions(
     if needs_fairness and fair:
         assumption = group_by_strength(fair).format_assumption()
         yield f"{assumption} (write fair=False on an action that need never happen)"
+    if "restart" in fair and (needs_fairness or "recoverable" in kinds):
+        name = model.layout.budgets["restart"].name
+        yield f"a crashed node restarts if the budget allows (set {name} to 0 to keep it down)"
     # On a persistent network, a message stays deliverable forever. That is an assumption if a property relies
     # on a delivery: either @recoverable may use one, or the fairness of a handler forces one.
     handlers = [method.name for method in model.declared("receive") if taken.get(method.name) != 0]
