@@ -27,6 +27,7 @@ from dscheck.checker.rules.system import System
 from dscheck.checker.search.auditing import Auditor
 from dscheck.checker.search.checkpoint import Checkpoint, storage_options
 from dscheck.checker.search.diagnostics.profile import Counters, format_slowest, is_mostly_python
+from dscheck.checker.search.lint.unawaited import collecting_unawaited
 from dscheck.checker.search.long_calls import LongCalls
 from dscheck.checker.search.reduction.symmetry import SymmetryReduction
 from dscheck.checker.search.request import Request
@@ -105,6 +106,7 @@ class Exploration:
         return self._auditor.set_order_dependences
 
     @capturing_prints()
+    @collecting_unawaited()
     def run(self, progress: Progress | None) -> Result:
         on_progress = partial(self._report_progress, progress) if progress else None
         report, liveness, stop = None, None, ""
