@@ -4,10 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, TypeVar, cast
+from enum import EnumType, Flag
+from types import NoneType
+from typing import Any, Literal, TypeVar, cast, get_args, get_origin
 
+from dscheck.checker.notation.annotations import resolve_variable
 from dscheck.checker.notation.members import list_members
 from dscheck.checker.notation.variables import Variable
+from dscheck.common.annotations import list_alternatives
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import with_article
 
@@ -74,7 +78,8 @@ def param(default: T, help: str = "", *, least: T | None = None, most: T | None 
     """Declare a model parameter: ``nodes: int = param(3, "servers")`` becomes the option ``--nodes``.
 
     Args:
-        default: The default value: an int, a bool or a str. It fixes the parameter's type.
+        default: The default value: an int, a bool or a str. It fixes the parameter's type. An annotation
+            such as ``Literal["lock", "version"]`` limits its values.
         help: The help line of the option.
         least: The minimum value, if any.
         most: The maximum value, if any.
@@ -122,6 +127,34 @@ def parameters_of(cls: type) -> dict[str, Param]:
     return {name: value for name, value in params.items() if isinstance(value, Param)}
 
 
+def list_annotated_values(cls: type, name: str, kind: type) -> list[Any]:
+    """Return the values that the annotation of a parameter lists; none if it may allow any of this type."""
+    try:
+        annotation = resolve_variable(cls, name, cls, {})
+    except ModelError:  # a parameter needs no valid annotation
+        return []
+    values: list[Any] = []
+    for alternative in list_alternatives(annotation):
+        if get_origin(alternative) is Literal:
+            values += get_args(alternative)
+        elif isinstance(alternative, EnumType) and not issubclass(alternative, Flag):
+            values += alternative
+        elif alternative is kind or alternative not in (int, bool, str, NoneType):
+            return []
+    return values
+
+
+def list_choices(cls: type, name: str, default: T) -> list[T]:
+    """Return the only values that a parameter accepts; none if its annotation sets no such limit.
+
+    An annotation that excludes the default sets none, since a subclass may have added values on purpose. A
+    search warns of it instead.
+    """
+    values = list_annotated_values(cls, name, type(default))
+    choices = [getattr(value, "value", value) for value in values if isinstance(value, type(default))]
+    return choices if default in choices else []
+
+
 def resolve_parameters(cls: type, overrides: Mapping[str, Any]) -> dict[str, Any]:
     declared = parameters_of(cls)
     for name, value in overrides.items():
@@ -129,4 +162,10 @@ def resolve_parameters(cls: type, overrides: Mapping[str, Any]) -> dict[str, Any
             available = f"it has {', '.join(declared)}" if declared else "it has none"
             raise ModelError(f"{cls.__name__} has no parameter `{name}`; {available}")
         declared[name].check(value)
+        choices = list_choices(cls, name, declared[name].default)
+        if choices and value not in choices:
+            raise ModelError(
+                f"{name}={value!r}: the annotation of {cls.__name__}.{name} excludes this value; "
+                f"write one of {', '.join(map(repr, choices))}"
+            )
     return {name: overrides.get(name, param.default) for name, param in declared.items()}

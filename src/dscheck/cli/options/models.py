@@ -16,7 +16,7 @@ import click
 
 from dscheck._compat.reported_names import report_as_selected
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.parameters import Param
+from dscheck.checker.notation.parameters import Param, list_choices
 from dscheck.checker.notation.printing import capturing_prints
 from dscheck.cli.loading import is_in_catalogue, is_reference, load, mutant_of
 from dscheck.cli.options.common import derive_option, integer_parser, request_options
@@ -75,16 +75,18 @@ def model_options(model: type[Model]) -> Iterator[SectionedOption]:
             default=mutant_params.get(name, param.default),
             show_default=True,
             help=param.help or None,
-            **_get_type_attributes(param),
+            **_get_type_attributes(param, list_choices(model, name, param.default)),
         )
 
 
-def _get_type_attributes(param: Param) -> dict[str, Any]:
+def _get_type_attributes(param: Param, choices: list[Any]) -> dict[str, Any]:
+    """The model itself refuses other values than `choices`, since several in a sweep may share an option."""
     if isinstance(param.default, bool):
         return {}
+    listed = "|".join(map(str, choices))
     if isinstance(param.default, int):
-        return {"type": integer_parser(param.least, param.most), "metavar": "N"}
-    return {"type": str, "metavar": "TEXT"}
+        return {"type": integer_parser(param.least, param.most), "metavar": listed or "N"}
+    return {"type": str, "metavar": listed or "TEXT"}
 
 
 class ModelCommand(SectionedCommand):

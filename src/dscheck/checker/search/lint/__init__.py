@@ -1,13 +1,17 @@
 """Warnings about probable mistakes in a model, which let its properties hold without saying what was meant.
 
     mistakes.py       runs all checks
-    values.py         a variable had a value that its annotation excludes
+    values.py         a variable or parameter had a value that its annotation excludes
     positions.py      at("critical", ...) for a position that no process reaches
     stuck.py          a process that waits forever
     comparisons.py    role == "laeder"
     truth.py          require(self.is_ready), without the call
     unused.py         self.count + 1 as a statement; a method that lacks its @action
-    methods.py        the source and the inferred types, for the last three
+    sleeps.py         time.sleep(1) for a pause of a process
+    unstarted.py      self.acquire(me), without `yield from` or `await`
+    unawaited.py      collects the coroutines that a search drops
+    methods.py        the source and the inferred types
+    targets.py        the functions that an expression stands for
     finite_types.py   interprets annotations
 
 In this package, a variable `node` is a syntax node. The model's nodes have the class `Node`.

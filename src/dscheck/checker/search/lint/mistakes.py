@@ -19,9 +19,11 @@ from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.search.lint.comparisons import Comparisons
 from dscheck.checker.search.lint.methods import Method, list_classes, list_methods, quote
 from dscheck.checker.search.lint.positions import find_unreached_positions
+from dscheck.checker.search.lint.sleeps import check_sleeps
 from dscheck.checker.search.lint.truth import check_conditions
-from dscheck.checker.search.lint.unused import check_generators, check_statements, check_unused_methods
-from dscheck.checker.search.lint.values import find_excluded_values
+from dscheck.checker.search.lint.unstarted import check_unstarted
+from dscheck.checker.search.lint.unused import check_statements, check_unused_methods
+from dscheck.checker.search.lint.values import find_excluded_parameters, find_excluded_values
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
@@ -64,23 +66,28 @@ def find_mistakes_in_source(
     yield from (lost.message for lost in find_lost_marks(type(system.model), Model))  # ineffective decorators
     methods = list_methods(system.model)
     comparisons = Comparisons(system, misannotated, is_complete=is_complete)
-    for method in methods:
-        if selected is None or method.kind not in SELECTABLE or method.node.name in selected:
-            yield from comparisons.check(method)
-            yield from check_conditions(method)
-            yield from check_statements(method)
+    checked = _select(methods, selected)
+    for method in checked:
+        yield from comparisons.check(method)
+        yield from check_conditions(method)
+        yield from check_statements(method, methods)
     yield from check_unused_methods(methods)
-    yield from find_unstarted(system.model, selected)
+    yield from check_unstarted(system.model, checked)
+    yield from check_sleeps(system.model, methods)
+    yield from find_excluded_parameters(system.model)
 
 
-def find_unstarted(model: Model, selected: Collection[str] | None = ()) -> Iterator[str]:
+def find_unstarted(model: Model) -> Iterator[str]:
     """Yield a warning for each generator or coroutine that never runs, which may also cause a violation."""
-    if not model.layout.processes or are_mistakes_skipped.get():
-        return
-    yield from sorted(model.layout.processes.dropped_calls)
-    for method in list_methods(model):
-        if selected is None or method.kind not in SELECTABLE or method.node.name in selected:
-            yield from check_generators(method)
+    if not are_mistakes_skipped.get():
+        yield from check_unstarted(model, _select(list_methods(model), ()))
+
+
+def _select(methods: list[Method], selected: Collection[str] | None) -> list[Method]:
+    """Leave out the properties that were not selected."""
+    if selected is None:
+        return methods
+    return [method for method in methods if method.kind not in SELECTABLE or method.node.name in selected]
 
 
 def reject_reads_of_stored_copies(model: Model, holders: Collection[str]) -> None:

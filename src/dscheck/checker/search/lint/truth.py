@@ -17,6 +17,7 @@ from inspect import getattr_static, isfunction
 
 from dscheck.checker.notation.properties import LIVENESS, SAFETY
 from dscheck.checker.search.lint.methods import Method, list_classes, quote
+from dscheck.checker.search.lint.targets import are_functions, list_targets
 from dscheck.common.annotations import read_annotations
 
 
@@ -135,16 +136,15 @@ def is_method(method: Method, node: ast.expr) -> bool:
     owners = (method.model, *method.model.layout.nodes)
     if any(node.attr in vars(owner) for owner in owners):  # an instance attribute hides a method
         return False
-    classes = method.list_owner_classes(node)
-    members = [getattr_static(cls, node.attr, None) for cls in classes]
-    if not classes and isinstance(node.value, ast.Name):
+    members = list_targets(method, node)
+    if not members and not method.list_owner_classes(node) and isinstance(node.value, ast.Name):
         # The type of `x` in `x.name` is unknown. Assume that it is one of the model's nodes, unless a class
         # in the module, such as a message, has a field of that name. The first class is the model's.
         _, *node_classes = list_classes(method.model)
         members = [getattr_static(cls, node.attr) for cls in node_classes if hasattr(cls, node.attr)]
         if _is_field_name(method, node.attr):
             return False
-    return bool(members) and all(map(isfunction, members))
+    return are_functions(members)
 
 
 def _is_field_name(method: Method, name: str) -> bool:

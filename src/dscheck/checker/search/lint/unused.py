@@ -4,7 +4,7 @@ s.term == m.term             instead of an assignment, or of require(...)
 s.votes.union({m.src})       the result is not assigned
 Vote(term=s.term)            the message is not sent
 term = m.term                instead of s.term = ...
-self.acquire(me)             a generator, without `yield from`
+order.save                   the method is not called
 def timeout(self): ...       @action is missing
 """
 
@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Collection, Iterator, Sequence
-from inspect import getattr_static, iscoroutinefunction, isfunction, isgeneratorfunction
+from inspect import iscoroutinefunction, isfunction, isgeneratorfunction
 from typing import Final
 
 from dscheck.checker.notation.formula_building import is_formula
@@ -20,26 +20,16 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.source import read_model_file
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.search.lint.methods import Method, list_classes, quote
-from dscheck.checker.search.lint.truth import is_boolean, is_method
+from dscheck.checker.search.lint.targets import are_functions, guess_targets
+from dscheck.checker.search.lint.truth import is_boolean
 
 _PURE_METHODS: Final = ("union", "intersection", "difference", "symmetric_difference", "_replace")
 """Methods of sets and named tuples that return a new value, and change nothing."""
 _REFLECTION: Final = frozenset(("getattr", "methodcaller", "attrgetter"))
 """With one of these, a model may call any method by a computed name."""
-_COLLECTIONS: Final = (ast.Tuple, ast.List, ast.ListComp, ast.GeneratorExp)
-_NEVER_ITERATING: Final = (
-    ast.Expr,
-    ast.If,
-    ast.While,
-    ast.Assert,
-    ast.Match,
-    ast.BoolOp,
-    ast.UnaryOp,
-    ast.Compare,
-)
 
 
-def check_statements(method: Method) -> Iterator[str]:
+def check_statements(method: Method, methods: Sequence[Method]) -> Iterator[str]:
     variables = {name for cls in list_classes(method.model) for name in variables_of(cls)}
     read = {
         node.id
@@ -55,65 +45,14 @@ def check_statements(method: Method) -> Iterator[str]:
     )
     for node in method.syntax_nodes:
         match node:
-            case ast.Expr(value=value) if advice := _advise_on_dropped(method, value):
+            case ast.Expr(value=value) if advice := _advise_on_dropped(method, value, methods):
                 yield method.warn(node, f"{quote(value)} has no effect; {advice}")
             case ast.Assign(targets=[ast.Name(id=name)]) if name in variables and name not in read:
                 advice = "write the variable's node, or `self`, before it"
                 yield method.warn(node, f"`{name} = ...` sets a local name that is never read; {advice}")
 
 
-def check_generators(method: Method) -> Iterator[str]:
-    """Yield a warning for each generator that never runs. As a condition, it is always true."""
-    if isinstance(method.node, ast.AsyncFunctionDef):  # its calls are watched as it runs
-        return
-    parents = {child: node for node in method.syntax_nodes for child in ast.iter_child_nodes(node)}
-
-    def may_run(node: ast.AST, names: frozenset[str] = frozenset(), is_listed: bool = False) -> bool:
-        match parent := parents.get(node):
-            case (
-                ast.Assign(targets=[ast.Name(id=name)])
-                | ast.AnnAssign(target=ast.Name(id=name))
-                | ast.NamedExpr(target=ast.Name(id=name))
-            ):
-                uses = (
-                    one
-                    for one in parents
-                    if isinstance(one, ast.Name) and one.id == name and isinstance(one.ctx, ast.Load)
-                )
-                is_used = name not in names and any(may_run(use, names | {name}, is_listed) for use in uses)
-                return is_used or (isinstance(parent, ast.NamedExpr) and may_run(parent, names, is_listed))
-            case ast.IfExp():
-                return node is not parent.test and may_run(parent, names, is_listed)
-            case ast.For() | ast.comprehension():
-                return node is parent.iter
-            case ast.Call(func=ast.Name("all" | "any")):  # these test the items of a list of generators
-                return not isinstance(node, _COLLECTIONS)
-            case ast.Compare(ops=[ast.In() | ast.NotIn()]):
-                return node is not parent.left
-            case _ if isinstance(parent, _COLLECTIONS):
-                return may_run(parent, names, True)
-            case ast.BinOp() | ast.Subscript():  # only a list of generators supports these
-                return is_listed
-        return not isinstance(parent, _NEVER_ITERATING)
-
-    for node in method.syntax_nodes:
-        if isinstance(node, ast.Call) and (kind := _find_kind(method, node.func)) and not may_run(node):
-            yield method.warn(
-                node, f"{quote(node)} is a {kind} that never runs; write `yield from` before it"
-            )
-
-
-def _find_kind(method: Method, function: ast.expr) -> str:
-    """Return "generator" or "coroutine" if a call certainly gives one; otherwise nothing."""
-    candidates = [method.find_global(function)]
-    if isinstance(function, ast.Attribute) and not isfunction(candidates[0]):
-        classes = method.list_owner_classes(function) or list_classes(method.model)
-        candidates = list(filter(None, (getattr_static(cls, function.attr, None) for cls in classes)))
-    tests = {"generator": isgeneratorfunction, "coroutine": iscoroutinefunction}
-    return next((kind for kind, test in tests.items() if candidates and all(map(test, candidates))), "")
-
-
-def _advise_on_dropped(method: Method, value: ast.expr) -> str:
+def _advise_on_dropped(method: Method, value: ast.expr, methods: Sequence[Method]) -> str:
     """Return the probable fix for an expression that is used as a statement; empty if it may be right."""
     match value:
         case ast.Compare() | ast.UnaryOp(op=ast.Not()):
@@ -129,7 +68,18 @@ def _advise_on_dropped(method: Method, value: ast.expr) -> str:
             return "pass it to send(...)" if isinstance(cls, type) and issubclass(cls, Message) else ""
         case ast.Attribute(attr="clear" | "pop" | "popleft" | "sort" | "reverse"):
             return "add () to call it"
-    return "add () to call it" if is_method(method, value) else ""
+        case ast.Attribute() | ast.Name() if not _is_probe(method, value):
+            return "add () to call it" if are_functions(guess_targets(method, value, methods)) else ""
+    return ""
+
+
+def _is_probe(method: Method, value: ast.expr) -> bool:
+    """Return whether a statement tests that an attribute exists, by catching AttributeError."""
+    for node in method.syntax_nodes:
+        match node:
+            case ast.Try(body=[ast.Expr(value=tried), *_], handlers=handlers) if tried is value:
+                return any(one.type and method.find_global(one.type) is AttributeError for one in handlers)
+    return False
 
 
 def check_unused_methods(methods: Sequence[Method]) -> Iterator[str]:

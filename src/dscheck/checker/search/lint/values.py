@@ -12,11 +12,15 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
+from inspect import getattr_static
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck._engine import Search
 from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.members import list_members
 from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.parameters import Param, list_annotated_values
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import TableVariable
 from dscheck.checker.rules.networks import Queue
@@ -78,6 +82,17 @@ def find_excluded_values(system: System, store: StateStore | None, stored: int) 
         subject: f"{texts[subject]}, but `{subject.name}` is annotated {subject.annotation}"
         for subject in dict.fromkeys(value.subject for value in excluded)
     }
+
+
+def find_excluded_parameters(model: Model) -> Iterator[str]:
+    """Warn of a parameter outside its annotation: a default, or a constant that replaces it in a subclass."""
+    cls = type(model)
+    for name in dict.fromkeys(name for _, name, member in list_members(cls) if isinstance(member, Param)):
+        value = getattr_static(model, name)
+        allowed = list_annotated_values(cls, name, type(value)) if isinstance(value, int | str) else []
+        if allowed and value not in allowed:
+            annotation = format_annotation(find_annotation(cls, name, cls))
+            yield f"{model}.{name} is {value!r}, but `{name}` is annotated {annotation}"
 
 
 def _keep_reached(

@@ -1,0 +1,67 @@
+"""Parameters whose annotations list their values."""
+
+from enum import Enum, StrEnum
+from inspect import getsource
+from typing import Annotated, Literal
+
+import pytest
+
+from dscheck import Model, ModelError, action, explore, param, var
+from support.command import dscheck
+
+Locking = Literal["no-lock", "row-lock"]
+Mode = StrEnum("Mode", {"NONE": "no-lock", "ROW": "row-lock"})
+Plain = Enum("Plain", {"NONE": "no-lock", "ROW": "row-lock"})
+
+
+class Seats(Model):
+    locking: Locking = param("row-lock")
+    sold: bool = var(False)
+
+    @action
+    def sell(self):
+        self.sold = True
+
+
+def annotate(annotation):
+    return type("Annotated", (Seats,), {"__annotations__": {"locking": annotation}, "__module__": __name__})
+
+
+@pytest.mark.parametrize(
+    "annotation",
+    [Locking, "Locking", Locking | None, Locking | int, Annotated[Locking, ""], Mode, Literal[*Mode]],
+    ids=str,
+)
+def test_another_value_is_refused(annotation):
+    model = annotate(annotation)
+    assert explore(model, locking="no-lock").mistakes == ()
+    with pytest.raises(ModelError, match="write one of 'no-lock', 'row-lock'"):
+        model(locking="no_lock")
+
+
+@pytest.mark.parametrize("annotation", [str, Locking | str, Locking | object, "Undefined"], ids=str)
+def test_an_open_annotation_allows_any_value(annotation):
+    assert explore(annotate(annotation), locking="other").mistakes == ()
+
+
+@pytest.mark.parametrize("member", [param("no_lock"), "no_lock"])
+def test_another_value_in_a_subclass_gets_a_warning(member):
+    assert explore(type("Racy", (Seats,), {"locking": member})).mistakes == (
+        "Racy.locking is 'no_lock', but `locking` is annotated Literal['no-lock', 'row-lock']",
+    )
+
+
+def test_a_string_equals_no_member_of_a_plain_enum():
+    [warning] = explore(annotate(Plain)).mistakes
+    assert warning.endswith("is annotated Plain")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["explore", "sweep", "graph", "prove", "mutate"])
+def test_commands_list_the_values(command, tmp_path):
+    header = f"import typing\nfrom dscheck import *\nLocking = {Locking}\n"
+    (file := tmp_path / "seats.py").write_text(header + getsource(Seats))
+    result = dscheck(command, file, "--locking", "no_lock")
+    assert result.exit_code == 4
+    assert "'no-lock'," in result.output
+    assert "no-lock|row-lock" in dscheck(command, file, "--help").output
