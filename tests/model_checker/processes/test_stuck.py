@@ -3,6 +3,7 @@
 import asyncio
 import json
 import sys
+import weakref
 from collections import deque
 from typing import Literal
 
@@ -310,6 +311,20 @@ def test_a_call_that_does_not_return_is_reported_with_its_line(caplog, monkeypat
         step(10, 16)
     line = step.__code__.co_firstlineno + 2
     assert f"a call of step has not returned, and is at test_stuck.py, line {line}" in caplog.text
+
+
+def test_a_sampled_call_is_released_after_the_search():
+    calls = LongCalls(sys._getframe())
+
+    def step():
+        cache = set()
+        calls.request_sample(1)
+        return weakref.ref(cache)
+
+    with calls:
+        reference = step()
+        assert reference() is not None
+    assert reference() is None
 
 
 class Room(Base):

@@ -43,6 +43,7 @@ class LongCalls:
         if self._has_handler:
             self._has_handler = False
             signal.signal(_SIGNAL, signal.SIG_DFL)
+        self._call = None  # a frame keeps its callers' variables alive, among them the search's caches
 
     def request_sample(self, seconds: float) -> None:
         """Any thread may call this, with the elapsed time."""
