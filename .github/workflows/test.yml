@@ -25,12 +25,12 @@ jobs:
       image: rust:1-bookworm # the scripts install Debian's packages
       options: --privileged --init # the tests create network namespaces, and leave orphans to be reaped
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: apt-get update && apt-get install -y python3-dev python3-venv
-      - uses: mamba-org/setup-micromamba@v2 # for the newest Python, and some servers
+      - uses: mamba-org/setup-micromamba@v3 # for the newest Python, and some servers
       - run: rustup component add clippy rustfmt
-      - uses: actions/cache@v4 # .ci/full starts from nothing
+      - uses: actions/cache@v5 # .ci/full starts from nothing
         if: ${{ !(inputs.full || github.event_name == 'schedule') }}
         with:
           path: /var/tmp/dscheck-ci-0

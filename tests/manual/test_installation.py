@@ -145,6 +145,11 @@ def test_ci_runs_the_test_command_of_the_readme() -> None:
     assert "'.ci/run'" in (ROOT / ".github/workflows/test.yml").read_text("utf-8")
 
 
+def test_a_release_that_is_started_by_hand_is_not_published() -> None:
+    _, job = (ROOT / ".github/workflows/release.yml").read_text("utf-8").split("\n  publish:\n")
+    assert "if: github.event_name == 'push' && " in job
+
+
 @pytest.mark.slow
 def test_the_full_check_lists_its_areas_if_one_is_unknown() -> None:
     done = subprocess.run(["bash", ROOT / ".ci/full", "faults", "serach"], capture_output=True, text=True)
