@@ -24,7 +24,13 @@ from hypothesis import settings
 from hypothesis.internal.conjecture import providers
 from hypothesis.internal.entropy import deterministic_PRNG
 
-pytest_plugins = ["support.tiers", "support.budgets", "support.passes"]
+pytest_plugins = [
+    "support.tiers",
+    "support.budgets",
+    "support.passes",
+    "support.import_path",
+    "support.fast_clock",
+]
 pytest.register_assert_rewrite("model_checker.differential.agreement")
 
 deterministic = settings(derandomize=True, database=None, deadline=None)

@@ -44,12 +44,22 @@ def dump_dom(page: str, folder: Path, *, size: tuple[int, int] = (1200, 900)) ->
     return _run_chromium(page, folder, size, "--dump-dom")
 
 
-def _run_chromium(page: str, folder: Path, size: tuple[int, int], *options: str) -> str:
+def _build_command(folder: Path) -> list[str]:
+    """Return the command of a Chromium that uses no proxy and resolves no host name."""
     assert CHROMIUM is not None, "Chromium is not installed"
+    return [
+        *(CHROMIUM, "--headless", "--no-sandbox", "--disable-gpu", "--no-first-run"),
+        *("--disable-background-networking", "--no-proxy-server"),
+        "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+        f"--user-data-dir={folder / 'profile'}",
+    ]
+
+
+def _run_chromium(page: str, folder: Path, size: tuple[int, int], *options: str) -> str:
     (folder / "page.html").write_text(page, "utf-8")
     command = [
-        *(CHROMIUM, "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars"),
-        f"--user-data-dir={folder / 'profile'}",
+        *_build_command(folder),
+        "--hide-scrollbars",
         f"--window-size={size[0]},{size[1]}",
         *options,
         (folder / "page.html").as_uri(),
@@ -72,14 +82,10 @@ _KEY_CODES |= {"ArrowLeft": 37, "ArrowUp": 38, "ArrowRight": 39, "ArrowDown": 40
 
 
 class Tab(AbstractContextManager):
-    """A running Chromium, controlled by the DevTools protocol over a pipe. It resolves no host name."""
+    """A running Chromium, controlled by the DevTools protocol over a pipe."""
 
     def __init__(self, folder: Path) -> None:
-        assert CHROMIUM is not None, "Chromium is not installed"
-        options = ("--headless", "--no-sandbox", "--disable-gpu", "--remote-debugging-pipe", "--no-first-run")
-        offline = ("--disable-background-networking", "--no-proxy-server")
-        offline += ("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",)
-        command = [CHROMIUM, *options, *offline, f"--user-data-dir={folder / 'profile'}", "about:blank"]
+        command = [*_build_command(folder), "--remote-debugging-pipe", "about:blank"]
         self._process = subprocess.Popen(  # the protocol uses the descriptors 3 and 4
             ["sh", "-c", 'exec "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1', "sh", *command],
             stdin=subprocess.PIPE,

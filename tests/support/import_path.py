@@ -1,19 +1,30 @@
-"""A fixture that keeps a test's simulated runs independent of the tests before it."""
+"""The pytest plugin that keeps the imports of a test independent of the tests before it."""
 
 from __future__ import annotations
 
 import os
 import sys
+from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
 
 @pytest.fixture(autouse=True)
-def short_import_path(tmp_path_factory: pytest.TempPathFactory) -> None:
-    """Remove the temporary folders of earlier tests from `sys.path`.
+def short_import_path(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Remove the temporary folders of other tests from `sys.path`.
 
-    The folder of each file that dscheck loads stays there, and a simulated client program inherits them all.
-    Its imports then search hundreds of folders, which takes simulated seconds, and so gives another run.
+    The folder of each file that dscheck loads stays there, and subprocesses may inherit them all. A file in
+    one can hide a standard module. A simulated client program searches hundreds of folders, which takes
+    simulated seconds, and so gives another run.
+
+    It is done after the test too, because the fixtures of the next module precede this one.
     """
-    temporary = os.path.join(tmp_path_factory.getbasetemp(), "")
-    sys.path[:] = [folder for folder in dict.fromkeys(sys.path) if not str(folder).startswith(temporary)]
+    _remove_folders(tmp_path_factory.getbasetemp())
+    yield
+    _remove_folders(tmp_path_factory.getbasetemp())
+
+
+def _remove_folders(parent: Path) -> None:
+    prefix = os.path.join(parent, "")
+    sys.path[:] = [folder for folder in dict.fromkeys(sys.path) if not str(folder).startswith(prefix)]
