@@ -1,12 +1,14 @@
 """The areas of support/areas.py agree with the repository, since CI skips tests by them."""
 
+import ast
+import os
 import re
 import tomllib
 
 import pytest
 
 from support.areas import ALWAYS_RUNS, AREAS, find_area, is_test_file, may_use
-from support.source_tree import ROOT, find_imports, list_files, list_modules
+from support.source_tree import ROOT, find_imports, list_files, list_modules, list_nodes, parse_file
 
 
 def test_every_test_is_in_an_area_that_has_a_budget_and_runs_in_ci():
@@ -18,7 +20,8 @@ def test_every_test_is_in_an_area_that_has_a_budget_and_runs_in_ci():
 
 
 def test_the_paths_of_the_areas_exist():
-    assert [path for area in AREAS.values() for path in area.paths if not (ROOT / path).exists()] == []
+    paths = [path for area in AREAS.values() for path in (*area.paths, *area.reads)]
+    assert [path for path in paths if not (ROOT / path).exists()] == []
 
 
 @pytest.mark.slow
@@ -30,5 +33,26 @@ def test_the_source_of_an_area_imports_only_from_the_areas_that_it_uses():
         if (area := find_area(file))
         for imported in find_imports(ROOT / file, for_types=False)
         if imported in files and not may_use(area, files[imported])
+    ]
+    assert wrong == []
+
+
+def iter_named_paths(file):
+    """Yield the paths that the strings of a file name, relative to the repository or to tests/."""
+    for node in list_nodes(parse_file(ROOT / file)):
+        if isinstance(node, ast.Constant) and re.fullmatch(r"[\w.]+/[\w./-]+", str(node.value)):
+            yield from (path for path in (node.value, f"tests/{node.value}") if os.path.exists(ROOT / path))
+
+
+@pytest.mark.slow
+def test_the_paths_that_a_test_names_are_among_its_inputs():
+    files = (path.relative_to(ROOT).as_posix() for path in list_files(".py", "tests"))
+    wrong = [
+        f"{file} names {named}"
+        for file in files
+        if (area := find_area(file)) not in (None, ALWAYS_RUNS)
+        for named in iter_named_paths(file)
+        if not may_use(area, f"{named}/" if (ROOT / named).is_dir() else named)
+        and not (is_test_file(file) and named.endswith(".md"))
     ]
     assert wrong == []

@@ -19,6 +19,8 @@ class Area(NamedTuple):
     paths: tuple[str, ...]
     """The prefixes of its files, apart from its folder in tests/. The longest matching prefix decides."""
     uses: tuple[str, ...] = ()
+    reads: tuple[str, ...] = ()
+    """Single files of other areas that its tests depend on."""
 
 
 def _in(folder: str, names: str) -> tuple[str, ...]:
@@ -56,7 +58,11 @@ AREAS = {
     ),
     "concurrency": Area(("src/dscheck/testing/concurrency/",), uses=("history_checker",)),
     "compatibility": Area((), uses=_ALL_SOURCE),
-    "product": Area((*_SPANNING_TESTS, "benchmarks/mutants/"), uses=_ALL_SOURCE),
+    "product": Area(
+        (*_SPANNING_TESTS, "benchmarks/mutants/"),
+        uses=(*_ALL_SOURCE, "compatibility"),
+        reads=("docs/guide.md", "tests/budgets.toml"),
+    ),
     "manual": Area(
         ("docs/", "mkdocs.yml", "README.md", "CONTRIBUTING.md", ".ci/", ".github/"),
         uses=(*_ALL_SOURCE, "compatibility"),
@@ -93,7 +99,7 @@ def find_area(file: str) -> str | None:
 
 
 def may_use(area: str, file: str) -> bool:
-    return find_area(file) in (None, area, *AREAS[area].uses)
+    return find_area(file) in (None, area, *AREAS[area].uses) or file in AREAS[area].reads
 
 
 def is_test_file(file: str) -> bool:

@@ -2,8 +2,12 @@
 
     pytest --ci --area faults --passes FOLDER
 
-When the last test of a file has passed, the folder gets an empty file, so an interrupted run resumes. Its
+When a run ends or is interrupted, the folder gets an empty file for each test file that has passed. Its
 name is a digest of the inputs (see areas.py), the arguments, and the versions of Python and its packages.
+
+A run with a failure or a crash records nothing. A file that passed may have caused it, and without that file
+the next run would pass. A test that skips for lack of a Python package counts as a failure.
+
 It is meant for the scripts in .ci/, which install the checkout first, and choose another folder if other
 things change, such as the compilers or the servers.
 """
@@ -56,7 +60,8 @@ class Passes:
             else [file for file in self._inputs.test_files if not self._has_passed(file)]
         )
         self._tests_left: Counter[str] = Counter()
-        self._failed: set[str] = set()
+        self._records: list[Path] = []
+        """Those of the files whose last test has ended."""
         self._seen_modules: set[str] = set()
         self._has_undeclared_import = False
         """After an import from an area that this one does not use, passes depend on every file."""
@@ -70,10 +75,8 @@ class Passes:
     def _has_passed(self, file: str) -> bool:
         return any(self._locate(file, depends_on_all).exists() for depends_on_all in (False, True))
 
-    def _record(self, file: str) -> None:
-        if not self._is_worker and file not in self._failed:
-            self._folder.mkdir(parents=True, exist_ok=True)
-            self._locate(file, depends_on_all=self._has_undeclared_import).touch()
+    def _finish_file(self, file: str) -> None:
+        self._records.append(self._locate(file, depends_on_all=self._has_undeclared_import))
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_configure_node(self, node) -> None:
@@ -83,9 +86,11 @@ class Passes:
         prefix = f"{collection_path.relative_to(ROOT).as_posix()}/"
         return None if any(f"{file}/".startswith(prefix) for file in self._pending) else True
 
-    def pytest_collectreport(self, report: pytest.CollectReport) -> None:
-        if report.failed:
-            self._failed.add(_get_file(report.nodeid))
+    @pytest.hookimpl(wrapper=True)
+    def pytest_make_collect_report(self) -> Iterator[None]:
+        report = yield
+        _fail_if_package_is_missing(report)
+        return report
 
     def pytest_collection_finish(self, session: pytest.Session) -> None:
         self.pytest_xdist_node_collection_finished(item.nodeid for item in session.items)
@@ -97,6 +102,7 @@ class Passes:
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self, call: pytest.CallInfo) -> Iterator[None]:
         report = yield
+        _fail_if_package_is_missing(report)
         if call.when == "teardown":
             modules = sys.modules.keys() - self._seen_modules
             self._seen_modules |= modules
@@ -111,7 +117,6 @@ class Passes:
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         file = _get_file(report.nodeid)
         if report.failed:
-            self._failed.add(file)
             self._print_now(f"{report.nodeid} failed")
         if report.when == "teardown":
             if report.undeclared_imports and not self._has_undeclared_import:
@@ -123,7 +128,7 @@ class Passes:
                 )
             self._tests_left[file] -= 1
             if self._tests_left[file] == 0:
-                self._record(file)
+                self._finish_file(file)
 
     def _print_now(self, text: str) -> None:
         """An area can take most of an hour, and pytest names the failed tests only at its end."""
@@ -132,12 +137,17 @@ class Passes:
             writer.write(f"\n{self._area}: {text}\n", flush=True)
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
-        """A file without a test of this tier has nothing left to pass."""
         if session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and self._inputs.test_files:
             session.exitstatus = pytest.ExitCode.OK
+        if self._is_worker or session.testsfailed:
+            return
         if session.exitstatus == pytest.ExitCode.OK:
-            for file in self._pending - self._tests_left.keys():
-                self._record(file)
+            for file in self._pending - self._tests_left.keys():  # they have no test of this tier
+                self._finish_file(file)
+        if session.exitstatus in (pytest.ExitCode.OK, pytest.ExitCode.INTERRUPTED):
+            self._folder.mkdir(parents=True, exist_ok=True)
+            for record in self._records:
+                record.touch()
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
         total = len(self._inputs.test_files)
@@ -145,6 +155,15 @@ class Passes:
             terminalreporter.write_line(
                 f"{self._area}: skipped {skipped} of {total} files, which have passed with the same inputs"
             )
+
+
+def _fail_if_package_is_missing(report: pytest.TestReport | pytest.CollectReport) -> None:
+    """Turn a skip by `pytest.importorskip` into a failure. Only its reason identifies it."""
+    if report.skipped and isinstance(report.longrepr, tuple):
+        _, _, reason = report.longrepr
+        if reason.startswith("Skipped: could not import"):
+            report.outcome = "failed"
+            report.longrepr = f"{reason}. Add the package to the extra `test` in pyproject.toml."
 
 
 def _get_file(node_id: str) -> str:

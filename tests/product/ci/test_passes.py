@@ -67,21 +67,50 @@ def test_passed_files_are_skipped_until_their_inputs_or_arguments_change(project
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("failure", "options", "exit_code"),
+    ("failure", "options"),
     [
-        ("assert False", "", 1),
-        ("request.addfinalizer(lambda: 1 / 0)", "", 1),
-        ("raise KeyboardInterrupt", "", 2),
-        pytest.param("assert False", "-n2", 1, marks=pytest.mark.exhaustive),
-        pytest.param("import os; os._exit(1)", "-n1", 1, marks=pytest.mark.exhaustive),
+        ("assert False", ""),
+        ("request.addfinalizer(lambda: 1 / 0)", ""),
+        ("os._exit(1)", ""),
+        pytest.param("assert False", "-n1", marks=pytest.mark.exhaustive),
+        pytest.param("os._exit(1)", "-n1", marks=pytest.mark.exhaustive),
     ],
 )
-def test_a_run_resumes_with_the_file_that_did_not_pass(project, failure, options, exit_code):
-    text = f"def test_first(): assert True\ndef test_last(request): {failure}"
+def test_a_failure_that_an_earlier_file_caused_recurs_in_the_next_run(project, failure, options):
+    cause = "import os\ndef test_cause(): os.environ['LEAKED'] = '1'"
+    victim = f"import os\ndef test_victim(request):\n    if 'LEAKED' in os.environ: {failure}"
+    write_files(project, {"tests/faults/test_cause.py": cause, "tests/faults/test_victim.py": victim})
+    for _ in range(2):
+        assert "skipped" not in run_pytest(project, f"{ARGUMENTS} {options}", exit_code=1)
+
+
+@pytest.mark.slow
+def test_an_interrupted_run_resumes_with_the_unfinished_file(project):
+    text = "def test_first(): assert True\ndef test_last(): raise KeyboardInterrupt"
     write_files(project, {"tests/faults/test_unfinished.py": text})
-    for expected in ({"first", *ALL}, {"first"}):
-        passed = list_passed(run_pytest(project, f"{ARGUMENTS} {options}", exit_code))
-        assert set(passed) - {"last"} == expected  # it is listed if only its teardown fails
+    for expected in (["first", *ALL], ["first"]):
+        assert list_passed(run_pytest(project, ARGUMENTS, exit_code=2)) == expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "exit_code"),
+    [
+        ("def test_needy(): pytest.importorskip('absent')", 1),
+        ("pytest.importorskip('absent')", 2),
+        ("def test_needy(): pytest.skip('it needs another Python')", 0),
+    ],
+)
+def test_a_skip_for_a_missing_package_is_a_failure(project, text, exit_code):
+    write_files(project, {"tests/faults/test_needy.py": f"import pytest\n{text}"})
+    output = run_pytest(project, ARGUMENTS, exit_code)
+    assert ("Add the package to the extra `test`" in output) == bool(exit_code)
+    assert (project / "../passes").exists() == (exit_code == 0)
+
+
+@pytest.mark.parametrize("file", ["docs/guide.md", "tests/compatibility/inputs/lamp_adapter.sh"])
+def test_what_the_platform_tests_read_is_among_their_inputs(file):
+    assert areas.may_use("product", file)
 
 
 @pytest.mark.slow
