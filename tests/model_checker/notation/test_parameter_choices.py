@@ -57,7 +57,9 @@ def test_a_string_equals_no_member_of_a_plain_enum():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", ["explore", "sweep", "graph", "prove", "mutate"])
+@pytest.mark.parametrize(
+    "command", ["explore", pytest.param("sweep", marks=pytest.mark.exhaustive), "graph", "prove", "mutate"]
+)
 def test_commands_list_the_values(command, tmp_path):
     header = f"import typing\nfrom dscheck import *\nLocking = {Locking}\n"
     (file := tmp_path / "seats.py").write_text(header + getsource(Seats))

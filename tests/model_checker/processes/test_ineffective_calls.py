@@ -11,7 +11,7 @@ from dscheck import Verdict, explore
 from dscheck.checker import catalogue
 
 MODEL = """
-import asyncio, gc, time
+import asyncio, contextlib, gc, time
 from time import sleep as nap
 from dscheck import *
 
@@ -27,14 +27,25 @@ class Wallet:
     def size(self):
         return 1
 
-def make_wallet():
-    return Wallet()
+IS_SLOW = False
+doze = lambda: time.sleep(0)
+
+def lock_new():
+    return Wallet().lock()
+
+def retry(sleep=time.sleep):
+    sleep(0)
+
+@contextlib.contextmanager
+def transaction():
+    yield
 
 def back_off():
     nap(0)
 
 class Shop(Model):
     done: bool = var(False)
+    wallet = var(Wallet())
 
     {header} run(self):
         self.done = True
@@ -61,6 +72,12 @@ def search(folder, kind, body, **options):
         (PROCESS, "time.sleep(0)", "write `yield`"),
         (PROCESS, "back_off()", "call back_off with `yield from`"),
         (PROCESS, "from time import sleep\nsleep(0)", "write `yield`"),
+        (PROCESS, "doze()", "write `yield`"),
+        (PROCESS, "retry()", "write `yield`"),
+        (PROCESS, "lock_new()", "write `yield from`"),
+        (PROCESS, "transaction()", "write `with`"),
+        (ACTION, "self.wallet.save", "add ()"),
+        (ACTION, "paid = getattr(self.wallet, 'pay')()", "write `await`"),
         (COROUTINE, "nap(0)", "await asyncio.sleep"),
         (ACTION, "wallet = Wallet()\nwallet.save", "add ()"),
         (ACTION, "if Wallet().save: pass", "add ()"),
@@ -84,6 +101,9 @@ def test_a_slip_gets_one_warning(kind, body, advice, tmp_path):
         (ACTION, "back_off()"),
         (PROCESS, "time.sleep(0)\nyield"),
         (PROCESS, "nap = abs\nnap(0)"),
+        (PROCESS, "retry(abs); retry(sleep=abs)"),
+        (PROCESS, "if IS_SLOW: nap(1)"),
+        (PROCESS, "yield from (None or lock_new())"),
         (ACTION, "Wallet().size"),
         (ACTION, "try: Wallet().save\nexcept AttributeError: pass"),
         (ACTION, "list(Wallet().lock())"),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from enum import EnumType, Flag
+from enum import Enum, Flag
 from types import NoneType
 from typing import Any, Literal, TypeVar, cast, get_args, get_origin
 
@@ -137,8 +137,12 @@ def list_annotated_values(cls: type, name: str, kind: type) -> list[Any]:
     for alternative in list_alternatives(annotation):
         if get_origin(alternative) is Literal:
             values += get_args(alternative)
-        elif isinstance(alternative, EnumType) and not issubclass(alternative, Flag):
-            values += alternative
+        elif (
+            isinstance(alternative, type)
+            and issubclass(alternative, Enum)
+            and not issubclass(alternative, Flag)
+        ):
+            values += list(alternative)
         elif alternative is kind or alternative not in (int, bool, str, NoneType):
             return []
     return values

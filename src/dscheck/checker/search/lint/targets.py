@@ -14,10 +14,11 @@ import sys
 from collections import deque
 from collections.abc import Sequence
 from functools import partial
-from inspect import getattr_static
+from inspect import getattr_static, isdatadescriptor
 from types import BuiltinFunctionType, FunctionType, MethodDescriptorType, MethodType
 from typing import Any, Final
 
+from dscheck.checker.notation.variables import Variable
 from dscheck.checker.search.lint.methods import UNKNOWN, Method, list_classes
 
 _COMMON_CLASSES: Final = (list, dict, set, deque, str)
@@ -37,7 +38,7 @@ def list_targets(method: Method, node: ast.expr, outer: frozenset[str] = frozens
             targets = [vars(method.model)[name]]
         case ast.Attribute(value=inner, attr=name):
             owners = method.list_owner_classes(node) or list_targets(method, inner, outer)
-            targets = [getattr_static(owner, name, UNKNOWN) for owner in owners]
+            targets = [_find_member(owner, name) for owner in owners]
         case ast.Call(func=function):
             callees = list_targets(method, function, outer)
             targets = [callee if isinstance(callee, type) else UNKNOWN for callee in callees]
@@ -61,6 +62,13 @@ def guess_targets(method: Method, node: ast.expr, methods: Sequence[Method]) -> 
 def are_functions(targets: Sequence[Any]) -> bool:
     kinds = (FunctionType, BuiltinFunctionType, MethodDescriptorType, ast.FunctionDef, ast.AsyncFunctionDef)
     return bool(targets) and all(isinstance(target, kinds) for target in targets)
+
+
+def _find_member(owner: Any, name: str) -> Any:
+    """A variable without an annotation is assumed to keep the class of its initial value."""
+    if isinstance(owner, Variable):
+        owner = type(owner.declared_as)
+    return UNKNOWN if isdatadescriptor(owner) else getattr_static(owner, name, UNKNOWN)
 
 
 def _is_set_by_setup(method: Method, node: ast.Attribute) -> bool:

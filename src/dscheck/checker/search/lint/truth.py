@@ -17,7 +17,7 @@ from inspect import getattr_static, isfunction
 
 from dscheck.checker.notation.properties import LIVENESS, SAFETY
 from dscheck.checker.search.lint.methods import Method, list_classes, quote
-from dscheck.checker.search.lint.targets import are_functions, list_targets
+from dscheck.checker.search.lint.targets import list_targets
 from dscheck.common.annotations import read_annotations
 
 
@@ -144,7 +144,7 @@ def is_method(method: Method, node: ast.expr) -> bool:
         members = [getattr_static(cls, node.attr) for cls in node_classes if hasattr(cls, node.attr)]
         if _is_field_name(method, node.attr):
             return False
-    return are_functions(members)
+    return bool(members) and all(map(isfunction, members))
 
 
 def _is_field_name(method: Method, name: str) -> bool:

@@ -19,6 +19,7 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.run import current_run
+from dscheck.common.errors import call_model_method
 from dscheck.common.user_frames import is_dscheck
 
 _HOOK: Final = "_warn_unawaited_coroutine"
@@ -58,7 +59,8 @@ def _is_dropped_by_model(coroutine: Any, frame: FrameType) -> bool:
     """
     if current_run() is None or gc.is_finalized(coroutine):
         return False
-    return not is_dscheck(frame.f_code.co_filename)
+    has_returned = frame.f_code is call_model_method.__code__
+    return has_returned or not is_dscheck(frame.f_code.co_filename)
 
 
 @contextmanager

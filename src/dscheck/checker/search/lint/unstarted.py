@@ -11,7 +11,8 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator, Sequence
-from inspect import iscoroutinefunction, isgeneratorfunction
+from contextlib import contextmanager
+from inspect import iscoroutinefunction, isfunction, isgeneratorfunction
 from typing import Any, Final
 
 from dscheck.checker.notation.model import Model
@@ -23,7 +24,10 @@ from dscheck.checker.search.lint.unawaited import list_unawaited
 _ADVICE: Final = {
     "generator": "write `yield from` before it, in a @process or its helper",
     "coroutine": "write `await` before it, in an `async def` that is a @process or its helper",
+    "context manager": "write `with` before it",
 }
+_MANAGER_CODE: Final = contextmanager(iter).__code__
+"""All functions with that decorator share it."""
 _COLLECTIONS: Final = (ast.Tuple, ast.List, ast.ListComp, ast.GeneratorExp)
 _NEVER_ITERATING: Final = (
     ast.Expr,
@@ -31,7 +35,6 @@ _NEVER_ITERATING: Final = (
     ast.While,
     ast.Assert,
     ast.Match,
-    ast.BoolOp,
     ast.UnaryOp,
     ast.Compare,
 )
@@ -39,12 +42,13 @@ _NEVER_ITERATING: Final = (
 
 def check_unstarted(model: Model, methods: Sequence[Method]) -> Iterator[str]:
     yield from sorted(model.layout.processes.dropped_calls)
-    reported = set()
+    reported: set[tuple[str, int]] = set()
     for method in methods:
         for call, kind in _find_dropped_calls(method, methods):
             lines = range(call.lineno, (call.end_lineno or call.lineno) + 1)
             reported.update((method.function.__code__.co_filename, line) for line in lines)
-            advice = "write `yield from` before it" if isgeneratorfunction(method.function) else _ADVICE[kind]
+            can_delegate = isgeneratorfunction(method.function) and kind != "context manager"
+            advice = "write `yield from` before it" if can_delegate else _ADVICE[kind]
             yield method.warn(call, f"{quote(call)} is a {kind} that never runs; {advice}")
     for file, line, caller, callee in list_unawaited():
         if (file, line) not in reported:
@@ -73,6 +77,9 @@ def _find_dropped_calls(method: Method, methods: Sequence[Method]) -> Iterator[t
                 return is_used or (isinstance(parent, ast.NamedExpr) and may_run(parent, names, is_listed))
             case ast.IfExp():
                 return node is not parent.test and may_run(parent, names, is_listed)
+            case ast.BoolOp(op=operator, values=[*_, last]):
+                is_result = node is last or isinstance(operator, ast.Or)
+                return is_result and may_run(parent, names, is_listed)
             case ast.For() | ast.comprehension():
                 return node is parent.iter
             case ast.Call(func=ast.Name("all" | "any")):  # these test the items of a list of generators
@@ -86,19 +93,30 @@ def _find_dropped_calls(method: Method, methods: Sequence[Method]) -> Iterator[t
         return not isinstance(parent, _NEVER_ITERATING)
 
     for node in method.syntax_nodes:
-        if isinstance(node, ast.Call) and not may_run(node):
-            kinds = set(map(_find_kind, guess_targets(method, node.func, methods)))
-            if kinds and None not in kinds:
-                yield node, "generator" if "generator" in kinds else "coroutine"
+        if isinstance(node, ast.Call) and not may_run(node) and (kind := _classify(method, node, methods)):
+            yield node, kind
 
 
-def _find_kind(target: Any) -> str | None:
-    """Return "generator" or "coroutine" if a call gives one."""
+def _classify(method: Method, call: ast.Call, methods: Sequence[Method]) -> str:
+    """Return the key in `_ADVICE` of what a call gives; nothing if it may give anything else."""
+    kinds = {_classify_target(target, methods) for target in guess_targets(method, call.func, methods)}
+    return min(kinds) if kinds and all(kinds) else ""
+
+
+def _classify_target(target: Any, methods: Sequence[Method]) -> str:
     if iscoroutinefunction(target) or isinstance(target, ast.AsyncFunctionDef):
         return "coroutine"
     if isgeneratorfunction(target) or (isinstance(target, ast.FunctionDef) and _has_yield(target)):
         return "generator"
-    return None
+    if isfunction(target) and target.__code__ is _MANAGER_CODE:
+        return "context manager"
+    for method in methods:
+        if method.function is target:
+            match [node.value for node in method.syntax_nodes if isinstance(node, ast.Return)]:
+                case [ast.Call() as call]:  # it passes on the result of another function
+                    kind = _classify(method, call, [other for other in methods if other is not method])
+                    return "" if kind == "coroutine" else kind  # the search reports that one
+    return ""
 
 
 def _has_yield(node: ast.AST) -> bool:
