@@ -62,7 +62,7 @@ COROUTINE = {"header": "@process\n    async def", "end": ""}
 
 
 def search(folder, kind, body, **options):
-    (file := folder / "shop.py").write_text(MODEL.format(body=indent(body, " " * 8), **kind))
+    (file := folder / "ineffective_calls.py").write_text(MODEL.format(body=indent(body, " " * 8), **kind))
     return explore(catalogue.load_class(file, ""), strict=True, **options)
 
 
