@@ -15,7 +15,6 @@ from functools import partial
 import pytest
 
 from dscheck import Model, Verdict, action, always, explore, follow, var
-from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.models.commit.two_phase_commit import TM, TwoPhaseCommit
 
 KINDS = (set, list, dict)
@@ -246,4 +245,4 @@ def test_a_handler_alone_keeps_the_fine_footprints():
             except Exception:
                 self.seen.clear()
 
-    assert find_named_objects(Guarded).exposed_names == frozenset()
+    assert Guarded().layout.proxy_uses.exposed_names == frozenset()

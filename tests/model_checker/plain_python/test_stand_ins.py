@@ -24,7 +24,6 @@ from dscheck import (
     require,
     var,
 )
-from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.precision import Precision
 from dscheck.checker.rules.system import System
 from dscheck.models.commit.two_phase_commit import TwoPhaseCommit
@@ -284,8 +283,8 @@ def test_a_handler_exposes_only_the_variables_that_can_reach_it():
     class Indirect(Logging):
         FORMATS = (lambda value: json.dumps(value, default=str),)
 
-    assert find_named_objects(Logging).exposed_names & {"jobs", "votes"} == {"jobs"}
-    assert find_named_objects(Indirect).exposed_names is None
+    assert Logging().layout.proxy_uses.exposed_names & {"jobs", "votes"} == {"jobs"}
+    assert Indirect().layout.proxy_uses.exposed_names is None
 
 
 @dataclass(unsafe_hash=True)

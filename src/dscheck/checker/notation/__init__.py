@@ -17,6 +17,7 @@ When a model's class is defined:
 When it is instantiated:
 
     setup.py, layout.py                run `setup`, and list the places of the state
+    code_index/                        finds the code that the model may run, for all its analyses
     flat_containers.py                 built-in containers for its later runs
     behaviour.py, ranges.py            list the marked methods, with the ranges of their parameters
     processes/                         turns each @process into actions, handlers and a variable
@@ -51,8 +52,7 @@ Values, and Python's meaning of them:
     singletons.py, singleton_watch.py  the constants that are never copied
     precision.py                       says what states record beyond equality
     key_order.py, real_objects.py      the order of keys; built-in and shared containers
-    global_objects.py, find_globals.py
-                                       containers that are shared with globals
+    global_objects.py                  containers that are shared with globals
     stand_ins.py                       finds the variables for which a run needs built-in containers
     type_calls.py                      hides proxies from `type`
 

@@ -143,6 +143,21 @@ def is_augmented_assignment(frame: FrameType) -> bool:
 # -- what a function, with the functions in it, may do
 
 
+def once_per_code(function: Callable[[CodeType], T]) -> Callable[[CodeType], T]:
+    """Cache a function by the identity of a code object, whose hash is slow."""
+    answers: dict[int, tuple[T, CodeType]] = {}  # holding the code keeps its id valid
+
+    @wraps(function)
+    def answer(code: CodeType) -> T:
+        if (known := answers.get(id(code))) is None:
+            if len(answers) >= _MAX_REMEMBERED:
+                answers.clear()
+            known = answers[id(code)] = function(code), code
+        return known[0]
+
+    return answer
+
+
 def list_bound_names(code: CodeType, kind: Literal["global", "nonlocal", "attribute", "module"]) -> set[str]:
     """Return the names of one kind that a function may assign, or the modules that it may import."""
     if not is_bytecode_known():
@@ -151,6 +166,39 @@ def list_bound_names(code: CodeType, kind: Literal["global", "nonlocal", "attrib
         return {name for nested in nested_codes(code) for name in nested.co_names}
     opname = _BINDING_OPCODES[kind]
     return {one.argval for steps in _iter_having(code, opname) for one in steps if one.opname == opname}
+
+
+def may_read_global(code: CodeType, name: str) -> bool:
+    """Return whether a function may use one of its names as a global, and not only as an attribute."""
+    return not is_bytecode_known() or any(
+        one.opname in ("LOAD_GLOBAL", "LOAD_NAME") and one.argval == name
+        for nested in nested_codes(code)
+        for one in _list_instructions(nested)
+    )
+
+
+def may_pass_on(code: CodeType, name: str) -> bool:
+    """Return whether a function may do more with a variable or attribute than to use its attributes by name.
+
+    >>> [may_pass_on(compile(x, "", "eval"), "wire") for x in ("shop.wire.f()", "f(wire)", "wire.__dict__")]
+    [False, True, True]
+    """
+    return not is_bytecode_known() or name in _list_passed_names(code)
+
+
+@once_per_code
+def _list_passed_names(code: CodeType) -> set[str]:
+    passed: set[str] = set()
+    for nested in nested_codes(code):
+        for one, after in pairwise(_list_instructions(nested)):
+            if "LOAD_" in one.opname and "CONST" not in one.opname:
+                # Since Python 3.13, one instruction can load two locals.
+                *earlier, last = one.argval if type(one.argval) is tuple else [one.argval]
+                passed.update(earlier)
+                is_attribute = after.opname in ("LOAD_ATTR", "LOAD_METHOD", "STORE_ATTR")
+                if not is_attribute or after.argval in ("__dict__", "__getattribute__"):
+                    passed.add(last)
+    return passed
 
 
 def may_build_set(code: CodeType) -> bool:

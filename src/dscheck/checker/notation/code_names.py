@@ -12,13 +12,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from itertools import takewhile
-from types import CodeType, FunctionType, ModuleType
-from typing import Any
+from types import CodeType, FunctionType
 
-from dscheck.checker.notation.bytecode import may_catch, may_have_string, may_pass_keyword
+from dscheck.checker.notation.bytecode import may_catch, may_have_string, may_pass_keyword, once_per_code
 from dscheck.checker.notation.marks import mark_of
 from dscheck.common.user_frames import nested_codes
 
+LOOKUPS = frozenset(("getattr", "attrgetter", "methodcaller", "vars", "globals", "__dict__"))
+"""Code that uses one of these can reach an attribute or a global without naming it."""
 _MODEL_MODULE = "dscheck.checker.notation.model"
 _FREE_PREFIX = "free:"
 """Marks the name of an enclosing function's variable, to distinguish it from a global or attribute."""
@@ -35,11 +36,11 @@ class CallGraph:
     def __init__(self) -> None:
         self._used: dict[str, set[str]] = {}
 
-    def add(self, function: FunctionType, found_as: str, names: set[str]) -> None:
-        """Note that a function uses these names. `found_as` is its path, such as `Bank.total`."""
+    def add(self, function: FunctionType, found_as: str) -> None:
+        """`found_as` is the name of the variable or attribute that leads to the function."""
         # Other code may refer to it by its own name, as an attribute, or as an enclosing variable.
-        for alias in (function.__name__, found_as.rpartition(".")[2], _FREE_PREFIX + found_as):
-            self._used.setdefault(alias, set()).update(names)
+        for alias in (function.__name__, found_as, _FREE_PREFIX + found_as):
+            self._used.setdefault(alias, set()).update(used_names(function.__code__))
 
     @staticmethod
     def is_named(function: FunctionType, names: set[str]) -> bool:
@@ -54,20 +55,11 @@ class CallGraph:
         return reached
 
 
-def used_names(code: CodeType) -> set[str]:
+@once_per_code
+def used_names(code: CodeType) -> frozenset[str]:
     """Return the globals and attributes that a function names, and its free variables with a prefix."""
-    names = {name for nested in nested_codes(code) for name in nested.co_names}
+    names = frozenset(name for nested in nested_codes(code) for name in nested.co_names)
     return names | {_FREE_PREFIX + name for name in code.co_freevars}
-
-
-def reach_modules(values: Iterable[Any], names: set[str]) -> list[ModuleType]:
-    """Return the modules among the values, and those that the names lead to from there, as in `os.path`."""
-    modules, pending = [], list(values)
-    while pending:
-        if issubclass(type(value := pending.pop(0)), ModuleType) and value not in modules:
-            modules.append(value)
-            pending += [vars(value)[name] for name in sorted(names & vars(value).keys())]
-    return modules
 
 
 def may_inspect_proxy(code: CodeType) -> bool:

@@ -23,7 +23,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._engine import Heap, freeze, list_containers
 from dscheck.checker.notation.codec import is_constant, pack_whole
-from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.singleton_watch import take_snapshot
@@ -65,14 +64,14 @@ class Globals:
         self._watched: list[Global] = []
         self._by_id: dict[int, Global] = {}
         """By the id of each of its containers, each watched global."""
-        self._layout, self._named = layout, find_named_objects(type(layout.model), layout.precision.modules)
+        self._layout, self._may_use = layout, layout.code.may_use
         self._of_code = list(self._list_named())
         self._index(self._of_code)
 
     def _list_named(self) -> Iterator[Global]:
         labels: set[str] = set()
-        for binding, value in self._named.list_bindings():
-            label = binding.label
+        for binding in self._layout.named.used:
+            label, value = binding.label, binding.value
             while label in labels:  # modules may have equal names
                 label += "'"
             attribute, is_kept = None, label in self._layout.precision.globals
@@ -101,9 +100,7 @@ class Globals:
             Global(f"{owner}.{name}", value, containers)
             for owner in (self._layout.model, *self._layout.nodes)
             for name, value in vars(owner).items()
-            if self._named.may_use(name)
-            and name not in _INTERNAL
-            and (containers := self._list_distinct(value))
+            if self._may_use(name) and name not in _INTERNAL and (containers := self._list_distinct(value))
         ]
         if attributes or len(self._of_code) < len(self.kept) + len(self._watched):
             self._index(self._of_code + attributes)
@@ -137,7 +134,7 @@ class Globals:
         """Return the site of a read-only constant. One that only `setup` uses is a literal, and has none."""
         if listed := self._by_id.get(id(constant)):
             return listed.site
-        if is_setup and not self._named.may_use(constant._holder.rpartition(".")[2]):
+        if is_setup and not self._may_use(constant._holder.rpartition(".")[2]):
             return None
         return self._layout.sharing.add_global(constant._holder)
 

@@ -20,14 +20,17 @@ from collections import OrderedDict
 from collections.abc import Container, Hashable, Iterable, Sequence
 from dataclasses import replace
 from functools import cached_property
+from operator import attrgetter
 from threading import RLock
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, get_args
 
-from dscheck._engine import Sharing
+from dscheck._engine import Packed, Sharing
 from dscheck.checker.notation import values
 from dscheck.checker.notation.annotations import require_known, resolve_variable
+from dscheck.checker.notation.code_index.bindings import NamedObjects
+from dscheck.checker.notation.code_index.model_code import ModelCode
+from dscheck.checker.notation.code_index.proxy_uses import ProxyUses
 from dscheck.checker.notation.codec import is_packed
-from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.global_objects import Globals
 from dscheck.checker.notation.held_objects import Target
 from dscheck.checker.notation.marks import declared_in
@@ -73,7 +76,14 @@ class InitialState(NamedTuple):
 class Layout:
     """The places of one model. Only dicts and open sets, whose members are not listed, add places later."""
 
-    def __init__(self, model: Model, nodes: Sequence[Node], domains: dict[Any, tuple[Any, ...]]) -> None:
+    def __init__(
+        self,
+        model: Model,
+        nodes: Sequence[Node],
+        domains: dict[Any, tuple[Any, ...]],
+        assigned: Iterable[Any] = (),
+    ) -> None:
+        """`assigned` has the values that the first run of `setup` has given to variables."""
         self.model = model
         self.nodes = nodes
         """In order of creation."""
@@ -81,11 +91,14 @@ class Layout:
         self.precision = requested_precision.get()
         self.sharing = Sharing()
         """What all runs so far have shown about shared containers."""
+        self.code = ModelCode((model, *nodes), [*domains.values(), *assigned], self.precision)
+        self.named = NamedObjects(self.code)
+        self.proxy_uses = ProxyUses(self.code, self.named)
         self.singletons = SingletonWatch(self)
         self.globals = Globals(self)
-        named = find_named_objects(type(model), self.precision.modules)
-        self.type_substitutes, self._exposed = named.type_substitutes, named.exposed_names
-        self.plain_constants = PlainConstants(self, named.may_use)
+        self.type_substitutes = self.proxy_uses.find_type_substitutes()
+        self._exposed = self.proxy_uses.exposed_names
+        self.plain_constants = PlainConstants(self, self.code.may_use)
         self._whole_variables: dict[Variable, Variable] = {}
         self.links: Place | None = None
         """Holds the variables that share containers; exists only if the precision keeps sharing."""
@@ -126,6 +139,15 @@ class Layout:
         """The places that exist from the start: budgets, the model's variables, then node by node."""
         self.collections = tuple(self._collections.values())
         self.referenced = self._list_referable(self.precision.referenced)
+
+    def update_code(self) -> None:
+        """Index the code again, with all initial states. Its globals may also have changed since set-up."""
+        assigned = (one for start in self.starts for one in (*start.values.values(), *start.sent))
+        distinct = {one if type(one) is Packed else id(one): one for one in assigned}
+        keys = [place.key for place in self._places.values()]
+        classes = sorted(self.singletons.classes, key=attrgetter("__name__"))
+        stored = [*self.domains.values(), *distinct.values(), *keys, *classes]
+        self.code = ModelCode((self.model, *self.nodes), stored, self.precision)
 
     def all(self, node_class: type[N]) -> list[N]:
         return [node for node in self.nodes if isinstance(node, node_class)]

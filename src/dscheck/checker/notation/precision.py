@@ -14,6 +14,7 @@ caller starts again with the same model at a higher precision:
     one such as `marshal.dumps` on a set or a constant     its holder in `exact`           (stand_ins.py)
     a mutable member or key, or an assigned subclass       that variable in `whole`        (variables.py)
     an object, or `is` on a constant                       `modules` or `singletons`      (singleton_watch.py)
+    an import of a module that is not loaded yet           that module in `imports`        (code_index/)
 
 The precision only grows, so there are few such restarts.
 """
@@ -63,6 +64,8 @@ class Precision(NamedTuple):
     """The constants that are no singletons, since a step changes them."""
     referenced: frozenset[str] = frozenset()
     """The variables, as `Class.name`, to whose objects the frames of processes refer by name."""
+    imports: frozenset[str] = frozenset()
+    """The user's modules that a step is the first to import. They are loaded before the search."""
 
     def keeps_order(self, label: str) -> bool:
         return self.keeps_all_orders or label in self.ordered
@@ -75,8 +78,8 @@ class Precision(NamedTuple):
         return joined
 
     def has_same_states(self, other: Precision) -> bool:
-        """Return whether the two differ only in the objects that methods get."""
-        return self._replace(real=other.real, exact=other.exact) == other
+        """Return whether the two differ only in the objects and modules that methods get."""
+        return self._replace(real=other.real, exact=other.exact, imports=other.imports) == other
 
     def to_json(self) -> dict[str, bool | list[str]]:
         return {name: one if isinstance(one, bool) else sorted(one) for name, one in self._asdict().items()}

@@ -64,7 +64,7 @@ def set_up(model: Model) -> None:
 def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:
     runner = _Runner(model, original_attributes)
     draft = runner.run_draft()
-    layout = Layout(model, tuple(draft.nodes), draft.domains)
+    layout = Layout(model, tuple(draft.nodes), draft.domains, draft.written.values())
     layout.singletons.continue_from(draft.layout.singletons)
     results = _Results(layout, original_attributes)
     runner.run_all(layout, results.add)

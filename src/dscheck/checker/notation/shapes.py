@@ -23,7 +23,6 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 from dscheck._engine import InvalidValue, Packed, freeze, list_children, list_repeated
 from dscheck.checker.notation.classes import describe_class, is_installed
 from dscheck.checker.notation.codec import SPLIT, Proxy, is_packed, unpack
-from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.introspection import is_internal
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.precision import CannotSplit
@@ -165,7 +164,7 @@ def find_splits(layout: Layout, places: Iterable[Place], unsplit: Container[str]
 def _can_have_proxies(layout: Layout, place: Place, example: Any) -> bool:
     if layout.has_real_object(place.owner, place.name) or (place.within and place.within.has_positions):
         return False
-    escaping = find_named_objects(type(layout.model), layout.precision.modules).escaping_names
+    escaping = layout.proxy_uses.escaping_names
     if escaping is None or place.name in escaping:
         return False
     variable = layout.variable(place.owner, place.name)

@@ -25,7 +25,6 @@ from dscheck._engine import Heap, InvalidValue, Sharing, encode_key, list_contai
 from dscheck.checker.notation import singletons
 from dscheck.checker.notation.adapters import is_compared_by_identity
 from dscheck.checker.notation.classes import describe_class, find_described, is_record
-from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.object_graph import walk, walk_state
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.singletons import Singleton, find_singleton
@@ -49,7 +48,6 @@ class Candidate(NamedTuple):
 class SingletonWatch:
     def __init__(self, layout: Layout) -> None:
         self._layout, self._precision = layout, layout.precision
-        self._named = find_named_objects(type(layout.model), layout.precision.modules)
         self.classes: dict[type, None] = {}
         """The classes of the objects, and of the records with containers, that runs have stored."""
         self._known: set[int] = set()
@@ -65,7 +63,7 @@ class SingletonWatch:
     @cached_property
     def _constants(self) -> list[tuple[str, Any]]:
         found: dict[str, Any] = {}
-        for name, value in walk(self._named.list_constants()):
+        for name, value in walk(self._layout.named.list_constants()):
             with suppress(Exception):  # as in `walk`
                 if is_record(value):
                     while name in found:  # modules may have equal names
@@ -125,7 +123,7 @@ class SingletonWatch:
             self._stored.append((singleton, take_snapshot(parts)))
         needed = Precision(singletons=frozenset(one.name for one in stored if not one.has_identity))
         if any(
-            describe_class(cls).keeps_sharing or self._named.is_third_party(cls.__module__)
+            describe_class(cls).keeps_sharing or self._layout.code.libraries.is_third_party(cls.__module__)
             for cls in self.classes
         ):
             modules = (base.__module__ for cls in self.classes for base in cls.__mro__)

@@ -15,7 +15,6 @@ class, which satisfies `isinstance`, but `type` ignores that attribute. So while
 from __future__ import annotations
 
 import builtins
-import gc
 from collections import Counter
 from collections.abc import Callable, Iterator, MappingView
 from contextlib import suppress
@@ -82,7 +81,7 @@ class TypeSubstitutes:
 
     def __init__(self) -> None:
         self.found: dict[tuple[int, str], _Substitute] = {}
-        self._kept_in: set[str] = set()
+        self.kept_in: set[str] = set()
         """The objects that hold `type` itself, where it cannot be replaced."""
         self._takes_iterators = False
 
@@ -113,20 +112,12 @@ class TypeSubstitutes:
         if _is_type(value):
             self._add(holder, name, _Type, type)
 
-    def add_contents(self, label: str, contents: list[Any]) -> None:
-        """Note an object of this name if `type` is among its contents, or in their untracked containers."""
-        while contents:
-            if any(one is type for one in contents):
-                self._kept_in.add(label)
-            flat = [one for one in contents if type(one) in (tuple, dict) and not gc.is_tracked(one)]
-            contents = gc.get_referents(*flat)
-
     def _add(self, holder: Any, name: str, value: Any, original: Any) -> None:
         self.found[id(holder), name] = _Substitute(holder, name, value, original)
 
     def list_assumptions(self) -> Iterator[str]:
         """Yield the uses of `type` that may show a class of dscheck."""
-        for label in sorted(self._kept_in):
+        for label in sorted(self.kept_in):
             yield f"the `type` in {label} is not applied to a container of the state"
         if self.found and self._takes_iterators:
             yield "no result depends on the class of an iterator"

@@ -202,9 +202,10 @@ class System(CompiledModel):
         """Return where the search may differ from Python, as far as it has not ruled that out."""
         abstract = self.spec.list_assumptions() if self.spec else []
         uses_of_type = self.encoding.layout.type_substitutes.list_assumptions()
+        unexamined = self.encoding.layout.code.list_assumptions()
         unwatched = self.surroundings.list_assumptions() if self.surroundings else []
         orders = [*self.dict_order_audit.describe_assumption(), *assume_order(self.set_order_dependences)]
-        return [*orders, *uses_of_type, *unwatched, *abstract]
+        return [*orders, *uses_of_type, *unexamined, *unwatched, *abstract]
 
     # -- queries of the engine
 

@@ -69,6 +69,7 @@ _MANIFEST_SHAPE: Final = {
     "compiles?": bool,
     "merges_resets?": bool,
     "finds_stuck?": bool,
+    "indexes_code?": bool,
     "unsplit?": [str],
     "expected_levels?": [int],
     "corrections?": {"*": int},
@@ -156,6 +157,7 @@ class Checkpoint:
             "compiles": self._request.compile != "off",
             "merges_resets": True,
             "finds_stuck": True,
+            "indexes_code": True,
             **({} if self._request.coverage else {"unsplit": []}),
             **fields,
         }
@@ -360,8 +362,16 @@ class Checkpoint:
                 "release saved it and treated these processes differently, or the model has changed"
             )
             raise CheckpointReopened
+        if "indexes_code" not in self._manifest and _depends_on_index(self.model):
+            self._open_subfolder()
+            _log_warning(
+                f"the search in {self.folder} starts again in {self._file.parent}, because an earlier "
+                "release saved it and overlooked some of the model's code, or the model has changed"
+            )
+            raise CheckpointReopened
         if (
             self._manifest.get("encoding", 1) < _ENCODING
+            or "indexes_code" not in self._manifest  # other values and invariants may be split now
             or self._manifest.get("bytecode") != _name_bytecode()
             or self._manifest.get("compiles", False) != (self._request.compile != "off")
             or (self._request.coverage and self.unsplit is not None)
@@ -472,6 +482,13 @@ def open_checkpoint(folder: Path, interval: float, model: Model, request: Reques
                 with suppress(OSError):
                     lock_file.unlink()
             raise
+
+
+def _depends_on_index(model: Model) -> bool:
+    """Return whether the states may have been wrong in a release that found less of the model's code."""
+    layout = model.layout
+    has_own_objects = layout.proxy_uses.exposed_names != frozenset() or layout.precision.modules
+    return bool(layout.type_substitutes.found or has_own_objects)
 
 
 def _has_copies(system: System) -> bool:

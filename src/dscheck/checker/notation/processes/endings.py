@@ -17,7 +17,6 @@ from functools import lru_cache
 from types import CodeType
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.processes.blocks import has_yield, walk_scope
 from dscheck.checker.notation.processes.generators import find_code
@@ -37,12 +36,11 @@ _PUTTING: Final = frozenset(("add", "append", "appendleft"))
 
 def list_servers(model: Model) -> list[Process]:
     """Return the processes that may be idle. The search by names may miss the code of a coroutine."""
-    named = find_named_objects(type(model))
     return [
         process
         for process in model.layout.processes
         if process.is_coroutine
-        or any(_list_endless_loops(find_code(one)) for one in named.list_called(process.function))
+        or any(_list_endless_loops(find_code(one)) for one in model.layout.code.list_called(process.function))
     ]
 
 

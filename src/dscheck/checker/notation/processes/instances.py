@@ -134,7 +134,7 @@ class Process:
         if function.__code__.co_argcount != 1 + len(self.ranges):
             raise ModelError(f"{declared}: a decorator has wrapped this process; put it on a helper instead")
         self.reference = find_reference(function, model)
-        self.yields = find_yields(function, model)
+        self.yields = find_yields(function, layout.code)
         self.tested_names: set[str] = set()
         """Those that `at` has been given."""
         self.initial = self._find_initial(layout.model)

@@ -8,12 +8,11 @@ from __future__ import annotations
 import ast
 import inspect
 from collections.abc import Iterator
-from types import FunctionType, ModuleType
+from types import FunctionType
 from typing import Any, NamedTuple
 
 from dscheck.checker.notation.closures import list_captured
-from dscheck.checker.notation.code_names import used_names
-from dscheck.checker.notation.find_globals import find_named_objects
+from dscheck.checker.notation.code_index.model_code import ModelCode
 from dscheck.checker.notation.processes.positions import Position, parse_position
 from dscheck.checker.notation.source import format_line
 from dscheck.common.syntax import list_syntax
@@ -31,12 +30,12 @@ class Yields(NamedTuple):
     """The files and lines of those whose value is not a valid constant."""
 
 
-def find_yields(function: FunctionType, model: type) -> Yields:
-    functions = find_named_objects(model).list_called(function)
+def find_yields(function: FunctionType, code: ModelCode) -> Yields:
+    functions = code.list_called(function, by_lookup=_has_helper(function))
     located = [pair for one in functions for pair in _list_positions(one)]
     found = [position for _, position in located]
     if None in found:
-        found += [parse_position(value) for one in functions for value in _list_named_values(one)]
+        found += [parse_position(value) for one in functions for value in _list_named_values(one, code)]
         found.append(Position(None))
     positions = [position for position in found if position is not None]
     names = frozenset(position.name for position in positions if position.name is not None)
@@ -77,15 +76,11 @@ def _list_positions(function: FunctionType) -> Iterator[tuple[str, Position | No
                 yield place, evaluate_position(node.value, function)
 
 
-def _list_named_values(function: FunctionType) -> Iterator[object]:
-    names = sorted(used_names(function.__code__))
-    values = [*map(function.__globals__.get, names), *list_captured(function).values()]
-    values += function.__defaults__ or ()
-    values += [constant for code in nested_codes(function.__code__) for constant in code.co_consts]
+def _list_named_values(function: FunctionType, code: ModelCode) -> Iterator[object]:
+    values = code.list_named(function)
+    values += [constant for nested in nested_codes(function.__code__) for constant in nested.co_consts]
     for value in values:  # it grows
         if type(value) in (tuple, list, frozenset):
             values += value
-        elif type(value) is ModuleType:
-            yield from map(vars(value).get, names)
         else:
             yield value

@@ -17,7 +17,6 @@ from itertools import islice, starmap
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._engine import Packed
-from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.introspection import is_rebuilt, rebuild
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.object_graph import walk, walk_state
@@ -84,9 +83,7 @@ class IdentityAudit:
 
     def _index_constants(self) -> dict[Hashable, Any]:
         """Return the immutable records among the globals that the model's code names, by their keys."""
-        model = self._system.model
-        named = find_named_objects(type(model), model.layout.precision.modules)
-        roots = [("", value) for _, value in named.list_bindings()]
+        roots = [("", binding.value) for binding in self._system.model.layout.named.used]
         parts = (part for _, part in islice(walk(roots), _MAX_CONSTANTS))
         return {key(part): part for part in parts if is_rebuilt(part) and is_value(part)}
 

@@ -16,7 +16,6 @@ identity: only its `__code__` is replaced, until the audit ends. One without sou
 from __future__ import annotations
 
 import ast
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
@@ -26,11 +25,12 @@ from types import CodeType, FunctionType, MethodType
 from typing import Any, Final
 
 from dscheck.checker.notation.adapters import original_codes
+from dscheck.checker.notation.code_index.libraries import is_standard
+from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.audits.set_iteration import Site, may_consume
 from dscheck.common.annotations import list_attributes
 from dscheck.common.generated_code import compile_function
 from dscheck.common.syntax import Function, find_definition, is_generated
-from dscheck.common.user_frames import is_user_code
 
 _REDUCTIONS: Final = ("any", "all", "sum", "len", "min", "max", "sorted", "set", "frozenset")
 """With one argument, these give the same result for any order of it."""
@@ -66,6 +66,9 @@ class Instrumentation:
         elif cls not in self.plain_classes:
             self.plain_classes.add(cls)
             self.add_class(cls)
+            if issubclass(cls, Model):  # a library may call these, which `see` would not notice
+                for function in value.layout.code.unnamed:
+                    self._add_function(function)
 
     def add_class(self, cls: type) -> None:
         """Add the properties and special methods, which run without being named in a call."""
@@ -73,7 +76,7 @@ class Instrumentation:
             return
         self._seen.add(cls)
         for base in cls.__mro__:
-            if is_model_code(base.__module__):
+            if not is_standard(base.__module__):
                 for name, member in list_attributes(base):
                     is_special = name.startswith("__") and type(member) is FunctionType
                     if is_special or type(member) in (property, cached_property):
@@ -88,7 +91,7 @@ class Instrumentation:
             self.add(process.find_body())
         code = function.__code__
         # A function that instrumented code has defined is instrumented already.
-        is_own = is_model_code(function.__globals__.get("__name__")) or is_generated(code)
+        is_own = not is_standard(function.__globals__.get("__name__")) or is_generated(code)
         if not is_own or is_instrumented(code):
             return
         if (instrumented := _instrument(code, code.co_filename)) is not None:
@@ -121,17 +124,6 @@ def _see(value: Any) -> Any:
 
 def is_instrumented(code: CodeType) -> bool:
     return any(constant is _see or type(constant) is Site for constant in code.co_consts)
-
-
-def is_model_code(module: object) -> bool:
-    """Return whether a module is the user's, an installed package's, or in the catalogue."""
-    package = str(module).partition(".")[0]
-    if package == "dscheck":
-        return str(module).startswith("dscheck.models")
-    if package not in sys.stdlib_module_names:
-        return True
-    file = getattr(sys.modules.get(package), "__file__", None)  # a user's file may have such a name
-    return file is not None and is_user_code(file)
 
 
 @lru_cache(maxsize=1024)
@@ -212,7 +204,10 @@ class _Rewriter:
         new.keywords = self._rewrite(call.keywords)
         for keyword in new.keywords:
             keyword.value = self._see_name(keyword.value)
-        new.func = self._call_site("bind", self._see_name(self._rewrite(call.func)), line=call.lineno)
+        callee = self._rewrite(call.func)
+        if not isinstance(call.func, ast.Attribute | ast.Subscript):  # these are seen already
+            callee = self._see(callee)
+        new.func = self._call_site("bind", callee, line=call.lineno)
         return new
 
     def _rewrite_comprehension(self, node: Any, *, is_reduced: bool) -> Any:

@@ -1,7 +1,7 @@
 """Decides, without running a method, that the order of a set cannot matter to it.
 
 Most methods reach no set, or only ask for its size and its members one by one. Repeating their runs would
-cost as much as the search did. So a walk follows all that a method names: globals, helpers, constants, and
+cost as much as the search did. So a walk follows the references of a method (notation/code_index/), and
 the values that the search has stored in its variables. The method is audited only if the walk finds both a
 set and a loop, or something that it cannot examine. Names are not resolved: `votes` stands for every
 attribute of that name, in the model and in all nodes.
@@ -10,34 +10,32 @@ attribute of that name, in the model and in all nodes.
 from __future__ import annotations
 
 import ast
-import gc
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
-from types import CodeType, FunctionType, ModuleType
+from types import CodeType, FunctionType
 from typing import Any, Final
 
-from dscheck._engine import Packed
-from dscheck.checker.notation.bytecode import list_bound_names, may_build_set
-from dscheck.checker.notation.code_names import reach_modules, used_names
-from dscheck.checker.notation.layout import Layout
+from dscheck.checker.notation.bytecode import may_build_set
+from dscheck.checker.notation.code_index.contents import LEAVES, is_code, list_contents
+from dscheck.checker.notation.code_index.libraries import find_module, is_standard
+from dscheck.checker.notation.code_index.references import Kind
+from dscheck.checker.notation.code_names import LOOKUPS, used_names
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param
-from dscheck.checker.notation.values import SCALARS
 from dscheck.checker.notation.variables import Variable
-from dscheck.checker.rules.audits.instrumenting import is_model_code, list_site_kinds
+from dscheck.checker.rules.audits.instrumenting import list_site_kinds
 from dscheck.checker.rules.audits.set_iteration import is_consumer
 from dscheck.checker.rules.instances import Instance
-from dscheck.common.annotations import list_attributes
 from dscheck.common.syntax import Function, find_definition, read_source
 
 _MAX_OBJECTS: Final = 2_000
 """A longer walk would cost more than the runs that it can save."""
 _VIEWS: Final = frozenset(("keys", "items", "in_flight"))
 """An operator on the result of one of these gives a set."""
-_DYNAMIC: Final = frozenset(("getattr", "attrgetter", "methodcaller", "vars", "globals", "__dict__", "eval"))
+_NOT_CALLED: Final = (Kind.MODULE, Kind.STORED)
 _SET_OPERATOR: Final = ast.Sub | ast.BitAnd | ast.BitOr | ast.BitXor
 MESSAGES: Final = "in_flight"
 """The name under which messages are stored."""
@@ -56,10 +54,12 @@ class _Reach:
 class SetUses:
     def __init__(self, model: Model, stored: Iterable[tuple[str, object]]) -> None:
         """`stored` has the values that variables have had, and the messages, each with its name."""
+        self._code = model.layout.code
         owners = (model, *model.layout.nodes)
         named = [*stored, *model.params.items(), *(item for owner in owners for item in vars(owner).items())]
         for cls in dict.fromkeys(base for owner in owners for base in type(owner).__mro__):
-            named += _list_members(cls)
+            references = self._code.references.list_from(cls)
+            named += [(one.name, one.value) for one in references if one.kind is Kind.MEMBER]
         for collection in model.layout.collections:
             named.append((collection.name, set() if collection.empty is None else collection.empty))
         self._attributes: defaultdict[str, list[Any]] = defaultdict(list)
@@ -74,7 +74,7 @@ class SetUses:
 
         `roots` are its functions and arguments, and `names` the attributes that it gets without naming them.
         """
-        first = _walk(roots)
+        first = self._walk(roots)
         has_set, has_consumer = first.has_set, first.has_consumer
         pending: list[str | FunctionType] = [*first.functions, *names, *self._special]
         seen: set[str | FunctionType] = set()
@@ -95,66 +95,57 @@ class SetUses:
 
     def _follow(self, subject: str | FunctionType) -> _Reach:
         if isinstance(subject, str):
-            return _walk(self._attributes[subject])
-        code, names = subject.__code__, used_names(subject.__code__)
-        if not _DYNAMIC.isdisjoint(names) or list_bound_names(code, "module"):
+            return self._walk(self._attributes[subject])
+        code, names, references = subject.__code__, used_names(subject.__code__), self._code.references
+        named = [one.value for one in references.list_from(subject) if one.kind not in _NOT_CALLED]
+        is_open = id(subject) in references.gaps or subject in references.imported
+        if is_open or "__subclasses__" in names or not LOOKUPS.isdisjoint(names):
             return _UNKNOWN
-        own = (subject.__closure__, subject.__defaults__, subject.__kwdefaults__, vars(subject))
-        named = [subject.__globals__.get(name) for name in names]
-        members = [vars(module).get(name) for module in reach_modules(named, names) for name in names]
-        reach = _walk([*own, *named, *members])
+        reach = self._walk(named)
         return replace(reach, has_set=reach.has_set or _builds_set(code, names))
+
+    def _walk(self, roots: Iterable[Any]) -> _Reach:
+        reach, pending = _Reach(), list(roots)
+        seen: dict[int, object] = {}
+        while pending:
+            if type(value := pending.pop()) in LEAVES or id(value) in seen:
+                continue
+            seen[id(value)] = value
+            if len(seen) > _MAX_OBJECTS or self._is_unexamined(value):
+                return _UNKNOWN
+            reach.has_set |= issubclass(type(value), (set, frozenset)) or value is set or value is frozenset
+            reach.has_consumer |= is_consumer(value)
+            if type(value) is FunctionType and self._code.references.is_users(value):
+                reach.functions.append(value)
+            else:
+                pending += self._list_parts(value)
+        return reach
+
+    def _is_unexamined(self, value: Any) -> bool:
+        """The audit instruments an installed package too, although the index lacks its code."""
+        if not is_code(value):
+            return False
+        module = find_module(value)
+        return self._code.is_library(module) and not is_standard(module)
+
+    def _list_parts(self, value: Any) -> Iterable[Any]:
+        cls = type(value)
+        if cls is FunctionType and "processes" in vars(value):  # it is a step of these
+            return [process.function for process in value.processes]
+        # The members of models and nodes are followed by their names.
+        if issubclass(value if issubclass(cls, type) else cls, (Model, Node, Variable, Param)):
+            return ()
+        if is_code(value):
+            return [reference.value for reference in self._code.references.list_from(value)]
+        return [cls, *list_contents(value)]
 
 
 _UNKNOWN: Final = _Reach(has_set=True, has_consumer=True)
 
 
-def _walk(roots: Iterable[Any]) -> _Reach:
-    reach, pending = _Reach(), list(roots)
-    seen: dict[int, object] = {}
-    while pending:
-        if type(value := pending.pop()) in SCALARS or id(value) in seen:
-            continue
-        seen[id(value)] = value
-        if len(seen) > _MAX_OBJECTS:
-            return _UNKNOWN
-        reach.has_set |= issubclass(type(value), (set, frozenset)) or value is set or value is frozenset
-        reach.has_consumer |= is_consumer(value)
-        if type(value) is FunctionType and is_model_code(value.__globals__.get("__name__")):
-            reach.functions.append(value)
-        else:
-            pending += _list_parts(value)
-    return reach
-
-
 def list_entry_points(instances: Iterable[Instance]) -> list[Any]:
     """Return the functions of the model that these call. A part of a formula has its own."""
     return list(dict.fromkeys(getattr(one.formula, "function", one.source) for one in instances))
-
-
-def _list_members(cls: type) -> list[tuple[str, Any]]:
-    if not is_model_code(cls.__module__):
-        return []
-    return [
-        (name, member)
-        for name, member in list_attributes(cls)
-        if type(member) is FunctionType or not name.startswith(("__", "_abc_"))
-    ]
-
-
-def _list_parts(value: Any) -> Iterable[Any]:
-    cls = type(value)
-    if cls is Packed:
-        return [value.thaw()]
-    if cls is FunctionType:  # a decorator of Python or dscheck
-        return [vars(value).get("__wrapped__"), *(one.function for one in vars(value).get("processes", ()))]
-    if issubclass(cls, type):
-        bases = () if issubclass(value, Model | Node) else value.__mro__
-        return [member for base in bases for _, member in _list_members(base)]
-    if issubclass(cls, (Model, Node, Layout, Variable, Param, ModuleType)):
-        return ()
-    parts = gc.get_referents(value)
-    return [cls, *parts] if is_model_code(cls.__module__) else parts
 
 
 @lru_cache(maxsize=1024)
@@ -166,7 +157,7 @@ def _find_syntax(code: CodeType) -> Function | None:
     return found[0] if found else None
 
 
-def _builds_set(code: CodeType, names: set[str]) -> bool:
+def _builds_set(code: CodeType, names: frozenset[str]) -> bool:
     if may_build_set(code) or not names.isdisjoint(("set", "frozenset")):
         return True
     definition = None if names.isdisjoint(_VIEWS) else _find_syntax(code)

@@ -2,7 +2,7 @@
 
 That holds if it is *pure*: it changes no object, keeps no iterator, and has no `while` loop, which might end
 only because of an earlier test. Attributes are not resolved: `x.size` stands for every function of that name
-in the model's files. What is unknown is impure.
+in the model's code. What is unknown is impure.
 """
 
 from __future__ import annotations
@@ -14,15 +14,15 @@ import sys
 from collections import Counter, OrderedDict, defaultdict, deque
 from dataclasses import is_dataclass
 from enum import EnumType
+from functools import cached_property
 from types import FunctionType
-from typing import Final
+from typing import Any, Final
 
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.processes.declaration import at
-from dscheck.checker.notation.source import list_files, read_model_file
+from dscheck.checker.notation.source import read_model_file
 from dscheck.checker.notation.type_calls import restore_builtin
-from dscheck.checker.rules.audits.instrumenting import is_model_code
-from dscheck.common.syntax import Function, NamedFunction, find_definition, list_bound_names, list_parameters
+from dscheck.common.syntax import Function, find_definition, list_bound_names, list_parameters
 
 _ITERATORS: Final = (enumerate, zip, reversed, map, filter, itertools.chain, itertools.pairwise)
 _COMBINATIONS: Final = (itertools.combinations, itertools.permutations, itertools.product)
@@ -61,35 +61,33 @@ _STATEMENTS: Final = (
 
 class Purity:
     def __init__(self, model: Model) -> None:
-        self._methods: defaultdict[str, list[tuple[Function, dict[str, object]]]] = defaultdict(list)
+        self._code = code = model.layout.code
         self._seen: set[Function] = set()
-        self._is_known = True
-        classes = [base for owner in (model, *model.layout.nodes) for base in type(owner).__mro__]
-        files = {
-            file: cls.__module__
-            for cls in classes
-            if is_model_code(cls.__module__)
-            for file in list_files(cls)
-        }
-        files |= {
-            getattr(sys.modules.get(name), "__file__", ""): name for name in model.layout.precision.modules
-        }
-        for name, module in files.items():
-            # Reading a defaultdict changes it.
-            if not name or (file := read_model_file(name)) is None or "defaultdict" in file.used_names:
-                self._is_known = False
-                continue
-            for node, scope in file.definitions.items():
-                if isinstance(node, NamedFunction) and isinstance(scope, ast.ClassDef):
-                    self._methods[node.name].append((node, getattr(sys.modules.get(module), "__dict__", {})))
+        modules = (sys.modules.get(cls.__module__) for cls in code.list_classes(code.with_classes))
+        files = {getattr(module, "__file__", None) or "" for module in modules}
+        files |= {function.__code__.co_filename for function in code.list_functions(code.with_setup)}
+        # Reading a defaultdict changes it.
+        has_defaults = any(type(visit.value) is defaultdict for visit in code.reached.values()) or any(
+            "defaultdict" in file.used_names for file in filter(None, map(read_model_file, files))
+        )
+        self._is_known = not (code.gaps or has_defaults)
 
     def is_pure(self, function: FunctionType) -> bool:
         self._seen.clear()
-        special = (name for name in self._methods if name.startswith("__") and not name.endswith("init__"))
-        return self._is_known and all(map(self._are_pure, special)) and self._is_pure_function(function)
+        special = (
+            one
+            for one in self._code.functions
+            if one.__name__.startswith("__")
+            and not one.__name__.endswith("init__")
+            and not _is_generated(one)
+        )
+        return self._is_known and all(map(self._is_pure_function, (*special, function)))
 
-    def _are_pure(self, method: str) -> bool:
-        return all(self._check(*found) for found in self._methods.get(method, ()))
+    def _allows_attribute(self, name: str, *, is_called: bool) -> bool:
+        members = list(filter(callable, map(_unwrap_member, self._code.list_by_name(name))))
+        if name in _OTHER_METHODS or (is_called and not members and name not in _READING_METHODS):
+            return False
+        return all(self._allows_object(member, is_called=is_called) for member in members)
 
     def _is_pure_function(self, function: FunctionType) -> bool:
         found = find_definition(function.__code__)
@@ -125,8 +123,7 @@ class Purity:
             ):
                 return False
             case ast.Attribute(attr=name):
-                is_known = not is_called or name in _READING_METHODS or name in self._methods
-                return is_known and name not in _OTHER_METHODS and self._are_pure(name)
+                return self._allows_attribute(name, is_called=is_called)
             case ast.Name(name):
                 return self._allows_object(restore_builtin(scope.get(name)), is_called=is_called)
             case ast.Lambda():  # one that is kept would see later assignments
@@ -149,6 +146,20 @@ class Purity:
             is_record = is_dataclass(value) and not hasattr(value, "__post_init__")
             return not is_called or is_record or issubclass(value, tuple) or isinstance(value, EnumType)
         return not (is_called or callable(value))
+
+
+def _is_generated(function: FunctionType) -> bool:
+    """The methods that `dataclass` and `NamedTuple` generate have no source, and no effects."""
+    return function.__code__.co_filename == "<string>"
+
+
+def _unwrap_member(member: Any) -> object:
+    """Return the function that a descriptor calls."""
+    if isinstance(member, property):
+        return member.fget
+    if isinstance(member, cached_property):
+        return member.func
+    return member.__func__ if isinstance(member, staticmethod | classmethod) else member
 
 
 def _is_consumer(node: ast.AST, scope: dict[str, object]) -> bool:

@@ -19,11 +19,11 @@ from itertools import islice
 from types import FunctionType, MethodType
 from typing import Any, Final, NamedTuple, TypeVar
 
+from dscheck.checker.notation.code_index.libraries import is_standard
 from dscheck.checker.notation.constants import VariableOwner
 from dscheck.checker.notation.dicts import TrackedDict
 from dscheck.checker.notation.sequences import TrackedList
 from dscheck.checker.notation.values import is_value, key
-from dscheck.checker.rules.audits.instrumenting import is_model_code
 from dscheck.common.generated_code import bind_code, compile_function, fill
 from dscheck.common.syntax import find_definition, list_bound_names, list_parameters, register_definition
 
@@ -273,11 +273,7 @@ def _list_elements(container: Any) -> tuple[str, Sequence[Any]]:
 
 
 def _can_split(callee: object) -> bool:
-    if (
-        type(callee) is not FunctionType
-        or not is_model_code(callee.__module__)
-        or hasattr(callee, "__wrapped__")
-    ):
+    if type(callee) is not FunctionType or is_standard(callee.__module__) or hasattr(callee, "__wrapped__"):
         return False
     found = find_definition(callee.__code__)
     return found is not None and isinstance(found[0], ast.FunctionDef)

@@ -22,6 +22,8 @@ from types import FunctionType, GenericAlias, NoneType
 from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 from dscheck.checker.notation.closures import list_captured
+from dscheck.checker.notation.code_index.libraries import find_module, find_package
+from dscheck.checker.notation.constants import VariableOwner
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.revisions import is_user_class
@@ -48,31 +50,40 @@ def list_classes(model: Model) -> list[type]:
 
 
 def list_methods(model: Model) -> list[Method]:
-    """Return the user's methods that no override replaces, and the functions of their modules that they use.
+    """Return the user's methods that no override replaces, and the helpers that these may call.
 
     Those without source are left out.
     """
-    kinds = {declared.function: declared.kind for declared in declared_in(type(model))}
-    kinds = {unwrap(function): kind for function, kind in kinds.items()}
-    methods: dict[FunctionType, Method] = {}
+    kinds = {unwrap(declared.function): declared.kind for declared in declared_in(type(model))}
+    classes: dict[FunctionType, tuple[type, type]] = {}
     for cls in list_classes(model):
         for owner in filter(is_user_class, cls.__mro__):
-            functions = [function for function in list_functions(owner) if not _is_replaced(cls, function)]
-            for function in functions:  # the list grows by the helpers that are found
-                source = None if function in methods else read_model_file(function.__code__.co_filename)
-                if source and (node := source.find_function(function.__code__)):
-                    methods[function] = Method(model, cls, owner, function, node, kinds.get(function, ""))
-                    functions += _list_helpers(methods[function])
+            for function in list_functions(owner):
+                if not _is_replaced(cls, function):
+                    classes.setdefault(function, (cls, owner))
+    if classes:  # a model of the catalogue has none
+        classes |= {helper: (owner, owner) for helper, owner in _list_helpers(model, list(classes))}
+    methods: dict[NamedFunction, Method] = {}
+    for function, (cls, owner) in classes.items():
+        source = read_model_file(function.__code__.co_filename)
+        if source and (node := source.find_function(function.__code__)):
+            methods.setdefault(node, Method(model, cls, owner, function, node, kinds.get(function, "")))
     return sorted(
         methods.values(), key=lambda method: (method.function.__code__.co_filename, method.node.lineno)
     )
 
 
-def _list_helpers(method: Method) -> list[FunctionType]:
-    values = (method.find_global(node) for node in method.syntax_nodes if isinstance(node, ast.Name))
-    return [
-        value for value in values if isfunction(value) and value.__globals__ is method.function.__globals__
-    ]
+def _list_helpers(model: Model, methods: list[FunctionType]) -> Iterator[tuple[FunctionType, type]]:
+    """Yield the other functions that the user can edit, each with its class, or else that of the model."""
+    code = model.layout.code
+    owners = {function: cls for cls in code.list_classes(code.with_setup) for function in list_functions(cls)}
+    bases = {base for cls in list_classes(model) for base in cls.__mro__}
+    for function in code.list_called(*methods):
+        module, owner = find_module(function), owners.get(function)
+        is_editable = find_package(module) != "dscheck" and not code.libraries.is_third_party(module)
+        is_method = owner is not None and (owner in bases or issubclass(owner, VariableOwner))
+        if is_editable and not is_method:
+            yield function, owner or type(model)
 
 
 def _is_replaced(cls: type, function: FunctionType) -> bool:
@@ -88,7 +99,7 @@ def _is_replaced(cls: type, function: FunctionType) -> bool:
 
 
 class Method:
-    """A method or helper. `cls` is the class of the model or a node, and `owner` the one that defines it."""
+    """A method or helper. `cls` is the class of its `self`, and `owner` the one that defines it."""
 
     def __init__(
         self, model: Model, cls: type, owner: type, function: FunctionType, node: NamedFunction, kind: str

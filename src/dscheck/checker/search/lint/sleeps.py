@@ -13,7 +13,6 @@ from itertools import chain, pairwise
 from types import FunctionType
 from typing import Any
 
-from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.model import Model
 from dscheck.checker.search.lint.methods import Method, quote
 from dscheck.checker.search.lint.targets import guess_targets
@@ -24,7 +23,7 @@ def check_sleeps(model: Model, methods: Sequence[Method]) -> Iterator[str]:
     called = {
         unwrap(function)
         for process in model.layout.processes
-        for function in find_named_objects(type(model)).list_called(process.function)
+        for function in model.layout.code.list_called(process.function, by_lookup=False)
     }
     for method in methods:
         if method.function not in called:

@@ -9,11 +9,9 @@ import sys
 import weakref
 from collections.abc import Generator, Iterator
 from contextlib import _AsyncGeneratorContextManager
-from functools import lru_cache
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Any, Final, NamedTuple, Self
 
-from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.checker.notation.introspection import Storable
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.processes.coroutines.event_loop import Tasks, current_turn, refuse, run_tasks
@@ -177,13 +175,8 @@ def _copy_coroutine(coroutine: Any) -> Copyable:
 def _require_watched(module: str) -> None:
     """An installed package whose coroutines run counts as the model's code, so its globals are audited."""
     layout = getattr(current_run(), "layout", None)
-    if layout and module not in layout.precision.modules and _is_installed(layout.model.__class__, module):
+    if layout and module not in layout.precision.modules and layout.code.libraries.is_third_party(module):
         raise NeedsPrecision(f"a process runs {module}", Precision(modules=frozenset([module])))
-
-
-@lru_cache(maxsize=256)
-def _is_installed(model: Any, module: str) -> bool:
-    return find_named_objects(model).is_third_party(module)
 
 
 def _copy_awaitable(value: Any) -> Copyable:
