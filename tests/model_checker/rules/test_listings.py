@@ -3,12 +3,14 @@
 import json
 import pickle
 from copy import copy, deepcopy
+from math import fsum
 
 import pytest
 
 from dscheck import Model, Verdict, action, always, before, choose, every_step, explore, prove, require, var
 from dscheck.checker.notation.codec import WatchedDict
 from dscheck.checker.rules.audits import dict_order
+from dscheck.checker.search import ordered_search
 from model_checker.plain_python.cases.arrival_order import Buffer
 
 
@@ -61,7 +63,7 @@ class Buffering(Model):
         return self.list_writes() == sorted(self.buffer[1]) and list(self.buffer[2]) == ["x", "y"]
 
     def list_writes(self):
-        return sorted(self.buffer[1])
+        return sorted(self.buffer[1], key=abs)  # the source does not show that it has no ties
 
 
 @pytest.fixture
@@ -87,6 +89,7 @@ def test_a_rare_line_gets_its_turn(direct, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.usefixtures("has_few_runs")
 def test_strict_completes_the_audit_or_is_undecided(monkeypatch):
+    monkeypatch.setattr(ordered_search, "limit_states", lambda _: 10)
     assert "tested on a sample" in "".join(explore(Buffering()).account.assumptions)
     result = explore(Buffering(), strict=True, profile=True)
     assert (result.verdict, result.states, result.account.assumptions) == (Verdict.HOLDS, 16 * 8, ())
@@ -98,7 +101,7 @@ def test_strict_completes_the_audit_or_is_undecided(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("read", "verdict"), [(len, Verdict.HOLDS), (sum, Verdict.UNDECIDED)])
+@pytest.mark.parametrize(("read", "verdict"), [(len, Verdict.HOLDS), (fsum, Verdict.UNDECIDED)])
 def test_too_many_orders_matter_only_if_the_dict_is_listed(read, verdict, monkeypatch):
     class Wide(Model):
         held: object = var(None)
@@ -112,6 +115,7 @@ def test_too_many_orders_matter_only_if_the_dict_is_listed(read, verdict, monkey
             return self.held is None or read(self.held) < 100
 
     monkeypatch.setattr("dscheck.checker.notation.key_order._MAX_ORDERS", 6)
+    monkeypatch.setattr(ordered_search, "limit_states", lambda _: 1)
     assert explore(Wide(), strict=True).verdict is verdict
 
 
@@ -120,7 +124,7 @@ def test_a_step_property_is_audited_up_to_the_depth():
     class Growing(Buffering):
         @every_step
         def keeps_keys(self):
-            return before(lambda: sum(self.buffer[1])) <= sum(self.buffer[1])
+            return before(lambda: fsum(self.buffer[1])) <= fsum(self.buffer[1])
 
     assert explore(Growing(), depth=3).account.assumptions == ("depth at most 3",)
 

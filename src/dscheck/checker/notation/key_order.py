@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import sys
 from collections import Counter, OrderedDict
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import lru_cache, partial
@@ -140,6 +140,16 @@ class KeyOrders:
     def may_vary(self, keys: Iterable[Any]) -> bool:
         return any(frozenset(pair) in self._unstable for pair in pairwise(self._identify(keys)))
 
+    def has_unstable_pair(self, values: Iterable[Packed]) -> bool:
+        """Return whether one is among the keys of all dicts in these values."""
+        present: set[Hashable] = set()
+        for packed in values:
+            if new := {one for _, keys, _ in self.describe(packed) for one in keys} - present:
+                present |= new
+                if any(pair <= present for pair in self._unstable):
+                    return True
+        return False
+
     def list_orders(self, keys: Keys) -> list[tuple[int, ...]]:
         """Return the orders that Python may have, as indexes: the given one, and then the most different."""
         if (keys, self.count) not in self._orders:
@@ -203,7 +213,15 @@ class Identities(NamedTuple):
 class Variation:
     """Selects an alternative at each decision of some runs. `picks` has those that are not the first."""
 
-    def __init__(self, picks: Mapping[Hashable, int], *, identities: Identities | None = None) -> None:
+    def __init__(
+        self,
+        picks: Mapping[Hashable, int],
+        *,
+        identities: Identities | None = None,
+        labels: Container[str] | None = None,
+    ) -> None:
+        """With `labels`, only the dicts of these variables and message classes get other orders."""
+        self._labels = labels
         self._picks, self.varies_identity = picks, identities is not None
         self._keeps_sharing, self.candidates = identities or Identities(False, {})
         self.needed = Precision(keeps_sharing=True)
@@ -222,7 +240,7 @@ class Variation:
         """The lines of the model that have listed them."""
 
     def pick(self, where: Hashable, label: str, count: int) -> int:
-        if count < 2:
+        if count < 2 or not (self._labels is None or label in self._labels or label == IDENTITY):
             return 0
         if not self.has_all_decisions:
             self.decisions.setdefault(where, Decision(label, count))

@@ -2,7 +2,7 @@
 
 In the order of a call of `explore`:
 
-    explore.py            the entry point; repeats a search where that is needed
+    explore.py            the entry point
     request.py            the options, and their validation
     keep_going.py         searches again after each violation, on request
     omissions.py          leaves out the properties that a user's subclass need not satisfy
@@ -11,6 +11,8 @@ In the order of a call of `explore`:
     race.py               with engine="auto", runs both engines at once
     checkpoint.py         saves a search, and resumes it
     worker_pool.py        the workers of a cluster
+    attempts.py           repeats a search where that is needed
+    ordered_search.py     the repetition that decides whether the order of keys matters
     exploration.py        runs one search with one engine
     symbolic/             the search on decision diagrams
     walks.py              takes a range of random walks instead

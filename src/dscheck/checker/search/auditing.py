@@ -16,7 +16,7 @@ from contextvars import ContextVar
 from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Report, Search
-from dscheck.checker.notation.precision import CannotSplit
+from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision, Precision
 from dscheck.checker.rules.audits.dict_order import Scope, StoredStates
 from dscheck.checker.rules.audits.identity_search import IDENTITY_ADVICE, IdentitySearch
 from dscheck.checker.rules.audits.set_dependences import Dependence, warn_of_order
@@ -70,6 +70,10 @@ class Auditor:
                 self._audit_identity(system, report)
             self.is_complete = True
             return
+        # Walks store no states, so it costs them little to record an order.
+        labels = system.dict_order_audit.open_labels
+        if labels and self._request.walks is not None and report.stop in ("walks", "states"):
+            raise NeedsPrecision("a method may depend on the order of keys", Precision(labels))
         try:
             with system.timing_audit("hidden state"):
                 footprints = system.audit(

@@ -37,6 +37,7 @@ from dscheck.common.account import Doubt
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 
 if TYPE_CHECKING:
+    from dscheck.checker.rules.audits.dict_order import DictOrderAudit
     from dscheck.checker.rules.audits.set_dependences import Dependence
     from dscheck.checker.rules.reduction.quotient import Quotient
     from dscheck.checker.search.symbolic.report import SymbolicReport
@@ -69,11 +70,17 @@ class Exploration:
         checkpoint: Checkpoint | None,
         pool: WorkerPool | None,
         unsplit: frozenset[str] | None = None,
+        *,
+        max_states: int | None = None,
+        may_leave_open: bool = False,
     ) -> None:
         """`workers` is the number of threads; `pool` has the workers of a cluster, if one is used.
 
-        `unsplit` is as for `System`.
+        `unsplit` is as for `System`, and `may_leave_open` as for `DictOrderAudit`. `max_states` is a limit
+        that, unlike the user's, allows symmetry reduction.
         """
+        self._max_states = min(filter(None, (request.states, max_states)), default=None)
+        self._may_leave_open = may_leave_open
         self._budget, self._unsplit = budget, unsplit
         self._seconds = request.time and max(request.time - budget.elapsed(), _MIN_SECONDS)
         """The time that is left for all phases; None for no limit."""
@@ -104,6 +111,19 @@ class Exploration:
     @property
     def set_order_dependences(self) -> list[Dependence]:
         return self._auditor.set_order_dependences
+
+    @property
+    def system(self) -> System:
+        return self._system
+
+    @property
+    def order_audit(self) -> DictOrderAudit:
+        return self._system.dict_order_audit
+
+    def close_orders(self, result: Result) -> Result:
+        """Return its result without the assumption that the order of the open dicts does not matter."""
+        self.order_audit.open_labels = frozenset()
+        return add_verdict(self._system, result, self._view_doubt)
 
     @capturing_prints()
     @collecting_unawaited()
@@ -182,6 +202,7 @@ class Exploration:
             legacy=self._checkpoint is not None and self._checkpoint.has_legacy_encoding,
             unsplit=self._unsplit,
         )
+        self.order_audit.may_leave_open = self._may_leave_open
         if self._checkpoint is not None:
             self._system.encoding.key_orders.merges_resets = self._checkpoint.merges_resets
 
@@ -251,7 +272,7 @@ class Exploration:
         threshold, can_pause = self._reduction.state_threshold, self._reduction.can_pause
         return self._search_breadth_first(
             progress,
-            states=request.states or (None if can_pause else threshold),
+            states=self._max_states or (None if can_pause else threshold),
             pause_states=threshold if can_pause else None,
             pool=None if threshold else self._pool,  # a small search needs no cluster
         )
@@ -284,7 +305,7 @@ class Exploration:
         request, pause_states = self._request, FIRST_PREFIX_CHECK
         while True:
             report = self._search_breadth_first(
-                progress, states=request.states, pause_states=pause_states, pool=self._pool
+                progress, states=self._max_states, pause_states=pause_states, pool=self._pool
             )
             if report.stop == "states":
                 seconds, trees = self._engine_budget.seconds_left, self._refutable_formulas

@@ -1,15 +1,7 @@
 """`explore`: the public function that searches a model.
 
-It starts an `Exploration` for each engine. In five cases the search is repeated:
-
-* A user's subclass violates an advisory property. The next search leaves it out.
-* The model compares values with `is`, and had direct runs. The next search tracks every run, for the audit.
-* The model depends on the order of a dict's keys, or changes a shared container. The next search records that
-  in its states; see notation/precision.py.
-* A value changes its shape. The next search does not split it; see notation/shapes.py.
-* A checkpoint of an earlier release numbers values differently, or needs another kind of copies of nodes.
-
-With `keep_going`, all of this happens once more after each violation; see keep_going.py.
+It starts the attempts of each engine (attempts.py). With `keep_going`, it does so once more after each
+violation; see keep_going.py.
 """
 
 from __future__ import annotations
@@ -22,20 +14,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat import aliases
-from dscheck.checker.notation.context import setting
-from dscheck.checker.notation.copies import CopyMismatch, uses_live_copies
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.parameters import resolve_parameters
-from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision, raise_precision, with_precision
+from dscheck.checker.notation.precision import (
+    with_precision,
+)
 from dscheck.checker.notation.properties import TEMPORAL
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.compiler import Compile
 from dscheck.checker.rules.direct.policy import Direct
-from dscheck.checker.search.auditing import is_mutating
-from dscheck.checker.search.checkpoint import Checkpoint, CheckpointReopened, open_checkpoint
-from dscheck.checker.search.exploration import Exploration
+from dscheck.checker.search.attempts import Attempts
+from dscheck.checker.search.checkpoint import Checkpoint, open_checkpoint
 from dscheck.checker.search.interrupts import raise_if_interrupted
-from dscheck.checker.search.omissions import find_failed, omit_properties
 from dscheck.checker.search.request import (
     DEFAULT_INTERVAL_SECONDS,
     Audit,
@@ -56,7 +46,6 @@ from dscheck.common.options import from_arguments
 from dscheck.common.resources import collect_garbage_rarely, default_workers
 
 if TYPE_CHECKING:
-    from dscheck.checker.search.walk_parts import DividedWalks
     from dscheck.checker.search.worker_pool import WorkerPool
 
 _RESERVED: Final = [
@@ -325,55 +314,11 @@ class _Search:
         return Budget(Limits(seconds=request.time, memory=request.memory), self._spent_seconds)
 
     def _run_engine(self, model: Model, request: Request, progress: Progress | None) -> Result:
-        """Search with one engine, and again as long as one of the cases in the module's docstring applies."""
         with self._open_checkpoint(model, request) as checkpoint:
             model = checkpoint.model if checkpoint else model
             model = with_precision(model, checkpoint.precision) if checkpoint else model
-            failed = checkpoint.failed_properties if checkpoint else []
-            budget = self._start_budget(request)
-            unsplit: frozenset[str] | None = frozenset()
-            while True:
-                unsplit = checkpoint.unsplit if checkpoint else unsplit
-                # Coverage lists the values of whole places, and `mutate` compares them.
-                if request.engine != "explicit" or request.coverage or is_mutating.get():
-                    unsplit = None
-                current = omit_properties(model, request, failed)
-                exploration: Exploration | DividedWalks
-                if request.walks is None:
-                    exploration = Exploration(
-                        model, current, budget, self._threads, checkpoint, self._pool, unsplit
-                    )
-                else:
-                    from dscheck.checker.search.walk_parts import DividedWalks
-
-                    exploration = DividedWalks(model, current, budget, self._threads, self._pool)
-                try:
-                    result = _run_with_fitting_copies(exploration, checkpoint, progress)
-                except CannotSplit as error:
-                    if unsplit is None or error.labels <= unsplit:
-                        raise
-                    unsplit |= error.labels
-                    if checkpoint is not None:
-                        checkpoint.restart_unsplit(unsplit)
-                    continue
-                except NeedsPrecision as error:
-                    model = with_precision(model, raise_precision(model.layout.precision, error))
-                    if checkpoint is not None:
-                        checkpoint.restart_with(model.layout.precision)
-                    continue
-                if result is None:  # the checkpoint has prepared another attempt
-                    assert checkpoint is not None
-                    failed = checkpoint.failed_properties
-                    continue
-                # Each of these repeats the search from the start, so the checkpoint must begin again too.
-                if exploration.needs_tracked_runs:
-                    request = replace(request, direct="off")
-                elif (name := find_failed(model, request, result.finding)) is not None:
-                    failed = [*failed, name]
-                else:
-                    return replace(result, failed_advisory=tuple(failed))
-                if checkpoint is not None:
-                    checkpoint.restart_without(failed)
+            attempts = Attempts(self._start_budget(request), self._threads, progress, checkpoint, self._pool)
+            return attempts.decide(model, request)
 
     def _open_checkpoint(self, model: Model, request: Request) -> AbstractContextManager[Checkpoint | None]:
         if self._options.checkpoint is None:
@@ -381,19 +326,3 @@ class _Search:
         return open_checkpoint(
             Path(self._options.checkpoint), self._options.checkpoint_interval, model, request
         )
-
-
-def _run_with_fitting_copies(
-    exploration: Exploration | DividedWalks, checkpoint: Checkpoint | None, progress: Progress | None
-) -> Result | None:
-    """Search with the kind of copies of nodes that the checkpoint needs. None means to try again."""
-    if checkpoint is None:
-        return exploration.run(progress)
-    try:
-        with setting(uses_live_copies, checkpoint.has_live_copies):
-            return exploration.run(progress)
-    except CopyMismatch:
-        checkpoint.resolve_copy_mismatch()
-        return None
-    except CheckpointReopened:
-        return None

@@ -10,6 +10,7 @@ random number. That is *hidden state*.
     surroundings.py      during the search, watches for both
     hidden_state.py      afterwards, repeats a sample of the footprints
     repetition.py        the loop of the following audits
+    key_uses/            decides from the source which methods may observe the order of a dict
     dict_order.py        repeats some runs with the keys of dicts in other orders, and with shared containers
     listings.py          finds the runs that iterate over a dict
     variations.py        compares the outcomes of one such run

@@ -5,24 +5,27 @@ A state records neither, unless its precision says so (notation/precision.py):
     self.waiting = {"b": 1, "a": 2}       in one step
     first = next(iter(self.waiting))      in a later step, this is "a"; in Python, it is "b"
 
-So the search keeps its runs, each as a tree and a state. The audit probes which of them list a dict
-(listings.py), and repeats those with the other orders (variations.py). A method with loose slots is repeated
-in the other states too. If an outcome differs, the audit raises `NeedsPrecision`, and the search starts again
-with that order in the state. If none differs, and none was left out, the search has given Python's result: by
-induction, each run of Python has the outcome of one of these. Otherwise its verdict lists an assumption.
+The source shows which methods may observe an order (key_uses/). The search keeps its runs, each as a tree and
+a state. The audit probes which runs of those methods list a dict (listings.py), and repeats them with the
+other orders (variations.py). A method with loose slots is repeated in the other states too. If an outcome
+differs, the audit raises `NeedsPrecision`, and the search starts again with that order in the state.
+
+If none differs, and none was left out, the search has given Python's result: by induction, each run of Python
+has the outcome of one of these. Otherwise the dicts remain *open*. Unless the caller then decides them
+(search/ordered_search.py), its verdict lists an assumption.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Sequence
-from itertools import chain, starmap
+from itertools import chain, pairwise, starmap
 from math import inf
 from random import Random
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
-from dscheck.checker.notation.key_order import IDENTITY, Identities, Variation
-from dscheck.checker.notation.precision import NeedsPrecision
+from dscheck.checker.notation.key_order import Identities, Variation
+from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.listings import probe_listings
 from dscheck.checker.rules.audits.repetition import SMALL_SEARCH, Effort, Repeater, Subject, interleave
@@ -34,6 +37,7 @@ from dscheck.common.formatting import join_with_and
 if TYPE_CHECKING:
     from dscheck._engine import DirectBatch
     from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.audits.key_uses.selection import KeyUses
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.common.limits import Budget
 
@@ -52,7 +56,11 @@ _STATES_PER_EARNED_RUN: Final = 2_000
 _UNPROBED_SUBJECTS: Final = 32
 """These many runs that list nothing are varied anyway, since an extension in C may bypass a watched dict."""
 
+_FEW_ORDERS: Final = 150
+"""With more orders in one run, most of which may never occur, it is cheaper to record Python's order."""
+
 _MAX_KEPT: Final = 4_096
+_DIRECT_RUNS: Final = "direct runs"
 
 _MAX_STATES: Final = 20_000
 """The most stored states in which a method with loose slots is audited."""
@@ -98,7 +106,7 @@ class DictOrderAudit:
         self._system, self._orders = system, system.encoding.key_orders
         self._samples: defaultdict[tuple[str, bool], _Sample] = defaultdict(_Sample)
         """By the method, and whether its runs have met a dict whose order may be lost."""
-        self._direct_runs = self._samples["direct runs", True]
+        self._direct_runs = self._samples[_DIRECT_RUNS, True]
         """These do not show which dicts they have used."""
         self._has_met_order = False
         self._labels: set[str] = set()
@@ -107,6 +115,14 @@ class DictOrderAudit:
         """The audited runs that have loose slots, with these."""
         self._prober = self._repeater = Repeater(system, None)
         self.uncompiled_runs = 0
+        self.direct_methods: set[str] = set()
+        self._uses: KeyUses | None = None
+        """While it is None, all dicts are varied in all methods."""
+        self.may_leave_open = False
+        """Whether the caller decides the open dicts, also for a counterexample."""
+        self.open_labels: frozenset[str] = frozenset()
+        self.has_skipped_orders = False
+        """Whether it has left out some orders of a run, although it had runs left."""
         self._state_count, self._has_all_runs = 0, True
         self._depth: int | None = None
         self._is_complete = True
@@ -137,16 +153,12 @@ class DictOrderAudit:
 
     def describe_assumption(self) -> Iterator[str]:
         """Yield what the verdict assumes, if the audit has left out some runs."""
-        if self._is_complete:
-            return
-        if self._is_cut_short and not self._labels:
+        if self._is_cut_short and not (self._is_complete or self._labels):
             yield "no method depends on the order of keys, or on `is` between containers (not tested)"
-        elif not self._labels:
-            identity = ", or on `is` between containers" if self._varies_identity else ""
-            yield f"no method depends on the order of keys{identity} (tested on a sample)"
-        if labels := sorted(self._labels - {IDENTITY}):
+            return
+        if labels := sorted(self.open_labels):
             yield f"the order of the keys in {join_with_and(labels)} does not matter (tested on a sample)"
-        if IDENTITY in self._labels:
+        if not self._is_complete and self._varies_identity:
             yield "no method applies `is` to a shared container (tested on a sample)"
 
     def run(
@@ -168,9 +180,25 @@ class DictOrderAudit:
         if not self._may_matter():
             return
         self._is_complete, self._is_cut_short = False, True
+        self.check_path(path)
+        self._uses = uses = self._find_uses()
+        try:
+            is_needed = bool(uses.labels) or self._varies_identity
+            self._is_complete = not is_needed or self._audit_search(states, budget, mode, scope)
+            self._is_cut_short = budget.is_expired
+        finally:  # also after Ctrl-C
+            if not self._is_complete:
+                self.open_labels |= uses.list_lost()
+
+    def _find_uses(self) -> KeyUses:
+        from dscheck.checker.rules.audits.key_uses.selection import KeyUses  # most models lose no order
+
+        return KeyUses(self._system)
+
+    def _audit_search(self, states: int, budget: Budget, mode: str, scope: Scope) -> bool:
+        """Return whether it has tried all variations of all runs."""
         self._state_count, self._has_all_runs = states, True
         self._depth = scope.depth if isinstance(scope, StoredStates) else None
-        self.check_path(path)
         probes, runs = _FOR_SMALL_SEARCH if states <= SMALL_SEARCH else _FOR_LARGE_SEARCH
         probes += min(self.uncompiled_runs, _MAX_EARNED_PROBES)
         usual = Effort(probes, runs + states // _STATES_PER_EARNED_RUN)
@@ -185,16 +213,15 @@ class DictOrderAudit:
             self._loose.clear()
             subjects = self._list_subjects(self._list_runs(scope))
             is_complete = self._audit(subjects) and self._audit_loose(scope)
-        self._is_cut_short = budget.is_expired
-        self._is_complete = is_complete and self._has_all_runs
+        return is_complete and self._has_all_runs
 
     def check_path(self, path: Sequence[EngineStep]) -> None:
         self.check(self._list_along(path))
 
     def finds_dependence(self, path: Sequence[EngineStep], budget: Budget) -> bool:
         """Audit a counterexample, or else a few runs, again, without a change of what the verdict assumes."""
-        trial = DictOrderAudit(self._system)
-        trial._samples, trial._has_met_order = self._samples, self._has_met_order
+        trial = self._create_trial()
+        trial.may_leave_open = True
         try:
             if path:
                 trial.check_path(path)
@@ -204,12 +231,56 @@ class DictOrderAudit:
             return True
         return False
 
+    def is_independent(self, path: Sequence[EngineStep]) -> bool:
+        """Return whether it is certain that no method depends on an order in any state of a path."""
+        system, states = self._system, [state for _, _, state in path]
+        trees = sorted({*system.trees(*STEPS, *PREDICATES, "refines")} - {*system.trees("every_step")})
+        subjects = [Subject(tree, state) for state in states for tree in trees]
+        subjects += chain.from_iterable(starmap(self._list_step_properties, pairwise(states)))
+        try:
+            self._create_trial().check(subjects)
+        except NeedsPrecision:
+            return False
+        return True
+
+    def _create_trial(self) -> DictOrderAudit:
+        trial = DictOrderAudit(self._system)
+        trial._samples, trial._direct_runs = self._samples, self._direct_runs
+        trial._has_met_order, trial.direct_methods = self._has_met_order, self.direct_methods
+        return trial
+
     def check(self, runs: Iterable[Subject | tuple[int, State]]) -> None:
-        if self._may_matter():
-            self._repeater = Repeater(self._system, None, _FOR_EVIDENCE.runs)
-            for run in runs:  # in order, since a step may reveal an order for the next
-                self._repeater.forget_covered()
-                self._audit([Subject(*run)])
+        """Audit the runs of a counterexample.
+
+        All dicts are varied, since even an order that no method observes may decide how an invariant fails.
+        """
+        if not self._may_matter():
+            return
+        self._uses, self._has_all_runs = None, True
+        self._repeater = Repeater(self._system, None, _FOR_EVIDENCE.runs)
+        for run in runs:  # in order, since a step may reveal an order for the next
+            self._repeater.forget_covered()
+            self._audit([Subject(*run)])
+        if (self._repeater.is_over or not self._has_all_runs) and (labels := self._find_uses().list_lost()):
+            if not self.may_leave_open:
+                names = join_with_and(sorted(labels))
+                reason = f"the keys in {names} have too many orders to try; use an OrderedDict"
+                raise NeedsPrecision(reason, Precision(labels))
+            self.open_labels |= labels
+
+    @property
+    def _varied_labels(self) -> Container[str] | None:
+        return None if self._uses is None else self._uses.labels
+
+    def _list_methods(self) -> set[str]:
+        """Return the names of those that must be repeated."""
+        if self._uses is None or self._varies_identity:
+            return {instance.name for instance in self._system.instances}
+        return self._uses.methods
+
+    def _select_trees(self, *kinds: str) -> list[int]:
+        system, methods = self._system, self._list_methods()
+        return [tree for tree in system.trees(*kinds) if system.instances[tree].name in methods]
 
     @property
     def _varies_identity(self) -> bool:
@@ -233,8 +304,13 @@ class DictOrderAudit:
 
     def _select_samples(self) -> list[_Sample]:
         may_all_vary = bool(self._orders.reordered_tables) or self._varies_identity
+        methods = self._list_methods()
+        if not methods.isdisjoint(self.direct_methods):
+            methods = methods | {_DIRECT_RUNS}
         return [
-            sample for (_, has_met_order), sample in self._samples.items() if has_met_order or may_all_vary
+            sample
+            for (name, has_met_order), sample in self._samples.items()
+            if name in methods and (has_met_order or may_all_vary)
         ]
 
     def _may_matter(self) -> bool:
@@ -266,7 +342,7 @@ class DictOrderAudit:
         """
         samples, system = self._select_samples(), self._system
         if any(sample.stride > 1 for sample in samples):
-            count = len(system.trees(*STEPS, *PREDICATES))
+            count = len(self._select_trees(*STEPS, *PREDICATES))
             if (
                 isinstance(scope, StoredStates)
                 and scope.expanded
@@ -275,11 +351,14 @@ class DictOrderAudit:
                 return self._list_stored_runs(scope, scope.expanded)
             self._has_all_runs = False
         shuffled = [Random(0).sample(sample.kept, len(sample.kept)) for sample in samples]
-        return ((tree, state) for trees, state in interleave(shuffled) for tree in trees)
+        runs, methods = interleave(shuffled), self._list_methods()
+        return (
+            (tree, state) for trees, state in runs for tree in trees if system.instances[tree].name in methods
+        )
 
     def _list_stored_runs(self, stored: StoredStates, expanded: int) -> Iterator[tuple[int, State]]:
         system = self._system
-        steps, others = system.trees(*STEPS), system.trees(*PREDICATES, "refines", VIEW)
+        steps, others = self._select_trees(*STEPS), self._select_trees(*PREDICATES, "refines", VIEW)
         for index in Random(0).sample(range(stored.size), stored.size):
             state = stored.load(index)
             yield from ((tree, state) for tree in others)
@@ -299,7 +378,7 @@ class DictOrderAudit:
         unlisted: list[Subject] = []
         has_step_property = False
         for subject in prober.select(starmap(Subject, runs)):
-            tree, state, variation = subject.tree, subject.state, Variation({})
+            tree, state, variation = subject.tree, subject.state, Variation({}, labels=self._varied_labels)
             if system.instances[tree].step_observations is not None:
                 has_step_property = True
                 continue
@@ -310,7 +389,9 @@ class DictOrderAudit:
                 unlisted.append(subject)
         self._has_all_runs &= not prober.has_left_out
         for subject in unlisted:
-            comparison = Comparison(self._repeater, subject, self._find_identities(), probes=False)
+            comparison = Comparison(
+                self._repeater, subject, self._find_identities(), self._varied_labels, probes=False
+            )
             all(comparison.try_variations())  # it stops after the early ones
         self._repeater.forget_covered()  # their loose slots are not audited, so they cover no other run
         # A run of a step property has only one of its two states, so the transitions are computed again.
@@ -360,11 +441,13 @@ class DictOrderAudit:
         return not (repeater.is_over or any(repeater.is_over for _ in chain.from_iterable(postponed)))
 
     def _try_variations(self, subject: Subject) -> Iterator[bool]:
-        comparison = Comparison(self._repeater, subject, self._find_identities())
-        for is_early in comparison.try_variations():
+        comparison = Comparison(self._repeater, subject, self._find_identities(), self._varied_labels)
+        is_brief = self.may_leave_open or self._uses is None
+        for is_early in comparison.try_variations(_FEW_ORDERS if is_brief else self._repeater.runs_left):
             self._labels |= comparison.labels
             yield is_early
         self._has_all_runs &= comparison.has_all_orders
+        self.has_skipped_orders |= not comparison.has_all_orders
         if comparison.loose_slots and subject.after is None:
             self._loose.append((subject, comparison.loose_slots))
 

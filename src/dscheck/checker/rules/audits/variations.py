@@ -10,7 +10,8 @@ So the slot of `busy` is loose: the comparison depends on its value, which the s
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Container, Hashable, Iterator
+from math import inf, prod
 from typing import Final
 
 from dscheck.checker.notation.context import setting
@@ -32,9 +33,16 @@ class Comparison:
     """The runs of a method in one state, or of a step property on one transition."""
 
     def __init__(
-        self, repeater: Repeater, subject: Subject, identities: Identities | None, *, probes: bool = True
+        self,
+        repeater: Repeater,
+        subject: Subject,
+        identities: Identities | None,
+        labels: Container[str] | None,
+        *,
+        probes: bool = True,
     ) -> None:
-        """With `probes`, only the dicts that the method lists are varied."""
+        """With `probes`, only the dicts that the method lists are varied. `labels` is as for `Variation`."""
+        self._varied_labels = labels
         self._repeater, self._subject, self._identities = repeater, subject, identities
         self._probes = probes and identities is None and subject.after is None
         self._sharing = repeater.system.model.layout.sharing
@@ -48,14 +56,17 @@ class Comparison:
         self.has_all_orders = True
         """False if a dict has had too many to try."""
 
-    def try_variations(self) -> Iterator[bool]:
+    def try_variations(self, max_orders: float = inf) -> Iterator[bool]:
         """Compare the outcomes of all variations. Before each, yield whether it is an early one.
+
+        If the dicts have more than `max_orders` combinations of orders, only the early ones are tried.
 
         Raises:
             NeedsPrecision: One has another outcome.
         """
         yield True
-        self._expected, decisions = self._evaluate(variation := Variation({})), variation.decisions
+        variation = Variation({}, labels=self._varied_labels)
+        self._expected, decisions = self._evaluate(variation), variation.decisions
         if self._identities is not None:  # built-in containers then replace the proxies, and are read whole
             decisions = self._compare({}, decisions)
         self.labels |= {decision.label for decision in decisions.values()}
@@ -66,6 +77,8 @@ class Comparison:
             for pick in range(1, min(decision.alternatives, _EARLY_ALTERNATIVES)):
                 yield True
                 pending.append(({where: pick}, self._compare({where: pick}, decisions)))
+        if prod(one.alternatives for one in decisions.values() if one.label != IDENTITY) > max_orders:
+            self.has_all_orders, pending = False, []
         while pending:
             picks, met = pending.pop()
             first = max((position + 1 for position, where in enumerate(met) if where in picks), default=0)
@@ -79,7 +92,7 @@ class Comparison:
 
     def _compare(self, picks: Picks, known: Decisions) -> Decisions:
         """Raise NeedsPrecision if a variation has another outcome; otherwise return its decisions."""
-        variation = Variation(picks, identities=self._identities)
+        variation = Variation(picks, identities=self._identities, labels=self._varied_labels)
         varied, decisions = self._evaluate(variation), variation.decisions
         if variation.has_changed_constant or (variation.may_pick_constant and varied.outcome is ModelError):
             return decisions  # had Python changed the constant here, the search would have noticed that

@@ -87,6 +87,9 @@ class DirectRunner:
         self._order_audit.sample_batch(batch, SAMPLING_INTERVAL if self._runs_inline else 1)
         uncompiled = (method for method in self.policy.methods.values() if not method.is_compiled)
         self._order_audit.uncompiled_runs = sum(method.direct_runs for method in uncompiled)
+        self._order_audit.direct_methods = {
+            one.name for one in self.policy.methods.values() if one.direct_runs
+        }
         self._sample(batch)
         if executor.linker is not None and self._may_run_inline:
             self._runs_inline = executor.linker.compiler.plan_inline_runs()

@@ -1,0 +1,24 @@
+"""Decides from the source which methods may observe the order of which dicts.
+
+    sum(self.used.values())              does not, if the search has stored only integers there
+    choose(list(self.jobs))              does not: the list has that order, but `choose` tries all its items
+    max(self.seen, key=self.seen.get)    does, since a tie goes to the first key
+
+This is an abstract interpretation of each method, with its calls inlined, until nothing more changes. It
+starts from the values that the search has stored. That suffices by induction: as long as no method has
+observed an order, Python has these values too. A method that does anything unknown counts as observing every
+dict that its code names.
+
+    summaries.py      the abstract objects
+    stored.py         those for the model's variables, messages and constants
+    loops.py          whether the iterations of a loop commute
+    heap.py           what a method has done to the abstract objects
+    expressions.py    evaluates expressions
+    statements.py     executes statements and calls
+    library.py        Python's and dscheck's own functions
+    containers.py     the methods of containers
+    selection.py      combines the results of all methods
+
+A *label* names a variable, as `Class.name`, or a message class. The *orders* of a container are the labels of
+the dicts on whose order its own depends. A method *observes* an order if its outcome may depend on it.
+"""

@@ -1,0 +1,139 @@
+"""What the methods of built-in containers and strings do to summaries."""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter
+from collections.abc import ItemsView, Iterator, KeysView, ValuesView
+from typing import Final
+
+from dscheck.checker.rules.audits.key_uses.expressions import Call, Expressions, select_part
+from dscheck.checker.rules.audits.key_uses.heap import Heap
+from dscheck.checker.rules.audits.key_uses.loops import Mode
+from dscheck.checker.rules.audits.key_uses.summaries import (
+    BOOL,
+    DICTS,
+    INT,
+    INTEGERS,
+    NONE,
+    NOTHING,
+    SETS,
+    STR,
+    Part,
+    Summary,
+    UnknownUseError,
+    Value,
+    only,
+    unite,
+)
+
+_VIEWS: Final[dict[str, type]] = {"keys": KeysView, "values": ValuesView, "items": ItemsView}
+_OF_STRINGS: Final = {
+    **dict.fromkeys(("startswith", "endswith", "isdigit"), BOOL),
+    **dict.fromkeys(("join", "lower", "upper", "strip", "replace", "removeprefix", "removesuffix"), STR),
+}
+
+
+def call_method(code: Expressions, receiver: Summary, name: str, call: Call) -> Value:
+    heap = code.heap
+    if call.keywords and name not in ("update", "sort"):
+        raise UnknownUseError
+    if name == "sort" and "key" in call.keywords:
+        heap.compare(code.call(call.keywords["key"], Call(call.node, [heap.read(receiver)])))
+    if name == "clear":
+        heap.write(receiver, Part.ANY, NOTHING, name)
+        heap.note_removal(receiver)
+        return NONE
+    if receiver.cls in DICTS:
+        return _call_on_dict(code, receiver, name, call)
+    if receiver.cls in (*SETS, KeysView):
+        return _call_on_set(heap, receiver, name, call)
+    if receiver.is_sequence:
+        return _call_on_sequence(heap, receiver, name, call)
+    if receiver.cls is not str or name not in _OF_STRINGS:
+        raise UnknownUseError
+    heap.observe_whole(given := unite(call.arguments))
+    return _OF_STRINGS[name] | (NOTHING if given <= STR else heap.fail())
+
+
+def _call_on_dict(code: Expressions, receiver: Summary, name: str, call: Call) -> Value:
+    heap = code.heap
+    match name, call.arguments:
+        case "keys" | "values" | "items", []:
+            return heap.wrap(call.node, _VIEWS[name], receiver)
+        case "get" | "pop" | "setdefault", [keys, *given]:
+            key = call.node.args[0] if isinstance(call.node, ast.Call) else None
+            part, default = select_part(receiver, key), unite(given) if given else NONE
+            heap.hash(keys)
+            if name == "setdefault":
+                heap.write(receiver, part, default, Mode.ORDERED, key)
+                heap.note_insertion(receiver, keys)
+            elif name == "pop":
+                heap.write(receiver, part, NOTHING, Mode.ORDERED, key)
+                heap.note_removal(receiver)
+                default = default if given else heap.fail()
+            return heap.read(receiver, part, key) | default
+        case "update", sources if receiver.cls is not Counter:
+            heap.write(receiver, Part.ANY, NOTHING, Mode.ORDERED)
+            code.merge(receiver, unite(sources), call.keywords)
+            return NONE
+        case "copy", []:
+            code.merge(result := heap.create(call.node, receiver.cls, receiver.constant), only(receiver))
+            return only(result)
+        case "total", [] if heap.read(receiver) <= INTEGERS:
+            return INT
+    raise UnknownUseError
+
+
+def _call_on_set(heap: Heap, receiver: Summary, name: str, call: Call) -> Value:
+    given = unite(call.arguments)
+    members = given if name in ("add", "discard", "remove") else heap.iterate(given)
+    heap.hash(members)
+    if name in ("isdisjoint", "issuperset", "issubset", "intersection", "intersection_update"):
+        heap.observe(frozenset(one for one in given if one.cls is Iterator))  # these may stop early
+    match name:
+        case "add" | "update":
+            heap.write(receiver, Part.ANY, members, "add")
+        case "discard" | "difference_update" | "intersection_update":
+            heap.write(receiver, Part.ANY, NOTHING, "discard")
+        case "remove":
+            heap.write(receiver, Part.ANY, heap.fail(), name)
+        case "copy" | "union" | "intersection" | "difference" | "symmetric_difference":
+            return heap.collect(call.node, receiver.cls, members | heap.read(receiver))
+        case "isdisjoint" | "issubset" | "issuperset":
+            heap.read_size(only(receiver))
+            return BOOL
+        case _:
+            raise UnknownUseError
+    return NONE
+
+
+def _call_on_sequence(heap: Heap, receiver: Summary, name: str, call: Call) -> Value:
+    match name, call.arguments:
+        case "append" | "appendleft", [item]:
+            heap.write(receiver, Part.ANY, item, "append")
+            heap.note_insertion(receiver)
+            return NONE
+        case "extend", [items]:
+            heap.write(receiver, Part.ANY, heap.iterate(items), "append")
+            heap.note_insertion(receiver, orders=heap.find_orders(items))
+            return NONE
+        case "copy", []:
+            return _copy_sequence(heap, receiver, call)
+        case "count", [item]:
+            heap.compare(item | heap.read(receiver))
+            return INT
+        case "index" | "insert" | "pop" | "popleft" | "remove" | "reverse" | "sort", given:
+            heap.compare(only(receiver) | unite(given))
+            heap.fail()
+            if name == "index":
+                return INT
+            heap.write(receiver, Part.ANY, unite(given[1:]), Mode.ORDERED)
+            return heap.read(receiver) if name in ("pop", "popleft") else NONE
+    raise UnknownUseError
+
+
+def _copy_sequence(heap: Heap, original: Summary, call: Call) -> Value:
+    if any(getattr(sample, "maxlen", None) for sample in original.samples):  # it would keep the last items
+        raise UnknownUseError
+    return heap.collect(call.node, original.cls, heap.read(original), heap.find_orders(only(original)))

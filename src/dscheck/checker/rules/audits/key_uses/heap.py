@@ -1,0 +1,294 @@
+"""What one method may have put into the abstract objects, and which orders it has observed.
+
+All of this only grows. So the method is interpreted again until `growth` stays the same.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections import OrderedDict, defaultdict
+from collections.abc import Hashable, ItemsView, Iterable, Iterator, KeysView, ValuesView
+from contextlib import contextmanager
+from enum import Enum, EnumType
+from typing import Any, Final
+
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.rules.audits.key_uses.loops import Access, Exit, Loop, Mode
+from dscheck.checker.rules.audits.key_uses.stored import Stored
+from dscheck.checker.rules.audits.key_uses.summaries import (
+    ATOMS,
+    DICTS,
+    INT,
+    NOTHING,
+    SETS,
+    STR,
+    VIEWS,
+    Code,
+    Frame,
+    Part,
+    Parts,
+    Summary,
+    UnknownUseError,
+    Value,
+    are_all,
+    only,
+    unite,
+)
+
+_MAX_ACCESSES: Final = 100_000
+"""This ends the analysis of cyclic data, and of code with too many paths of calls."""
+
+
+class Heap:
+    def __init__(self, stored: Stored) -> None:
+        self.stored = stored
+        self.observed: set[str] = set()
+        self.growth = self._access_count = 0
+        self.frame = Summary(Frame)
+        """That of the running function or comprehension."""
+        self.loops: list[Loop] = []
+        """Those that are running, also in the callers."""
+        self.network = Summary(list)
+        """The messages that the method sends."""
+        self.shrunk: set[Summary] = set()
+        """The dicts from which it removes keys."""
+        self._created: dict[Hashable, Summary] = {}
+        self._constants: dict[Hashable, Value] = {}
+        self._added: defaultdict[Summary, Parts] = defaultdict(dict)
+        self._orders: defaultdict[Hashable, set[str]] = defaultdict(set)
+        """By the summary of a container, or by a frame and the name of a local."""
+
+    # -- creation
+
+    def create(self, site: Hashable, cls: type, constant: Any = None, length: int | None = None) -> Summary:
+        new = Summary(cls, constant=constant, length=length)
+        summary = self._created.setdefault((self.frame, site, cls, constant, length), new)
+        for loop in self.loops:
+            loop.created.add(summary)
+        return summary
+
+    def collect(self, site: Hashable, cls: type, items: Value, orders: Iterable[str] = ()) -> Value:
+        """Return a new container or iterator."""
+        self.add(summary := self.create(site, cls), Part.ANY, items)
+        if cls in SETS:
+            self.compare(items)
+        self.add_orders(summary, orders)
+        return only(summary)
+
+    def create_tuple(self, site: Hashable, items: list[Value]) -> Value:
+        summary = self.create(site, tuple, length=len(items))
+        for position, item in enumerate(items):
+            self.add(summary, position, item)
+        return only(summary)
+
+    def wrap(self, site: Hashable, cls: type, source: Summary, constant: Any = None) -> Value:
+        """Return a view or a bound method."""
+        self.add(summary := self.create(site, cls, constant), Part.SOURCE, only(source))
+        return only(summary)
+
+    def summarize(self, name: Hashable, constants: Iterable[Any]) -> Value:
+        """Return the same value whenever it gets this name."""
+        if name not in self._constants:
+            self._constants[name] = self.stored.summarize(constants)
+        return self._constants[name]
+
+    # -- parts
+
+    def get(self, summary: Summary, part: Hashable = Part.ANY) -> Value:
+        """Return a part, without counting that as an access."""
+        found = unite(
+            value
+            for parts in (self.stored.list_parts(summary), self._added.get(summary, {}))
+            for name, value in parts.items()
+            if name == part or (Part.ANY in (name, part) and Part.KEYS not in (name, part))
+        )
+        for loop in self.loops:
+            if loop.is_shared(summary):
+                loop.outer |= found
+        return found
+
+    def add(self, summary: Summary, part: Hashable, value: Value) -> None:
+        """Extend a part, without counting that as an access."""
+        # An iterator is analysed where it is created, so it must not be kept for later.
+        if part is not Part.SOURCE and any(one.cls is Iterator for one in value):
+            raise UnknownUseError
+        self._extend(summary, part, value)
+
+    def pass_argument(self, frame: Summary, name: str, value: Value) -> None:
+        self.observe(frozenset(one for one in value if one.cls is Iterator))  # the callee may use it in parts
+        self._extend(frame, name, value)
+
+    def _extend(self, summary: Summary, part: Hashable, value: Value) -> None:
+        if not value <= (known := self._added[summary].get(part, NOTHING)):
+            self._added[summary][part] = known | value
+            self.growth += 1
+
+    def read(self, summary: Summary, part: Hashable = Part.ANY, key: ast.expr | None = None) -> Value:
+        """`key` is the expression that selects an entry of a dict."""
+        self._note(summary, Access(part, Mode.READ, False), key)
+        return self.get(summary, part)
+
+    def write(
+        self, summary: Summary, part: Hashable, value: Value, mode: Hashable, key: ast.expr | None = None
+    ) -> None:
+        is_constant = summary.samples and not (summary.labels or issubclass(summary.cls, Model | Node))
+        if is_constant or summary.cls is Code:
+            raise UnknownUseError
+        self._note(summary, Access(part, mode, True), key)
+        self.add(summary, part, value)
+
+    def _note(self, summary: Summary, access: Access, key: ast.expr | None) -> None:
+        self._access_count += 1
+        if self._access_count > _MAX_ACCESSES:
+            raise UnknownUseError
+        for loop in self.loops:
+            mode = access.mode
+            if summary.cls in DICTS and loop.is_key(self.frame, key):
+                mode = Mode.OWN_KEY
+            elif isinstance(mode, ast.expr) and not loop.is_invariant(self.frame, mode):
+                mode = Mode.ORDERED
+            if loop.is_shared(summary):
+                loop.accesses[summary].add(access._replace(mode=mode))
+
+    def note_insertion(self, summary: Summary, keys: Value = NOTHING, orders: Iterable[str] = ()) -> None:
+        """Note that a container grows in the order of the running loops, and in these further ones."""
+        self.compare(keys)
+        self.add(summary, Part.KEYS, keys)
+        running = (loop.orders for loop in self.loops if loop.is_shared(summary))
+        self.add_orders(summary, set(orders).union(*running))
+
+    def note_removal(self, summary: Summary) -> None:
+        if summary not in self.shrunk:
+            self.shrunk.add(summary)
+            self.growth += 1
+
+    def resolve_views(self, value: Value) -> Value:
+        return unite(self.get(one, Part.SOURCE) if one.cls in VIEWS else only(one) for one in value)
+
+    def read_size(self, value: Value) -> None:
+        for summary in self.resolve_views(value):
+            if summary.is_container:
+                self._note(summary, Access(Part.ANY, Mode.READ, False), None)
+
+    def iterate(self, value: Value) -> Value:
+        """Return the items that a loop would get."""
+        self.read_size(value)
+        return unite(map(self.get_items, value))
+
+    def get_items(self, summary: Summary) -> Value:
+        cls = summary.cls
+        if cls in (*DICTS, *VIEWS):
+            dicts = self.resolve_views(only(summary))
+            keys = unite(self.get(one, Part.KEYS) for one in dicts)
+            if cls in (*DICTS, KeysView):
+                return keys
+            values = unite(map(self.get, dicts))
+            return values if cls is ValuesView else self.create_tuple((ItemsView, summary), [keys, values])
+        if cls is Iterator:  # this uses it up
+            self._note(summary, Access(Part.ANY, Mode.ORDERED, True), None)
+        if summary.is_container or cls is Iterator:
+            return self.get(summary)
+        if cls in (range, bytes, str):
+            return STR if cls is str else INT
+        if type(summary.constant) is EnumType:
+            return self.summarize(summary, summary.constant)
+        if cls is Code or issubclass(cls, Enum):
+            raise UnknownUseError
+        return self.fail()
+
+    def walk(self, value: Value) -> Iterator[Summary]:
+        """Read and yield all that `==` would compare."""
+        pending, seen = list(value), set(value)
+        while pending:
+            yield (summary := pending.pop())
+            if summary.cls not in ATOMS and not issubclass(summary.cls, Model | Node):
+                parts = (self.read(summary) | self.get(summary, Part.KEYS)) - seen
+                seen |= parts
+                pending += parts
+
+    # -- orders
+
+    def find_orders(self, value: Value) -> set[str]:
+        orders: set[str] = set()
+        for summary in self.resolve_views(value):
+            orders.update(self._orders.get(summary, ()))
+            if summary.cls in DICTS and summary.cls is not OrderedDict:
+                orders |= summary.labels
+        return orders
+
+    def add_orders(self, subject: Hashable, orders: Iterable[str]) -> None:
+        is_set = isinstance(subject, Summary) and subject.cls in SETS  # its order has its own audit
+        if not is_set and (new := set(orders) - self._orders[subject]):
+            self._orders[subject] |= new
+            self.growth += 1
+
+    def observe(self, value: Value) -> None:
+        self.observed |= self.find_orders(value)
+
+    def observe_local(self, frame: Summary, name: str) -> None:
+        self.observed.update(self._orders.get((frame, name), ()))
+
+    def observe_whole(self, value: Value) -> None:
+        self.observe(frozenset(self.walk(value)))
+
+    def compare(self, value: Value) -> None:
+        """Observe the orders that `==` and `hash` depend on."""
+        self.observe(frozenset(one for one in self.walk(value) if one.is_sequence or one.cls is OrderedDict))
+
+    def hash(self, value: Value) -> None:
+        self.compare(value)
+        if any(one.cls.__hash__ is None for one in self.walk(value)):
+            self.fail()
+
+    def is_totally_ordered(self, value: Value) -> bool:
+        """Return whether `<` accepts any two of its objects, and only identical values are tied."""
+        if len({one.cls for one in value}) > 1:
+            return False
+        if not value or not are_all(value, tuple):
+            return are_all(value, int, str, bytes, Node)
+        length = max(one.length or 0 for one in value)
+        has_lengths = all(one.length is not None for one in value)
+        parts: Iterable[Hashable] = range(length) if has_lengths else [Part.ANY]
+        return all(self.is_totally_ordered(unite(self.get(one, part) for one in value)) for part in parts)
+
+    def list_copies(self) -> Iterator[tuple[str, str]]:
+        """Yield each order that a dict takes into the next state, with the label of its new holder.
+
+        A sequence that does so observes it.
+        """
+        held = [(one.cls.__name__, only(one)) for one in self.get(self.network)]
+        for summary, parts in list(self._added.items()):
+            held += [(label, only(summary)) for label in summary.labels]
+            if issubclass(summary.cls, Model | Node):
+                held += [(f"{summary.cls.__name__}.{name}", value) for name, value in parts.items()]
+        for label, value in held:
+            self.compare(value)
+            contents = frozenset(self.walk(value))
+            if any(isinstance(one.constant, ast.AST) for one in contents):  # a closure has more contents
+                raise UnknownUseError
+            yield from ((order, label) for order in self.find_orders(contents))
+
+    # -- loops
+
+    @contextmanager
+    def running(self, loop: Loop) -> Iterator[Loop]:
+        self.loops.append(loop)
+        yield loop
+        self.loops.pop()
+        if loop.has_competing_exits:
+            self.observed |= loop.orders
+        for summary, part in loop.list_conflicts():
+            if summary.cls is Frame:
+                self.add_orders((summary, part), loop.orders)
+            else:
+                self.observed |= loop.orders
+
+    def leave_loops(self, way: Exit) -> None:
+        for loop in self.loops:
+            loop.exits.add(way)
+
+    def fail(self) -> Value:
+        """Note that an exception is possible here."""
+        self.leave_loops(Exit.FAILURE)
+        return NOTHING

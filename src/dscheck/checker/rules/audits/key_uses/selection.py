@@ -1,0 +1,173 @@
+"""Selects the dicts whose lost order may matter, and the methods that the audit must repeat for them.
+
+An order matters if a method observes it, or copies it to a dict whose order matters or is in the state.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from functools import cache
+from itertools import product
+from types import FunctionType
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from dscheck.checker.notation.code_names import used_names
+from dscheck.checker.notation.find_globals import find_named_objects
+from dscheck.checker.notation.properties import MONITORED, TEMPORAL
+from dscheck.checker.notation.run import name_holder
+from dscheck.checker.notation.views import VIEW
+from dscheck.checker.rules.audits.instrumenting import is_model_code
+from dscheck.checker.rules.audits.key_uses.heap import Heap
+from dscheck.checker.rules.audits.key_uses.statements import Interpreter
+from dscheck.checker.rules.audits.key_uses.stored import Stored
+from dscheck.checker.rules.audits.key_uses.summaries import UnknownUseError, Value
+from dscheck.checker.rules.instances import CONDITION, CONJUNCT, CONTINUATION, STEPS, SYMMETRY_CHECK, Instance
+from dscheck.common.limits import raise_if_out_of_memory
+from dscheck.common.user_frames import nested_codes
+
+if TYPE_CHECKING:
+    from dscheck.checker.rules.compiled_model import CompiledModel
+
+_WITHOUT_OWN_CODE: Final = (CONJUNCT, CONTINUATION, SYMMETRY_CHECK, TEMPORAL, *MONITORED)
+_LOOKUPS: Final = frozenset(
+    (
+        "getattr",
+        "setattr",
+        "attrgetter",
+        "methodcaller",
+        "vars",
+        "__dict__",
+        "__getattribute__",
+        "eval",
+        "exec",
+    )
+)
+"""Code that uses one of these can reach a variable without naming it."""
+
+
+class _Uses(NamedTuple):
+    observed: set[str]
+    copies: set[tuple[str, str]]
+    """The labels from and to which the method may copy an order."""
+
+
+class KeyUses:
+    def __init__(self, system: CompiledModel) -> None:
+        self._system, self._layout = system, system.model.layout
+        self._stored = Stored(system.encoding, lambda name: not is_model_code(name))
+        self._list_packed = cache(self._stored.list_packed)
+        uses = list(self._analyze_methods())
+        copies = {copy for _, one in uses for copy in one.copies}
+        observed = {label for _, one in uses for label in one.observed}
+        kept = {target for source, target in copies if source != target and self._keeps_order(target)}
+        relevant = _close(observed | kept, {(target, source) for source, target in copies})
+        self.labels = relevant & _close(filter(self._is_lost, relevant), copies)
+        """Those whose order matters, and is lost or may come from one that is."""
+        self.methods = {
+            name
+            for name, one in uses
+            if one.observed & self.labels or any(self.labels.issuperset(copy) for copy in one.copies)
+        }
+
+    def list_lost(self) -> frozenset[str]:
+        """Return those of `labels` that the states must record. The audit's runs may add some."""
+        return frozenset(filter(self._is_lost, self.labels))
+
+    def _keeps_order(self, label: str) -> bool:
+        return self._layout.precision.keeps_order(label)
+
+    def _is_lost(self, label: str) -> bool:
+        """Return whether the states may have merged two orders of a dict with this label."""
+        orders = self._system.encoding.key_orders
+        if self._keeps_order(label):
+            return False
+        dicts = (one for one in self._layout.collections if one.empty is not None and not one.has_positions)
+        if label in orders.reordered_tables or label in map(name_holder, dicts):
+            return True
+        return bool(orders.count) and orders.has_unstable_pair(self._list_packed(label))
+
+    def _analyze_methods(self) -> Iterator[tuple[str, _Uses]]:
+        groups: defaultdict[tuple[str, Any], list[Instance]] = defaultdict(list)
+        for instance in self._system.instances:
+            if instance.kind not in _WITHOUT_OWN_CODE and not _is_built_in(instance.source):
+                groups[instance.name, instance.source].append(instance)
+        for (name, source), instances in groups.items():
+            for process in vars(source).get("processes", [None]):
+                try:
+                    yield name, self._interpret(instances, process)
+                except Exception as error:  # besides UnknownUseError, the user's objects may raise anything
+                    raise_if_out_of_memory(error)
+                    named = self._list_named(instances[0], process)
+                    is_step = instances[0].kind in STEPS
+                    yield (
+                        name,
+                        _Uses(named, set(product(named, named | self._messages)) if is_step else set()),
+                    )
+
+    def _interpret(self, instances: list[Instance], process: Any) -> _Uses:
+        heap, kind = Heap(self._stored), instances[0].kind
+        function = process.function if process else instances[0].source
+        if kind in ("refines", CONDITION) or type(function) is not FunctionType:
+            raise UnknownUseError
+        if process is None:
+            arguments = self._summarize_arguments(heap, instances)
+        elif any(map(self._list_packed, self._label_frames(process))):
+            raise UnknownUseError
+        else:
+            arguments = list(map(self._stored.summarize, zip(*process.instances, strict=True)))
+        model = self._stored.summarize([self._system.model])
+        result = Interpreter(heap, function, is_invariant=kind == "always").run([model, *arguments])
+        if kind == VIEW:
+            heap.observe_whole(result)
+        heap.compare(result)
+        copies = set(heap.list_copies())
+        return _Uses(heap.observed, copies)
+
+    def _summarize_arguments(self, heap: Heap, instances: list[Instance]) -> list[Value]:
+        stored, first = self._stored, instances[0]
+        if first.kind not in ("receive", "fault"):
+            return list(map(stored.summarize, zip(*(one.args for one in instances), strict=True)))
+        handler = self._system.model.handler
+        messages = stored.summarize(one for one in stored.sent if handler(one).function is first.source)
+        nodes = stored.summarize(one.delivery.dst if one.delivery else one.args[0] for one in instances)
+        return [nodes, messages if first.delivery else heap.collect("batch", tuple, messages)]
+
+    def _label_frames(self, process: Any) -> set[str]:
+        return {name_holder(place) for place, one in self._layout.processes.places.items() if one is process}
+
+    @property
+    def _messages(self) -> set[str]:
+        return {type(one).__name__ for one in (*self._stored.sent, *self._stored.members) if one._packed}
+
+    def _list_named(self, instance: Instance, process: Any) -> set[str]:
+        """Return the labels of all that a method may read or write."""
+        words = self._list_words(process.function if process else instance.source)
+        variables = {
+            label for label in self._stored.variables if words is None or label.rpartition(".")[2] in words
+        }
+        return variables | self._messages | self._label_frames(process)
+
+    def _list_words(self, function: Any) -> set[str] | None:
+        """Return the names, also in strings, that a function and its callees have; None stands for all."""
+        code = find_named_objects(type(self._system.model), self._layout.precision.modules)
+        words: set[str] = set()
+        for called in code.list_called(function):
+            words |= used_names(called.__code__)
+            # A pattern such as `case Server(log=[])` has its names in a constant, and so has a format.
+            for nested in nested_codes(called.__code__):
+                words.update(re.findall(r"\w+", repr(nested.co_consts)))
+        return words if _LOOKUPS.isdisjoint(words) and code.escaping_names is not None else None
+
+
+def _is_built_in(function: Any) -> bool:
+    """Return whether it is a fault, or an implicit @ends, and so runs none of the model's code."""
+    return function.__module__.startswith("dscheck.checker.")
+
+
+def _close(labels: Iterable[str], edges: set[tuple[str, str]]) -> set[str]:
+    reached = set(labels)
+    while new := {target for source, target in edges if source in reached} - reached:
+        reached |= new
+    return reached

@@ -1,0 +1,215 @@
+"""Summaries of the objects that exist before a method runs: stored values, messages and constants."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from dataclasses import fields, is_dataclass
+from enum import Enum
+from functools import cache, cached_property
+from itertools import cycle, islice
+from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, ModuleType
+from typing import Any, Final, Generic, NewType
+
+from dscheck._engine import Packed
+from dscheck.checker.notation.codec import HashOrderedSet, SortedSet, unpack
+from dscheck.checker.notation.constants import ReadOnlyDict, ReadOnlyList, ReadOnlySet
+from dscheck.checker.notation.items import Items
+from dscheck.checker.notation.messages import Message, unwrap_hash
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.run import Place, name_holder
+from dscheck.checker.notation.shapes import Part as SplitPart
+from dscheck.checker.notation.shapes import list_class_members
+from dscheck.checker.notation.type_calls import restore_builtin
+from dscheck.checker.notation.variables import TableVariable
+from dscheck.checker.rules.audits.key_uses.summaries import (
+    ATOMS,
+    DICTS,
+    LISTS,
+    SETS,
+    Code,
+    Part,
+    Parts,
+    Summary,
+    UnknownUseError,
+    Value,
+)
+from dscheck.checker.rules.encoding import Encoding
+from dscheck.common.annotations import list_attributes
+
+_IMITATED: Final[dict[type, type]] = {
+    **dict.fromkeys((SortedSet, HashOrderedSet, ReadOnlySet), set),
+    ReadOnlyDict: dict,
+    ReadOnlyList: list,
+}
+_CODE: Final = (type, FunctionType, BuiltinFunctionType, ModuleType, NewType)
+_KNOWN_BASES: Final = frozenset((*Model.__mro__, *Node.__mro__, *Message.__mro__, Generic))
+_CONSTRUCTORS: Final = ("__init__", "__post_init__", "__init_subclass__")
+
+
+class Stored:
+    def __init__(self, encoding: Encoding, is_library: Callable[[str], bool]) -> None:
+        self.layout, self.is_library = encoding.layout, is_library
+        self._splits = encoding.slots.splits
+        self._slots = {slot.place: slot for slot in encoding.slots.all()}
+        self._of_network = list(encoding.network.places())
+        self._places: defaultdict[str, list[Place]] = defaultdict(list)
+        for place in self._slots:
+            self._places[name_holder(place)].append(place)
+        self._owners: defaultdict[type, list[Any]] = defaultdict(list)
+        for owner in (self.layout.model, *self.layout.nodes):
+            self._owners[type(owner)].append(owner)
+        self._unique: dict[int, Summary] = {}
+        self._list_values = cache(lambda place: list(self._slots[place].cover_values().values()))
+        self.list_parts = cache(self._list_parts)
+        self.list_members = cache(list_class_members)
+        self.read_variable = cache(self._read_variable)
+        self.check_class = cache(self._check_class)
+
+    # -- the state
+
+    @property
+    def variables(self) -> Iterable[str]:
+        """Their labels."""
+        return self._places.keys()
+
+    @cached_property
+    def sent(self) -> list[Message]:
+        held = [[place.key, *self._list_values(place)] for place in self._of_network]
+        return [one for one in _flatten(held) if isinstance(one, Message)]
+
+    @cached_property
+    def messages(self) -> Value:
+        return self.summarize(self.sent)
+
+    @cached_property
+    def members(self) -> list[Message]:
+        """The messages that are members of sets or keys of dicts, in variables or in the network."""
+        return [place.key for place in self._slots if isinstance(place.key, Message)]
+
+    def list_packed(self, label: str) -> list[Packed]:
+        """Return the values of a variable or message class that have a dict with several keys."""
+        values = [self._list_values(place) for place in self._places.get(label, ())]
+        messages = [one._packed for one in (*self.sent, *self.members) if type(one).__name__ == label]
+        return [one for one in _flatten([values, messages]) if type(one) is Packed and one.has_order]
+
+    def _read_variable(self, cls: type, name: str) -> Value:
+        label = f"{cls.__name__}.{name}"
+        entries = [
+            (collection.key, set() if collection.empty is None else collection.empty)
+            for collection in self.layout.collections
+            if name_holder(collection) == label
+        ]
+        for place in self._places.get(label, ()):
+            if not isinstance(place, SplitPart):
+                entries += [((place.within or place).key, sample) for sample in self._list_samples(place)]
+        if isinstance(self.layout.variable(self._owners[cls][0], name), TableVariable):
+            return self.summarize([{key: sample} for key, sample in entries], frozenset([label]))
+        return self.summarize([sample for _, sample in entries], frozenset([label]))
+
+    def _list_samples(self, place: Place) -> Iterator[Any]:
+        """Yield the objects at a place; for a member, its set or dict with no other member."""
+        values = self._list_values(place)
+        if split := self._splits.get(place):
+            columns = list(map(self._list_values, split.parts))
+            rows = islice(zip(*map(cycle, columns), strict=True), max(map(len, columns)))
+            values = list(map(split.join, rows))
+        for value in values:
+            if place.within is None:
+                yield list(map(unpack, value)) if type(value) is Items else unpack(value)
+            elif place.within.empty is None:
+                yield {place.key}
+            elif value:
+                sample = place.within.empty.copy()
+                sample[place.key] = unpack(value[0])
+                yield sample
+
+    # -- objects
+
+    def summarize(self, objects: Iterable[Any], labels: frozenset[str] = frozenset()) -> Value:
+        by_class: defaultdict[type, list[Any]] = defaultdict(list)
+        for one in objects:
+            by_class[_IMITATED.get(type(one), type(one))].append(one)
+        summaries: set[Summary] = set()
+        for cls, samples in by_class.items():
+            if cls in ATOMS:
+                summaries |= ATOMS[cls]
+            elif issubclass(cls, _CODE):
+                for code in map(restore_builtin, samples):
+                    summaries.add(self._unique.setdefault(id(code), Summary(Code, constant=code)))
+            else:
+                summaries.add(self._summarize_instances(cls, samples, labels))
+        return frozenset(summaries)
+
+    def _summarize_instances(self, cls: type, samples: list[Any], labels: frozenset[str]) -> Summary:
+        self.check_class(cls)
+        if issubclass(cls, Model | Node):
+            if not all(one.layout is self.layout for one in samples) or cls not in self._owners:
+                raise UnknownUseError
+            return self._unique.setdefault(id(self._owners[cls]), Summary(cls, self._owners[cls]))
+        if issubclass(cls, Message):
+            labels |= {cls.__name__}
+        has_length = issubclass(cls, tuple) and len(set(map(len, samples))) == 1
+        return Summary(cls, samples, labels, length=len(samples[0]) if has_length else None)
+
+    def _check_class(self, cls: type) -> None:
+        """Raise UnknownUseError if an operator on its instances may run code."""
+        if cls in (tuple, *DICTS, *SETS, *LISTS):
+            return
+        if is_dataclass(cls) and not all(field.compare for field in fields(cls)):
+            raise UnknownUseError  # a set would keep the first of two equal records
+        is_named_tuple = issubclass(cls, tuple) and hasattr(cls, "_fields")
+        for base in cls.__mro__:
+            if base in _KNOWN_BASES or (base is tuple and is_named_tuple):
+                continue
+            if issubclass(cls, Enum) and (base.__module__ == "enum" or base in ATOMS):
+                continue
+            if self.is_library(base.__module__):
+                raise UnknownUseError
+            for name, member in list_attributes(base):
+                if name.startswith("__") and name not in _CONSTRUCTORS and self.is_written(member, base):
+                    raise UnknownUseError
+
+    def is_written(self, method: Any, cls: type) -> bool:
+        """Return whether a special method is the user's, and not generated for a record or enum."""
+        function = unwrap_hash(getattr(method, "__func__", method))
+        function = getattr(function, "__wrapped__", function)
+        if type(function) is not FunctionType:
+            return False
+        if function.__code__.co_filename == "<string>":
+            return not (is_dataclass(cls) or issubclass(cls, tuple))
+        return function.__globals__.get("__name__") not in ("collections", "dataclasses", "enum", "typing")
+
+    def _list_parts(self, summary: Summary) -> Parts:
+        children: defaultdict[Hashable, list[Any]] = defaultdict(list)
+        if not issubclass(summary.cls, Model | Node | Enum):
+            for sample in summary.samples:
+                for part, child in self._list_children(summary, sample):
+                    children[part].append(child)
+        return {part: self.summarize(objects, summary.labels) for part, objects in children.items()}
+
+    def _list_children(self, summary: Summary, sample: Any) -> Iterator[tuple[Hashable, Any]]:
+        if summary.cls in DICTS:
+            for key, value in sample.items():
+                yield Part.KEYS, key
+                yield (key if type(key) is str else Part.ANY), value
+        elif summary.length is not None:
+            yield from enumerate(sample)
+        elif summary.is_container:
+            yield from ((Part.ANY, item) for item in sample)
+        else:
+            members = self.list_members(summary.cls).items()
+            slots = [name for name, member in members if type(member) is MemberDescriptorType]
+            caches = ("_key", "_packed") if isinstance(sample, Message) else ()
+            for name in (*getattr(sample, "__dict__", ()), *slots):
+                if name not in caches and hasattr(sample, name):
+                    yield name, getattr(sample, name)
+
+
+def _flatten(values: Iterable[Any]) -> Iterator[Any]:
+    for value in values:
+        if type(value) in (list, tuple, Items):
+            yield from _flatten(value)
+        else:
+            yield value

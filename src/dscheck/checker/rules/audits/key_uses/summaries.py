@@ -1,0 +1,87 @@
+"""Abstract objects. A `Summary` stands for some objects of one class, and a `Value` for any of several.
+
+The objects are either those at one position of a variable or constant, or those that one expression creates.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Hashable, ItemsView, Iterable, KeysView, Sequence, ValuesView
+from dataclasses import dataclass
+from enum import Enum, auto
+from types import NoneType
+from typing import Any, Final
+
+DICTS: Final = (dict, defaultdict, Counter, OrderedDict)
+SETS: Final = (set, frozenset)
+LISTS: Final = (list, deque)
+VIEWS: Final = (KeysView, ValuesView, ItemsView)
+
+
+class UnknownUseError(Exception):
+    """The code does something that the analysis has no rule for."""
+
+
+class Part(Enum):
+    """The parts of a summary besides attributes, string keys, and the positions of a tuple."""
+
+    ANY = auto()
+    """An item at an unknown key or position."""
+    KEYS = auto()
+    SOURCE = auto()
+    """The dict of a view, the receiver of a method, or the result of a call."""
+
+
+class Code:
+    """The class of a summary whose `constant` is a function, class or module."""
+
+
+class Frame:
+    """The class of a summary whose parts are local variables."""
+
+
+@dataclass(eq=False)
+class Summary:
+    cls: type
+    samples: Sequence[Any] = ()
+    """Objects that together have all its parts; none if the method creates it."""
+    labels: frozenset[str] = frozenset()
+    """Where the state has it."""
+    constant: Any = None
+    length: int | None = None
+    """That of a tuple, if it is known."""
+
+    @property
+    def is_sequence(self) -> bool:
+        return issubclass(self.cls, (tuple, *LISTS))
+
+    @property
+    def is_container(self) -> bool:
+        return self.is_sequence or self.cls in (*DICTS, *SETS)
+
+
+Value = frozenset[Summary]
+Parts = dict[Hashable, Value]
+
+ATOMS: Final[dict[type, Value]] = {
+    cls: frozenset([Summary(cls)]) for cls in (NoneType, bool, int, float, str, bytes, range)
+}
+NOTHING: Final[Value] = frozenset()
+NONE: Final = ATOMS[NoneType]
+BOOL: Final = ATOMS[bool]
+INT: Final = ATOMS[int]
+STR: Final = ATOMS[str]
+INTEGERS: Final = INT | BOOL
+NUMBERS: Final = INTEGERS | ATOMS[float]
+
+
+def only(summary: Summary) -> Value:
+    return frozenset([summary])
+
+
+def unite(values: Iterable[Value]) -> Value:
+    return NOTHING.union(*values)
+
+
+def are_all(value: Value, *classes: type) -> bool:
+    return all(issubclass(summary.cls, classes) for summary in value)
