@@ -64,7 +64,7 @@ class Flag(Model):
 
 
 class Refining(Line):
-    @refines(Flag)
+    @refines(lambda _: Flag())
     def as_flag(self, flag):
         flag.is_set = self.is_swapped()
 
@@ -86,7 +86,7 @@ class Serving(Line):
 class Harmless(Line):
     @always
     def has_two_if_swapped(self):
-        return len(self.waiting) == 2 or not self.is_swapped()
+        return not self.is_swapped() or len(self.waiting) == 2
 
 
 def test_a_violation_outside_the_sample_is_found():

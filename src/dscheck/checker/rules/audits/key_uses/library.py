@@ -190,7 +190,7 @@ def _copy(code: Expressions, _: Any, call: Call) -> Value:
 def _construct(code: Expressions, cls: Any, call: Call) -> Value:
     heap, stored = code.heap, code.heap.stored
     stored.check_class(cls)
-    if type(cls) is not type or issubclass(cls, Model | Node):
+    if cls.__class__.__call__ is not type.__call__ or issubclass(cls, Model | Node):
         raise UnknownUseError
     is_tuple = issubclass(cls, tuple)
     result = heap.create(call.node, cls, length=len(cls._fields) if is_tuple else None)

@@ -10,15 +10,14 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from functools import cache
 from itertools import product
+from operator import attrgetter, methodcaller
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from dscheck.checker.notation.code_names import used_names
-from dscheck.checker.notation.find_globals import find_named_objects
+from dscheck.checker.notation.code_names import LOOKUPS, used_names
 from dscheck.checker.notation.properties import MONITORED, TEMPORAL
 from dscheck.checker.notation.run import name_holder
 from dscheck.checker.notation.views import VIEW
-from dscheck.checker.rules.audits.instrumenting import is_model_code
 from dscheck.checker.rules.audits.key_uses.heap import Heap
 from dscheck.checker.rules.audits.key_uses.statements import Interpreter
 from dscheck.checker.rules.audits.key_uses.stored import Stored
@@ -31,20 +30,7 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.compiled_model import CompiledModel
 
 _WITHOUT_OWN_CODE: Final = (CONJUNCT, CONTINUATION, SYMMETRY_CHECK, TEMPORAL, *MONITORED)
-_LOOKUPS: Final = frozenset(
-    (
-        "getattr",
-        "setattr",
-        "attrgetter",
-        "methodcaller",
-        "vars",
-        "__dict__",
-        "__getattribute__",
-        "eval",
-        "exec",
-    )
-)
-"""Code that uses one of these can reach a variable without naming it."""
+_BY_COMPUTED_NAME: Final = LOOKUPS | {"setattr", "methodcaller", "__getattribute__"}
 
 
 class _Uses(NamedTuple):
@@ -56,7 +42,7 @@ class _Uses(NamedTuple):
 class KeyUses:
     def __init__(self, system: CompiledModel) -> None:
         self._system, self._layout = system, system.model.layout
-        self._stored = Stored(system.encoding, lambda name: not is_model_code(name))
+        self._stored = Stored(system.encoding)
         self._list_packed = cache(self._stored.list_packed)
         uses = list(self._analyze_methods())
         copies = {copy for _, one in uses for copy in one.copies}
@@ -151,19 +137,23 @@ class KeyUses:
 
     def _list_words(self, function: Any) -> set[str] | None:
         """Return the names, also in strings, that a function and its callees have; None stands for all."""
-        code = find_named_objects(type(self._system.model), self._layout.precision.modules)
+        code = self._layout.code
+        # A package that gets a node may use any of its variables, and so may a global `attrgetter`.
+        has_getter = any(type(visit.value) in (attrgetter, methodcaller) for visit in code.reached.values())
+        if has_getter or any(code.list_assumptions()):
+            return None
         words: set[str] = set()
         for called in code.list_called(function):
             words |= used_names(called.__code__)
             # A pattern such as `case Server(log=[])` has its names in a constant, and so has a format.
             for nested in nested_codes(called.__code__):
                 words.update(re.findall(r"\w+", repr(nested.co_consts)))
-        return words if _LOOKUPS.isdisjoint(words) and code.escaping_names is not None else None
+        return words if _BY_COMPUTED_NAME.isdisjoint(words) else None
 
 
 def _is_built_in(function: Any) -> bool:
     """Return whether it is a fault, or an implicit @ends, and so runs none of the model's code."""
-    return function.__module__.startswith("dscheck.checker.")
+    return str(function.__module__).startswith("dscheck.checker.")
 
 
 def _close(labels: Iterable[str], edges: set[tuple[str, str]]) -> set[str]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from functools import cache, cached_property
@@ -49,8 +49,8 @@ _CONSTRUCTORS: Final = ("__init__", "__post_init__", "__init_subclass__")
 
 
 class Stored:
-    def __init__(self, encoding: Encoding, is_library: Callable[[str], bool]) -> None:
-        self.layout, self.is_library = encoding.layout, is_library
+    def __init__(self, encoding: Encoding) -> None:
+        self.layout, self.is_library = encoding.layout, encoding.layout.code.is_library
         self._splits = encoding.slots.splits
         self._slots = {slot.place: slot for slot in encoding.slots.all()}
         self._of_network = list(encoding.network.places())
