@@ -21,7 +21,7 @@ from collections.abc import Callable, Hashable, Iterator
 from functools import wraps
 from itertools import pairwise
 from types import CodeType, FrameType
-from typing import Final, Literal, TypeVar
+from typing import Final, Literal, NamedTuple, TypeVar
 
 from dscheck.common.errors import ModelError
 from dscheck.common.interpreter import is_bytecode_known
@@ -32,6 +32,9 @@ Span = tuple[int | None, ...]
 """The first and last line, and the first and last column, of an expression."""
 
 _MAX_REMEMBERED: Final = 10_000
+_MAX_IMPORT_LEVEL: Final = 4
+"""The most dots that a relative import is taken to have, if the bytecode is not known."""
+_ATTRIBUTE_OPCODES: Final = ("LOAD_ATTR", "LOAD_METHOD", "STORE_ATTR")
 _BINDING_OPCODES: Final = {
     "global": "STORE_GLOBAL",
     "nonlocal": "STORE_DEREF",
@@ -168,6 +171,48 @@ def list_bound_names(code: CodeType, kind: Literal["global", "nonlocal", "attrib
     return {one.argval for steps in _iter_having(code, opname) for one in steps if one.opname == opname}
 
 
+class Import(NamedTuple):
+    module: str
+    local: str | None = None
+    """The name that the statement binds; None if that is not known."""
+    member: str | None = None
+    """What `from` takes of the module."""
+
+
+def read_imports(code: CodeType) -> list[Import]:
+    """Return what the `import` statements of a function may bind.
+
+    >>> [*map(tuple, read_imports(compile("import a.b, c.d as e; from ..f import g as h", "", "exec")))]
+    [('a', 'a', None), ('c.d', 'e', None), ('..f', 'h', 'g')]
+    """
+    if not is_bytecode_known():
+        names = sorted(list_bound_names(code, "module"))
+        return [Import("." * level + name) for name in names for level in range(_MAX_IMPORT_LEVEL + 1)]
+    return _read_known_imports(code)
+
+
+@once_per_code
+def _read_known_imports(code: CodeType) -> list[Import]:
+    imports: list[Import] = []
+    for steps in _iter_having(code, "IMPORT_NAME"):
+        for index, one in enumerate(steps):
+            if one.opname == "IMPORT_NAME":
+                imports += _read_import(*steps[index - 2 :])
+    return imports
+
+
+def _read_import(
+    level: dis.Instruction, members: dis.Instruction, name: dis.Instruction, *later: dis.Instruction
+) -> list[Import]:
+    module = "." * level.argval + name.argval
+    stored = (one.argval for one in later if one.opname.startswith("STORE_"))
+    targets = (target[0] if type(target) is tuple else target for target in stored)
+    if type(members.argval) is tuple:
+        return [Import(module, next(targets), member) for member in members.argval]
+    binds_submodule = later[0].opname == "IMPORT_FROM"
+    return [Import(module if binds_submodule else module.partition(".")[0], next(targets))]
+
+
 def may_read_global(code: CodeType, name: str) -> bool:
     """Return whether a function may use one of its names as a global, and not only as an attribute."""
     return not is_bytecode_known() or any(
@@ -177,27 +222,30 @@ def may_read_global(code: CodeType, name: str) -> bool:
     )
 
 
-def may_pass_on(code: CodeType, name: str) -> bool:
-    """Return whether a function may do more with a variable or attribute than to use its attributes by name.
+def list_passed_paths(code: CodeType) -> set[str] | None:
+    """Return the dotted names with which a function does more than to take an attribute; None for any.
 
-    >>> [may_pass_on(compile(x, "", "eval"), "wire") for x in ("shop.wire.f()", "f(wire)", "wire.__dict__")]
+    >>> ["a.b" in list_passed_paths(compile(x, "", "eval")) for x in ("a.b.f()", "f(a.b)", "a.b.__dict__")]
     [False, True, True]
     """
-    return not is_bytecode_known() or name in _list_passed_names(code)
+    return _read_passed_paths(code) if is_bytecode_known() else None
 
 
 @once_per_code
-def _list_passed_names(code: CodeType) -> set[str]:
+def _read_passed_paths(code: CodeType) -> set[str]:
     passed: set[str] = set()
     for nested in nested_codes(code):
-        for one, after in pairwise(_list_instructions(nested)):
+        path = ""
+        for one in _list_instructions(nested):
+            if one.opname in _ATTRIBUTE_OPCODES and one.argval not in ("__dict__", "__getattribute__"):
+                path += f".{one.argval}"
+                continue
+            passed.add(path)
+            path = ""
             if "LOAD_" in one.opname and "CONST" not in one.opname:
                 # Since Python 3.13, one instruction can load two locals.
-                *earlier, last = one.argval if type(one.argval) is tuple else [one.argval]
+                *earlier, path = one.argval if type(one.argval) is tuple else [str(one.argval)]
                 passed.update(earlier)
-                is_attribute = after.opname in ("LOAD_ATTR", "LOAD_METHOD", "STORE_ATTR")
-                if not is_attribute or after.argval in ("__dict__", "__getattribute__"):
-                    passed.add(last)
     return passed
 
 

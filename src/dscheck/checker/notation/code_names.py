@@ -47,12 +47,25 @@ class CallGraph:
         return function.__name__ in names or _FREE_PREFIX + function.__name__ in names
 
     def reach(self, names: Iterable[str]) -> set[str]:
-        reached, todo = set(names), list(names)
-        while todo:
-            new = self._used.get(todo.pop(), set()) - reached
-            reached |= new
-            todo += new
-        return reached
+        return _close(names, self._used)
+
+    def reach_backwards(self, names: Iterable[str]) -> set[str]:
+        """Return the names that reach one of these."""
+        users: dict[str, set[str]] = {}
+        for user, used in self._used.items():
+            for name in used:
+                users.setdefault(name, set()).add(user)
+        return _close(names, users)
+
+
+def _close(names: Iterable[str], edges: dict[str, set[str]]) -> set[str]:
+    reached = set(names)
+    todo = list(reached)
+    while todo:
+        new = edges.get(todo.pop(), set()) - reached
+        reached |= new
+        todo += new
+    return reached
 
 
 @once_per_code

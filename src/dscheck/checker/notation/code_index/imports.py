@@ -13,39 +13,21 @@ from contextlib import suppress
 from importlib import import_module
 from importlib.util import resolve_name
 from types import FunctionType, ModuleType
-from typing import Any, NamedTuple
+from typing import Any
 
-from dscheck.checker.notation.bytecode import list_bound_names
+from dscheck.checker.notation.bytecode import Import, read_imports
 from dscheck.checker.notation.code_index.libraries import find_package
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.run import current_run
 from dscheck.common.syntax import list_syntax
 
 
-class Import(NamedTuple):
-    module: str
-    """Its absolute name."""
-    local: str | None = None
-    """The name that the statement binds; None if that is not known."""
-    member: str | None = None
-    """What `from` takes of the module."""
-
-
 def list_imports(function: FunctionType) -> Iterator[Import]:
-    """Yield the `import` statements of a function, and of those in it."""
-    if not (names := list_bound_names(function.__code__, "module")):
-        return
-    if (nodes := list_syntax(function.__code__)) is None:
-        yield from (Import(_resolve(dot + name, function)) for name in sorted(names) for dot in ("", "."))
-        return
-    for node in nodes:
-        if isinstance(node, ast.Import):
-            for alias in node.names:
-                module = alias.name if alias.asname else find_package(alias.name)
-                yield Import(module, alias.asname or module)
-        elif isinstance(node, ast.ImportFrom):
-            module = _resolve("." * node.level + (node.module or ""), function)
-            yield from (Import(module, alias.asname or alias.name, alias.name) for alias in node.names)
+    """Yield the `import` statements of a function and of those in it, with absolute names."""
+    for statement in read_imports(function.__code__):
+        with suppress(ImportError):  # the statement fails too
+            module = resolve_name(statement.module, function.__globals__.get("__package__"))
+            yield statement._replace(module=module)
 
 
 def list_requested_modules(function: FunctionType) -> list[str] | None:
@@ -76,13 +58,6 @@ def _evaluate(name: ast.expr, function: FunctionType) -> str:
     elif isinstance(name, ast.Name) and name.id in function.__code__.co_names:
         value = function.__globals__.get(name.id)
     return value if type(value) is str and not value.startswith(".") else ""
-
-
-def _resolve(name: str, function: FunctionType) -> str:
-    try:
-        return resolve_name(name, function.__globals__.get("__package__"))
-    except ImportError:  # the statement fails too
-        return ""
 
 
 def load_modules(names: Iterable[str]) -> None:

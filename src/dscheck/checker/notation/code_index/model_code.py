@@ -24,6 +24,7 @@ from dscheck.checker.notation.code_index.imports import ImportWatch, load_module
 from dscheck.checker.notation.code_index.libraries import Libraries, find_module, find_package, is_standard
 from dscheck.checker.notation.code_index.references import (
     DESCRIPTORS,
+    MAX_PARTS,
     Kind,
     Reference,
     References,
@@ -36,8 +37,6 @@ from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.precision import Precision
 from dscheck.common.formatting import join_first
 
-MAX_PARTS: Final = 20_000
-"""The most items and attributes that one walk follows. Code and globals do not count."""
 _PARTS: Final = (Kind.ITEM, Kind.ATTRIBUTE, Kind.HELD)
 _TOO_MANY_PARTS: Final = f"the objects beyond the first {MAX_PARTS:,} that the code reaches"
 
@@ -116,7 +115,9 @@ class ModelCode:
                     continue
             visit = Visit(value, reference.extend(source.path), reference.name or source.name)
             visits[id(value)] = visit
-            pending += [(further, visit) for further in follow(value)]
+            references = list(follow(value))
+            self._has_too_many_parts |= len(references) > MAX_PARTS  # the list may be cut off
+            pending += [(further, visit) for further in references]
         return visits
 
     def list_references(self, value: Any) -> list[Reference]:

@@ -97,7 +97,8 @@ class ProxyUses:
         sought = {function.__name__ for function in exposing}
         if not all(map(mark_of, exposing)):  # `getattr` may give any helper
             sought |= LOOKUPS
-        exposing |= {function for function, used in names.items() if not sought.isdisjoint(graph.reach(used))}
+        callers = graph.reach_backwards(sought)
+        exposing |= {function for function, used in names.items() if not callers.isdisjoint(used)}
         called = {"setup"}.union(*names.values())
         for function in exposing:  # a library may call a method that the model's code never names
             if function in unnamed or not (function.__name__ in called or mark_of(function)):

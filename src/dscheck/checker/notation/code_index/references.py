@@ -18,7 +18,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from enum import Enum, auto
 from functools import _lru_cache_wrapper, cached_property, partial
-from itertools import islice
+from itertools import filterfalse, islice
 from types import (
     BuiltinFunctionType,
     FunctionType,
@@ -30,7 +30,7 @@ from types import (
 )
 from typing import Any, Final, NamedTuple
 
-from dscheck.checker.notation.bytecode import may_pass_on, may_read_global
+from dscheck.checker.notation.bytecode import list_passed_paths, may_read_global
 from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.code_index.contents import LEAVES, list_code_in, walk_contents
 from dscheck.checker.notation.code_index.imports import list_imports, list_requested_modules
@@ -43,6 +43,8 @@ from dscheck.checker.notation.variables import Variable
 from dscheck.common.annotations import list_attributes
 from dscheck.common.new_builtins import FrozenDict
 
+MAX_PARTS: Final = 20_000
+"""The most items and attributes that one walk follows. Code and globals do not count."""
 _MAX_CONTENTS: Final = 1_000
 """The most parts of a library's object that are searched for the user's."""
 _INTERNAL: Final = frozenset(
@@ -157,23 +159,24 @@ class References:
 
     def _follow(self, first: Reference, local: str, function: FunctionType) -> Iterator[Reference]:
         """Yield a reference and, if it is to a module, those to the members that the function may take."""
-        names = used_names(function.__code__)
         pending, seen = deque([(local, first)]), set()
         while pending:
-            name, reference = pending.popleft()
+            path, reference = pending.popleft()
             if not issubclass(type(module := reference.value), ModuleType):
                 yield reference
                 continue
-            namespace = vars(module)
-            is_whole = self.is_users(module) and may_pass_on(function.__code__, name)
-            yield reference if is_whole else reference._replace(kind=Kind.MODULE)
-            if module not in seen:
+            names = used_names(function.__code__)
+            passed: set[str] | None = set()
+            if self.is_users(module):
+                names, passed = names | {"__getattr__"}, list_passed_paths(function.__code__)
+            yield reference if passed is None or path in passed else reference._replace(kind=Kind.MODULE)
+            # Modules may import each other, so a second path is followed only if the code really has it.
+            if module not in seen or any(one.startswith(f"{path}.") for one in passed or ()):
                 seen.add(module)
-                prefix = reference.label if reference.kind is Kind.GLOBAL else name
-                used = names | {"__getattr__"} if self.is_users(module) else names
+                prefix = reference.label if reference.kind is Kind.GLOBAL else path
                 pending += [
-                    (member, _refer_to_global(namespace, member, f"{prefix}."))
-                    for member in sorted(used & namespace.keys())
+                    (f"{path}.{member}", _refer_to_global(vars(module), member, f"{prefix}."))
+                    for member in sorted(names & vars(module).keys())
                 ]
 
     def _from_imports(self, function: FunctionType) -> Iterator[Reference]:
@@ -201,8 +204,11 @@ class References:
         ]
         if evaluators := [name for name in used if name in ("eval", "exec")]:
             self.gaps[id(function)] = f"the code that {function.__qualname__} passes to {evaluators[0]}"
+            if self._libraries.is_third_party(find_module(function)):  # its globals lead to the whole package
+                return
         if evaluators or "globals" in used:
             yield Reference(Kind.HELD, sys.modules.get(find_module(function)))
+            # The namespace need not be that of a loaded module.
             yield from (one._replace(kind=Kind.HELD, name="") for one in _from_namespace(namespace, ""))
         if "__import__" in used or any(one is importlib.import_module or one is sys.modules for one in named):
             if (requested := list_requested_modules(function)) is None:
@@ -217,19 +223,21 @@ class References:
 
     def _from_object(self, value: Any) -> Iterator[Reference]:
         cls = type(value)
+        is_data = self.is_data(value)
         if (parts := _from_standard_object(value)) is not None:
             yield from parts
-        elif not self.is_data(value):
+        elif not is_data:
             yield from self._from_library_object(value)
-        if self.is_data(value) and not issubclass(cls, Enum):
+        if is_data and not issubclass(cls, Enum):
             yield from refer_to_attributes(value)
-        if self.is_users(cls):
+        if is_data and self.is_users(cls):
             yield refer_to_class(cls)
 
     def _from_library_object(self, value: Any) -> Iterator[Reference]:
         """Yield the user's functions and objects in it, such as the callbacks in a registry."""
         parts = list(islice(walk_contents([value], lambda part: not self.is_users(part)), _MAX_CONTENTS))
-        if len(parts) == _MAX_CONTENTS and find_package(find_module(value)) != "dscheck":
+        # An installed package is an assumption anyway.
+        if len(parts) == _MAX_CONTENTS and find_package(find_module(value)) in sys.stdlib_module_names:
             self.gaps[id(value)] = f"the code in a large {type(value).__name__}"
         yield from _hold(part for part in parts if part is type or self.is_users(part))
 
@@ -346,7 +354,12 @@ def _hold(parts: Iterable[Any]) -> list[Reference]:
 
 def _refer_to_parts(kind: Kind, parts: Iterable[Any]) -> list[Reference]:
     # The tuple is made in one step, so no other thread can change a container during the iteration.
-    return [Reference(kind, part) for part in tuple(parts) if not _is_flat(part)]
+    distinct: dict[int, Reference] = {}
+    for part in filterfalse(_is_flat, tuple(parts)):
+        distinct[id(part)] = Reference(kind, part)
+        if len(distinct) > MAX_PARTS:
+            break
+    return list(distinct.values())
 
 
 def _is_flat(value: Any) -> bool:

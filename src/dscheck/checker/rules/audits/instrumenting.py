@@ -25,7 +25,7 @@ from types import CodeType, FunctionType, MethodType
 from typing import Any, Final
 
 from dscheck.checker.notation.adapters import original_codes
-from dscheck.checker.notation.code_index.libraries import is_standard
+from dscheck.checker.notation.code_index.libraries import find_module, is_standard
 from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.audits.set_iteration import Site, may_consume
 from dscheck.common.annotations import list_attributes
@@ -66,9 +66,15 @@ class Instrumentation:
         elif cls not in self.plain_classes:
             self.plain_classes.add(cls)
             self.add_class(cls)
-            if issubclass(cls, Model):  # a library may call these, which `see` would not notice
-                for function in value.layout.code.unnamed:
-                    self._add_function(function)
+            if issubclass(cls, Model):
+                self._add_callbacks(value)
+
+    def _add_callbacks(self, model: Model) -> None:
+        """Add the user's functions that a library may call, which `see` would not notice."""
+        code = model.layout.code
+        for function in code.list_functions(code.reached):
+            if function in code.unnamed and not code.libraries.is_third_party(find_module(function)):
+                self._add_function(function)
 
     def add_class(self, cls: type) -> None:
         """Add the properties and special methods, which run without being named in a call."""
