@@ -11,12 +11,20 @@ from dscheck import Verdict, explore
 from dscheck.checker import catalogue
 
 MODEL = """
-import asyncio, contextlib, gc, time
+import asyncio, contextlib, functools, gc, time
 from time import sleep as nap
 from dscheck import *
 
 class Wallet:
     def save(self): ...
+
+    def flush(self):
+        self.save
+
+    def union(self): ...
+
+    def wait(self, sleep):
+        sleep(0)
 
     async def pay(self): ...
 
@@ -28,6 +36,7 @@ class Wallet:
         return 1
 
 IS_SLOW = False
+blink = functools.partial(time.sleep, 0)
 doze = lambda: time.sleep(0)
 
 def lock_new():
@@ -74,6 +83,9 @@ def search(folder, kind, body, **options):
         (PROCESS, "from time import sleep\nsleep(0)", "write `yield`"),
         (PROCESS, "doze()", "write `yield`"),
         (PROCESS, "retry()", "write `yield`"),
+        (PROCESS, "blink()", "write `yield`"),
+        (PROCESS, "Wallet().wait(nap)", "call wait with `yield from`"),
+        (ACTION, "Wallet().flush()", "add ()"),
         (PROCESS, "lock_new()", "write `yield from`"),
         (PROCESS, "transaction()", "write `with`"),
         (ACTION, "self.wallet.save", "add ()"),
@@ -104,6 +116,8 @@ def test_a_slip_gets_one_warning(kind, body, advice, tmp_path):
         (PROCESS, "retry(abs); retry(sleep=abs)"),
         (PROCESS, "if IS_SLOW: nap(1)"),
         (PROCESS, "yield from (None or lock_new())"),
+        (PROCESS, "if not self.done: nap(1)"),
+        (ACTION, "Wallet().union()"),
         (ACTION, "Wallet().size"),
         (ACTION, "try: Wallet().save\nexcept AttributeError: pass"),
         (ACTION, "list(Wallet().lock())"),

@@ -10,20 +10,25 @@ Detection has two stages, because the second slows a run down:
    (`may_use_source`).
 2. If it does, every method run is in `forbid_nondeterminism`, whose profile hook sees all calls of
    built-in functions.
+
+The hook also records where a process calls `time.sleep`, for a warning.
 """
 
 from __future__ import annotations
 
 import gc
 import random
+import time
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from datetime import date
+from traceback import walk_stack
 from types import BuiltinFunctionType, FrameType, ModuleType
 from typing import Any
 
 from dscheck.checker.rules.audits.profile_hooks import can_observe_calls, observe_calls
 from dscheck.common.errors import HiddenState
+from dscheck.common.user_frames import is_user_code
 
 _RANDOM_MODULES = ("random", "secrets", "uuid")
 _ENTROPY = frozenset(("urandom", "getrandom"))
@@ -32,6 +37,9 @@ _CLOCKS = frozenset((*_TIME_FUNCTIONS, *(f"{name}_ns" for name in _TIME_FUNCTION
 _MAY_READ_CLOCKS = ("logging", "loguru", "structlog", "dscheck", "threading")
 """The packages whose use of a clock does not affect the model."""
 _SHARED_GENERATOR: Any = random.random.__self__  # type: ignore[attr-defined]
+_PROCESS_STEPS = "dscheck.checker.notation.processes.instances"
+
+SourceLine = tuple[str, int]
 
 CHOOSE_ADVICE = "write choose(...) over the outcomes, such as choose((True, False)), so that all are tried"
 _CLOCK_ADVICE = (
@@ -48,7 +56,7 @@ def is_source(value: Any) -> bool:
     """
     cls = type(value)
     if cls is BuiltinFunctionType:
-        return _is_clock(value) or value.__name__ in _ENTROPY
+        return _is_clock(value) or value.__name__ in _ENTROPY or value is time.sleep
     if cls is ModuleType:
         return value.__name__ in (*_RANDOM_MODULES, "time")
     if value is _SHARED_GENERATOR or issubclass(cls, random.SystemRandom):
@@ -94,6 +102,10 @@ def _package(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__")).partition(".")[0]
 
 
+def _is_in_process(frame: FrameType) -> bool:
+    return any(caller.f_globals.get("__name__") == _PROCESS_STEPS for caller, _ in walk_stack(frame))
+
+
 class _ProfileHook:
     """Records a run's first use of randomness or a clock.
 
@@ -102,7 +114,8 @@ class _ProfileHook:
     `frame` is the caller's.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, sleeps: set[SourceLine]) -> None:
+        self._sleeps = sleeps
         self.violation: str | None = None
         self._seeded: list[object] = []
 
@@ -123,6 +136,8 @@ class _ProfileHook:
             )
         elif name in _CLOCKS and _is_clock(function) and _package(frame) not in _MAY_READ_CLOCKS:
             self._record(frame, "reads the clock", _CLOCK_ADVICE)
+        elif function is time.sleep and is_user_code(frame.f_code.co_filename) and _is_in_process(frame):
+            self._sleeps.add((frame.f_code.co_filename, frame.f_lineno))
 
     def _record(self, frame: FrameType, action: str, advice: str) -> None:
         """Record the violation with the user's line, unless the model's code has not caused the call."""
@@ -142,12 +157,12 @@ class _ProfileHook:
 
 
 @contextmanager
-def forbid_nondeterminism(label: str) -> Iterator[None]:
+def forbid_nondeterminism(label: str, sleeps: set[SourceLine]) -> Iterator[None]:
     """Raise `HiddenState` if the block draws a random number or reads a clock.
 
-    `label` names the method in the error.
+    `label` names the method in the error. `sleeps` gets the lines at which a process sleeps.
     """
-    hook = _ProfileHook()
+    hook = _ProfileHook(sleeps)
     try:
         with observe_calls(hook):
             yield

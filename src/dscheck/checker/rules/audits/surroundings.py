@@ -119,6 +119,8 @@ class Surroundings:
 
         A cache would return the value from another state. So each run gets this dict, to reject such a read.
         """
+        self.sleeps: set[randomness.SourceLine] = set()
+        """Where a process has called `time.sleep`."""
         self.before_reads: dict[CodeType, bool] = {}
         """For each function passed to `before`: whether it has read a variable. The runs fill this in."""
         for cache, function in reachable.caches:
@@ -161,7 +163,7 @@ class Surroundings:
         thread = _gate.enter()
         try:
             if self.may_be_nondeterministic:
-                with randomness.forbid_nondeterminism(_describe_instance(instance)):
+                with randomness.forbid_nondeterminism(_describe_instance(instance), self.sleeps):
                     result = perform(*arguments)
             else:
                 result = perform(*arguments)

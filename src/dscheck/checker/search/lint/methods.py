@@ -78,7 +78,7 @@ def _list_helpers(model: Model, methods: list[FunctionType]) -> Iterator[tuple[F
     code = model.layout.code
     owners = {function: cls for cls in code.list_classes(code.with_setup) for function in list_functions(cls)}
     bases = {base for cls in list_classes(model) for base in cls.__mro__}
-    for function in code.list_called(*methods):
+    for function in code.list_called(*methods, by_lookup=False):
         module, owner = find_module(function), owners.get(function)
         is_editable = find_package(module) != "dscheck" and not code.libraries.is_third_party(module)
         is_method = owner is not None and (owner in bases or issubclass(owner, VariableOwner))

@@ -73,7 +73,7 @@ def find_mistakes_in_source(
         yield from check_statements(method, methods)
     yield from check_unused_methods(methods)
     yield from check_unstarted(system.model, checked)
-    yield from check_sleeps(system.model, methods)
+    yield from check_sleeps(system, methods)
     yield from find_excluded_parameters(system.model)
 
 

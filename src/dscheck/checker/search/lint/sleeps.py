@@ -1,6 +1,7 @@
 """`time.sleep` in a process. It looks like a pause, but no other step can happen during it.
 
-An action is one step by definition, so a sleep there hides nothing.
+The search records the lines at which a process has slept (rules/audits/randomness.py). An action is one step
+by definition, so a sleep there hides nothing.
 """
 
 from __future__ import annotations
@@ -8,91 +9,59 @@ from __future__ import annotations
 import ast
 import time
 from collections.abc import Iterator, Sequence
-from inspect import isfunction, unwrap
+from functools import partial
 from itertools import chain, pairwise
-from types import FunctionType
-from typing import Any
+from typing import TYPE_CHECKING
 
-from dscheck.checker.notation.model import Model
-from dscheck.checker.search.lint.methods import Method, quote
-from dscheck.checker.search.lint.targets import guess_targets
-from dscheck.common.annotations import read_signature
+from dscheck.checker.notation.source import format_line
+from dscheck.checker.search.lint.methods import Method
+
+if TYPE_CHECKING:
+    from dscheck.checker.rules.system import System
 
 
-def check_sleeps(model: Model, methods: Sequence[Method]) -> Iterator[str]:
-    called = {
-        unwrap(function)
-        for process in model.layout.processes
-        for function in model.layout.code.list_called(process.function, by_lookup=False)
-    }
+def check_sleeps(system: System, methods: Sequence[Method]) -> Iterator[str]:
+    if system.surroundings is None or not system.model.layout.processes:
+        return
+    for file, line in sorted(system.surroundings.sleeps.union(_find_partial_sleeps(system, methods))):
+        in_file = (method for method in methods if method.function.__code__.co_filename == file)
+        method = next((method for method in in_file if _has_line(method.node, line)), None)
+        if method is None or not _is_beside_pause(method, line):
+            yield f"{format_line(file, line)}: `time.sleep` lets no other step happen; {_advise(method)}"
+
+
+def _find_partial_sleeps(system: System, methods: Sequence[Method]) -> Iterator[tuple[str, int]]:
+    """Python reports no call that a `partial` makes, so these come from the source."""
+    layout = system.model.layout
+    called = layout.code.list_called(*(process.function for process in layout.processes), by_lookup=False)
     for method in methods:
-        if method.function not in called:
-            continue
-        for node in method.syntax_nodes:
-            if not isinstance(node, ast.Call) or not _calls_sleep(method, node, methods):
-                continue
-            if not _is_beside_pause(method, node) and not _is_switched_off(method, node):
-                yield method.warn(node, f"{quote(node)} lets no other step happen; {_advise(method)}")
+        for call in (node for node in method.syntax_nodes if isinstance(node, ast.Call)):
+            callee = method.find_global(call.func)
+            if type(callee) is partial and callee.func is time.sleep and method.function in called:
+                yield method.function.__code__.co_filename, call.lineno
 
 
-def _calls_sleep(method: Method, call: ast.Call, methods: Sequence[Method]) -> bool:
-    """Also true of a call that leaves a parameter such as `sleep=time.sleep` at its default."""
-    return any(
-        _is_sleep(target) or (isfunction(target) and _keeps_sleep(call, target))
-        for target in guess_targets(method, call.func, methods)
-    )
+def _has_line(node: ast.stmt | ast.expr, line: int) -> bool:
+    return node.lineno <= line <= (node.end_lineno or node.lineno)
 
 
-def _is_sleep(target: Any) -> bool:
-    if isfunction(target) and target.__name__ == "<lambda>":  # it is no `Method`, so its names must do
-        names = target.__code__.co_names
-        values = map(target.__globals__.get, names)
-        return any(value is time.sleep or (value is time and "sleep" in names) for value in values)
-    return target is time.sleep
-
-
-def _keeps_sleep(call: ast.Call, function: FunctionType) -> bool:
-    keywords = [keyword.arg for keyword in call.keywords]
-    if None in keywords or any(isinstance(argument, ast.Starred) for argument in call.args):
-        return False
-    defaults = (*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values())
-    if not any(map(_is_sleep, defaults)):
-        return False
-    parameters = [
-        one for one in read_signature(function).parameters.values() if one.name not in ("self", "cls")
-    ]
-    return any(_is_sleep(one.default) and one.name not in keywords for one in parameters[len(call.args) :])
-
-
-def _is_switched_off(method: Method, call: ast.Call) -> bool:
-    """Return whether a call is under an `if` on a constant or a parameter that is false."""
-    for node in method.syntax_nodes:
-        if isinstance(node, ast.If) and any(call in ast.walk(statement) for statement in node.body):
-            value = method.find_global(node.test)
-            match node.test:
-                case ast.Attribute(value=ast.Name("self"), attr=name) if issubclass(method.owner, Model):
-                    value = vars(method.model).get(name)
-            if isinstance(value, int | float) and not value:
-                return True
-    return False
-
-
-def _is_beside_pause(method: Method, call: ast.Call) -> bool:
-    """Return whether a `yield` comes directly before or after a call, so that no race is hidden."""
+def _is_beside_pause(method: Method, line: int) -> bool:
+    """Return whether a `yield` comes directly before or after a line, so that no race is hidden."""
     for parent in ast.walk(method.node):
-        if isinstance(parent, ast.Yield) and parent.value is call:
+        if isinstance(parent, ast.Yield) and _has_line(parent, line):
             return True
         blocks = (block for _, block in ast.iter_fields(parent) if isinstance(block, list))
         for pair in chain.from_iterable(map(pairwise, blocks)):
             values = [statement.value for statement in pair if isinstance(statement, ast.Expr)]
-            if call in values and any(isinstance(value, ast.Yield) for value in values):
+            has_pause = any(isinstance(value, ast.Yield) for value in values)
+            if has_pause and any(_has_line(value, line) for value in values):
                 return True
     return False
 
 
-def _advise(method: Method) -> str:
-    if isinstance(method.node, ast.AsyncFunctionDef):
+def _advise(method: Method | None) -> str:
+    if method is not None and isinstance(method.node, ast.AsyncFunctionDef):
         return "for a pause, write `await asyncio.sleep(...)`"
-    if method.kind:
+    if method is None or method.kind:
         return "for a pause, write `yield`"
     return f"for a pause, write `yield`, and call {method.node.name} with `yield from`"

@@ -15,6 +15,7 @@ from collections.abc import Collection, Iterator, Sequence
 from inspect import iscoroutinefunction, isfunction, isgeneratorfunction
 from typing import Final
 
+from dscheck.checker.notation.constants import VariableOwner
 from dscheck.checker.notation.formula_building import is_formula
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.source import read_model_file
@@ -60,8 +61,8 @@ def _advise_on_dropped(method: Method, value: ast.expr, methods: Sequence[Method
         case ast.BinOp(left=ast.Attribute() as variable):
             return f"assign the result to {quote(variable)}"
         case ast.Call(func=ast.Attribute(attr=name) as function) if name in _PURE_METHODS:
-            # A method of the model or a node that merely has the same name may have an effect.
-            is_own = any(name in vars(cls) for cls in list_classes(method.model))
+            # A method of the user's that merely has the same name may have an effect.
+            is_own = bool(method.model.layout.code.list_by_name(name))
             return "" if is_own else f"assign the result to {quote(function.value)}"
         case ast.Call(func=function):
             cls = method.find_global(function)
@@ -84,6 +85,7 @@ def _is_probe(method: Method, value: ast.expr) -> bool:
 
 def check_unused_methods(methods: Sequence[Method]) -> Iterator[str]:
     """Yield a warning for each unused method that looks like a step, a property or an override."""
+    methods = [method for method in methods if issubclass(method.cls, VariableOwner)]
     files = {method.function.__code__.co_filename for method in methods}
     if methods:  # an application's coroutine may get the model, and call its methods
         files.update(methods[0].model.layout.processes.list_files())
