@@ -145,11 +145,13 @@ class DictOrderAudit:
 
     def list_sampled_runs(self, selected: Container[int]) -> Iterator[tuple[int, State]]:
         """Yield the tree and the state of each kept run of some trees."""
+        instances = enumerate(self._system.instances)
+        wholes = [instance.conjunct.tree if instance.conjunct else tree for tree, instance in instances]
         for sample in self._samples.values():
             for trees, state in sample.kept:
-                conjuncts = ((tree, self._system.instances[tree].conjunct) for tree in trees)
-                wholes = dict.fromkeys(conjunct.tree if conjunct else tree for tree, conjunct in conjuncts)
-                yield from ((tree, state) for tree in wholes if tree in selected)
+                for tree in dict.fromkeys(map(wholes.__getitem__, trees)):
+                    if tree in selected:
+                        yield tree, state
 
     def describe_assumption(self) -> Iterator[str]:
         """Yield what the verdict assumes, if the audit has left out some runs."""

@@ -150,9 +150,9 @@ class SetOrderAudit:
             for name in self._methods:
                 # The search's runs of a step property have only one of its two states.
                 is_step_property = self._is_step_property(name)
-                if self._probe(self._list_subjects(name) if is_step_property else samples[name]):
+                if self._probe(self._list_subjects(name) if is_step_property else _draw(samples[name])):
                     self.may_need_states = True
-                    self._check_method(chain(self._list_subjects(name), samples[name]))
+                    self._check_method(chain(self._list_subjects(name), _draw(samples[name])))
                 self.may_need_states |= is_step_property
 
     def _exclusively(self) -> AbstractContextManager[None]:
@@ -171,9 +171,9 @@ class SetOrderAudit:
 
     # -- what is repeated
 
-    def _group_samples(self) -> dict[str, list[Subject]]:
-        """Return the kept runs of each method, early and late states alike."""
-        samples: dict[str, list[Subject]] = {name: [] for name in self._methods}
+    def _group_samples(self) -> dict[str, list[tuple[int, State]]]:
+        """Return the kept runs of each method."""
+        samples: dict[str, list[tuple[int, State]]] = {name: [] for name in self._methods}
         by_tree = {
             tree: samples[name]
             for name, trees in self._methods.items()
@@ -181,9 +181,7 @@ class SetOrderAudit:
             if not self._is_step_property(name)
         }
         for tree, state in self._system.dict_order_audit.list_sampled_runs(by_tree):
-            by_tree[tree].append(Subject(tree, state))
-        for subjects in samples.values():
-            Random(0).shuffle(subjects)
+            by_tree[tree].append((tree, state))
         return samples
 
     def _is_step_property(self, name: str) -> bool:
@@ -247,6 +245,15 @@ class SetOrderAudit:
             evaluations.append(varied)
         _cover(repeater, subject, evaluations)
         return []
+
+
+def _draw(runs: Iterable[tuple[int, State]]) -> Iterator[Subject]:
+    """Yield them in random order. Most audits end after a few, so shuffling all would be wasted."""
+    random, left = Random(0), list(runs)
+    while left:
+        index = random.randrange(len(left))
+        left[index], left[-1] = left[-1], left[index]
+        yield Subject(*left.pop())
 
 
 def _evaluate(

@@ -252,6 +252,10 @@ def _evaluate_before(code: Expressions, _: Any, call: Call) -> Value:
 
 def _send(code: Expressions, _: Any, call: Call) -> Value:
     heap = code.heap
+    # `reply` and `broadcast` use these two, which a class of nodes may override.
+    for sender, name in product(call.arguments[0], ("send", "peers")):
+        if getattr(sender.cls, name) is not vars(Node)[name]:
+            raise UnknownUseError
     mode = Mode.ORDERED if heap.stored.layout.model.network == "fifo" else "add"
     heap.write(heap.network, Part.ANY, call.arguments[-1] | heap.fail(), mode)
     heap.note_insertion(heap.network)

@@ -44,7 +44,8 @@ class KeyUses:
         self._system, self._layout = system, system.model.layout
         self._stored = Stored(system.encoding)
         self._list_packed = cache(self._stored.list_packed)
-        uses = list(self._analyze_methods())
+        has_lost = any(map(self._is_lost, (*self._stored.variables, *self._messages)))
+        uses = list(self._analyze_methods()) if has_lost else []
         copies = {copy for _, one in uses for copy in one.copies}
         observed = {label for _, one in uses for label in one.observed}
         kept = {target for source, target in copies if source != target and self._keeps_order(target)}
