@@ -15,6 +15,7 @@ from dscheck import (
     eventually,
     explore,
     process,
+    prove,
     receive,
     refines,
     require,
@@ -101,6 +102,15 @@ def test_each_kind_of_search_finds_it(model, options):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("search", [3, 100])
+def test_a_proof_does_not_rest_on_the_sample(search, monkeypatch):
+    monkeypatch.setattr(dict_order, "_FOR_EVIDENCE", dict_order.Effort(0, 100))
+    assert prove(NeverSwapped(), search=search).verdict is Verdict.VIOLATED
+    proof = prove(Harmless(), search=search)
+    assert (proof.verdict, proof.account.assumptions) == (Verdict.HOLDS, ())
+
+
+@pytest.mark.slow
 def test_a_goal_that_needs_another_order_is_reached():
     class Goal(Line):
         @sometimes
@@ -164,8 +174,8 @@ class Resending(Line):
 
     @action
     def sync(self, s: Sender):
-        require(len(self.waiting) == 2)
         s.send(s, Sync(entries=dict(self.waiting)))
+        require(len(self.waiting) == 2)  # so some messages are in no state
         self.waiting.clear()
 
     @receive

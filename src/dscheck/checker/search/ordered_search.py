@@ -18,7 +18,7 @@ from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result
 from dscheck.common.verdict import Verdict
 
-_MIN_STATES: Final = 200_000
+MIN_STATES: Final = 200_000
 _USUAL_STATES: Final = 1_000_000
 _MIN_FACTOR: Final = 5
 _MAX_FACTOR: Final = 100
@@ -53,8 +53,13 @@ def limit_states(first: Result) -> int | None:
     is_reduced = first.nodes is not None or bool(first.symmetry and first.symmetry.classes)
     # A reduced or symbolic search may have covered more states than another can visit.
     least = 0 if is_reduced and first.states > _USUAL_STATES else _MIN_FACTOR * first.states
-    limit = max(_MIN_STATES, least, min(_USUAL_STATES, _MAX_FACTOR * first.states))
+    limit = max(MIN_STATES, least, min(_USUAL_STATES, _MAX_FACTOR * first.states))
     return limit * _FACTOR_IF_STRICT if first.request.strict else limit
+
+
+def is_message_label(label: str) -> bool:
+    """That of a variable is `Class.name`."""
+    return "." not in label
 
 
 def is_conclusive(second: Result) -> bool:
@@ -71,7 +76,7 @@ def is_spurious(second: Result, ordered: Collection[str], system: System) -> boo
     """
     from dscheck.checker.traces.replay import Retraced
 
-    has_messages = any("." not in label for label in ordered)
+    has_messages = any(map(is_message_label, ordered))
     if second.trace is None or (second.trace.loop is None and not (has_messages and is_replayable(second))):
         return False
     return system.dict_order_audit.is_independent(Retraced(system, second.trace).path)

@@ -189,8 +189,7 @@ class DictOrderAudit:
             self._is_complete = not is_needed or self._audit_search(states, budget, mode, scope)
             self._is_cut_short = budget.is_expired
         finally:  # also after Ctrl-C
-            if not self._is_complete:
-                self.open_labels |= uses.list_lost()
+            self.open_labels = frozenset() if self._is_complete else uses.list_lost()
 
     def _find_uses(self) -> KeyUses:
         from dscheck.checker.rules.audits.key_uses.selection import KeyUses  # most models lose no order

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat.translation import translate_names
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.precision import Precision, with_precision
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.rules.audits.set_dependences import warn_of_order
@@ -196,6 +197,9 @@ class _Prover:
             audit_set_order(self._system, report, None, self._budget)
             return partial(self._report_violation, report)
         self._has_searched_all = self._audit_complete_search()
+        if self._has_searched_all and (violation := self._search_open_orders()):
+            return violation
+        has_exact_search = self._has_searched_all and not self._system.dict_order_audit.open_labels
         try:
             cti = self._check_inductive_step()
         except ProofAborted:  # the search may still serve as the proof
@@ -203,6 +207,10 @@ class _Prover:
                 self._audit_set_order(report, Budget(Limits()))
             raise
         self._system.audit_precision((), report.states, self._budget, mode, scope="any")
+        if has_exact_search:  # the open orders then concern only unreachable states
+            self._system.dict_order_audit.open_labels = frozenset()
+        elif cti is None and not self._has_searched_all and (violation := self._search_open_orders()):
+            return violation
         if cti is None:
             self._audited = self._system.audit(_AUDIT_SAMPLE_SIZE, self._budget.seconds_left)
         self._audit_set_order(report, self._budget)
@@ -211,6 +219,34 @@ class _Prover:
         if self._budget.is_expired:  # the audits may have left out some runs
             raise ProofAborted("time")
         return partial(self._build_proof, "proved" if self._is_closed else "domains")
+
+    def _search_open_orders(self) -> Callable[[], Proof] | None:
+        """Look for a violation with the orders of keys that the audit has not tried."""
+        audit, seconds = self._system.dict_order_audit, self._budget.seconds_left
+        if not audit.open_labels or not self._properties or seconds == 0:
+            return None
+        from dscheck.checker.search.explore import explore
+        from dscheck.checker.search.ordered_search import MIN_STATES, is_message_label
+
+        model, limit = self._model, None
+        if not self._has_searched_all:  # `explore` decides the orders only after a complete search
+            variables = frozenset(label for label in audit.open_labels if not is_message_label(label))
+            model, limit = with_precision(model, Precision(variables)), MIN_STATES
+        result = explore(
+            model,
+            properties=self._properties,
+            deadlock=False,
+            states=limit,
+            time=seconds,
+            memory=self._request.memory,
+            raise_on_interrupt=True,
+        )
+        if result.finding is not None:
+            return partial(self._build_proof, "violation", finding=result.finding, trace=result.trace)
+        inherent = {*describe_bounds(model), *describe_zero_budgets(model)}
+        if result.is_finished and inherent.issuperset(result.account.assumptions):
+            audit.open_labels = frozenset()
+        return None
 
     def _audit_set_order(self, report: Report, budget: Budget) -> None:
         audit_set_order(self._system, report, None, budget)

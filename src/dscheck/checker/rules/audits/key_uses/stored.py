@@ -53,7 +53,7 @@ class Stored:
         self.layout, self.is_library = encoding.layout, encoding.layout.code.is_library
         self._splits = encoding.slots.splits
         self._slots = {slot.place: slot for slot in encoding.slots.all()}
-        self._of_network = list(encoding.network.places())
+        self._of_network = [place for place in encoding.network.places() if place in self._slots]
         self._places: defaultdict[str, list[Place]] = defaultdict(list)
         for place in self._slots:
             self._places[name_holder(place)].append(place)
