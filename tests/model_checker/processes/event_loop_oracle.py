@@ -17,15 +17,36 @@ from dscheck.checker.traces.from_engine import format_variables
 
 TEMPLATE = """
 import asyncio
+import contextvars
 import inspect
 import sys
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager, suppress
 
 from dscheck import Model, process, var
 
+REQUEST = contextvars.ContextVar("request", default=0)
+
 
 def delay():
     return 1
+
+
+class Manager:
+    async def __aenter__(self):
+        return self
+
+    async def __aexit__(self, kind, error, traceback):
+        self.seen = [kind, repr(sys.exception()), inspect.istraceback(traceback)]
+        await asyncio.sleep(0)
+        self.seen += [inspect.istraceback(traceback), inspect.istraceback(sys.exc_info()[2])]
+        return True
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, kind, error, traceback):
+        self.seen = [kind, repr(sys.exception()), inspect.istraceback(traceback)]
+        return True
 
 
 class Code:
@@ -56,6 +77,18 @@ class Code:
             self.note("k")
         finally:
             await self.call(")")
+
+    async def show(self, awaitable):
+        try:
+            self.note(await awaitable)
+        except BaseException as error:
+            self.note([error, error.__cause__])
+
+    def attempt(self, function, *arguments):
+        try:
+            self.note(function(*arguments))
+        except BaseException as error:
+            self.note(repr(error))
 
     async def guard(self, coroutine):
         try:

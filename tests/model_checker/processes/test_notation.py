@@ -512,7 +512,7 @@ class Mistakes(Base):
     [
         ("number", r'yields 5 at test_notation.py, line \d+; write `yield`, `yield "name"`'),
         ("result", "returned 5, which would be ignored"),
-        ("lazy", "cannot keep a generator expression across a `yield`; write list"),
+        ("lazy", "cannot keep a generator expression across a pause; if it ends, write list"),
         ("mapped", "cannot keep a map object"),
         ("stored_view", "cannot keep a dict_items object"),
         ("named_done", 'yields "done", which means that it has returned'),

@@ -33,6 +33,7 @@ from types import (
     MemberDescriptorType,
     MethodType,
     MethodWrapperType,
+    TracebackType,
 )
 from typing import Any, Final, NamedTuple
 from weakref import ref
@@ -331,6 +332,12 @@ def _refer_weakly(target: Any) -> Any:
     return ref(set() if target is None else target)  # the set is freed at once
 
 
+def _make_traceback() -> TracebackType:
+    """A stored traceback loses its frames. It still shows `__aexit__` that there was an exception."""
+    generator: Any = (None for _ in ())  # unlike the current frame, its frame keeps no caller alive
+    return TracebackType(None, generator.gi_frame, 0, generator.gi_frame.f_lineno)
+
+
 # -- locks and buffers
 
 
@@ -406,6 +413,7 @@ _ADAPTERS: Final[dict[type, Adapter]] = {
     MethodWrapperType: _BUILTIN_METHOD,
     MappingProxyType: _Reference(("mapping",), gc.get_referents, MappingProxyType),
     ref: _Reference(("referent",), _read_weak_reference, _refer_weakly, is_weak=True),
+    TracebackType: _Reference((), lambda _: [], _make_traceback),
     LockType: _Lock(allocate_lock, LockType.locked),
     RLock: _Lock(RLock, methodcaller("_is_owned")),
     BytesIO: _Buffer(),

@@ -180,7 +180,7 @@ class EntryBuffer:
                 continue
             place = self._check_key(name)
             entry = (self._run.freeze(value, self._collection, place.key, place), *suffix)
-            if not stored or key(entry) != key(stored):
+            if not stored or key(entry) != key(stored) or self._run.follows_identity:
                 changes.append((place, entry))
         order = [restore_nodes(name) for name in whole or ()]
 

@@ -272,5 +272,5 @@ class Bindings:
 
 def prepare_value(run: Run, place: Place, held: Any) -> Write:
     value = run.freeze(held, place)
-    is_same = value == run.read(place)
+    is_same = value == run.read(place) and not run.follows_identity
     return lambda: None if is_same else run.write(place, value)

@@ -83,7 +83,8 @@ class ItemBuffer:
         run, place, kept = self._run, self._place, self._kept
         if self._whole is not None:
             items = freeze_items(run, place, self._whole)
-            return lambda: None if items.is_same(self._stored) else run.write(place, items)
+            is_same = items.is_same(self._stored) and not run.follows_identity
+            return lambda: None if is_same else run.write(place, items)
         changed = {
             index: run.freeze(item, place, index) for index, item in list(self._used.items()) if index in kept
         }

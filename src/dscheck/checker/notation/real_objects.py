@@ -172,5 +172,5 @@ def _prepare_links(run: Run, layout: Layout, place: Place) -> Write:
     numbers = {part: number for number, part in enumerate(dict.fromkeys(map(id, list_containers(objects))))}
     names, positions = tuple(one.name for one in kept), tuple(numbers[id(part)] for part in of_globals)
     links = Links(tuple(shared), pack_whole(objects), names, positions) if objects else None
-    is_same = links == run.read(place)
+    is_same = links == run.read(place) and not run.follows_identity
     return lambda: None if is_same else run.write(place, links)

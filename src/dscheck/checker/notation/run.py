@@ -22,7 +22,7 @@ from dataclasses import dataclass
 from types import FrameType, MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
-from dscheck._engine import Heap, Packed, Sharing, take_encountered
+from dscheck._engine import Heap, InvalidValue, Packed, Sharing, take_encountered
 from dscheck.checker.notation.adapters import outer_exception
 from dscheck.checker.notation.codec import SPLIT, copy_value, pack
 from dscheck.checker.notation.held_objects import Bindings, Target
@@ -167,6 +167,9 @@ class Run(ABC):
 
     is_setup = False
     """Whether it is a run of `setup`, in which decorators may still mark methods of the model."""
+
+    follows_identity = False
+    """Whether a value must be written even if it equals the former one, since it may have other objects."""
 
     is_earlier = False
     """Whether it reads the state before a step, for `before(...)`."""
@@ -511,6 +514,10 @@ class running(Generic[R]):  # noqa: N801 - it is used like a function
                 bindings.report_changes(self._run)
                 if error is None:
                     bindings.commit(self._run)
+            except InvalidValue:
+                if self._run.layout is not None:
+                    self._run.layout.processes.check_recursion()
+                raise
             finally:  # an error may be due to the copy of a singleton
                 if self._run.layout is not None and not isinstance(error, KeyboardInterrupt | MemoryError):
                     self._run.layout.singletons.check()

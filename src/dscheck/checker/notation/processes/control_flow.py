@@ -62,6 +62,10 @@ class ControlFlowGraph(BlockWriter):
         end = ast.Pass(lineno=function.end_lineno or function.lineno, col_offset=0)
         self._write("return None, None", end)
 
+    def wrap_body(self, body: list[ast.stmt]) -> list[ast.stmt]:
+        """Return the body of the translated function, given the code that runs its blocks."""
+        return body
+
     def _add_all(self, statements: Sequence[ast.stmt]) -> None:
         for statement in statements:
             self._add(statement)
@@ -271,6 +275,9 @@ class ControlFlowGraph(BlockWriter):
         yield
         self._context = outer
 
+    def _mark_handling(self, handler: Handler) -> None:
+        """Called for a handler that is one block. Only a coroutine keeps track of the active exception."""
+
     def _add_try(self, node: ast.Try) -> None:
         if not node.finalbody:
             self._add_handlers(node)
@@ -321,6 +328,7 @@ class ControlFlowGraph(BlockWriter):
             self._add_with(node, items[1:])
         write_exit()
         self._go_on_in(after := self._add_block(), node)
+        self._mark_handling(handler)
         template = "if not exit_context(C, MODEL, CAUGHT): raise CAUGHT\nLEAVE"
         leave = Goto(after, node)
         handler.block.statements += self.fill(template, node, C=context, CAUGHT=handler.variable, LEAVE=leave)

@@ -38,6 +38,7 @@ Resume = Callable[..., tuple[Any, Frame | None]]
 
 _EAGER: Final = (itertools.product, itertools.permutations, itertools.combinations)
 """Iterators that copy their arguments at once."""
+_ENDLESS: Final = (itertools.cycle, itertools.count, itertools.repeat)
 _MAX_COPIED: Final = 1_000
 
 
@@ -157,10 +158,11 @@ def get_model() -> Generator[Any, Any, Any]:
     return _dscheck_model
 
 
-def _describe_iterator(kind: str) -> ModelError:
-    return ModelError(
-        f"a process cannot keep {kind} across a `yield`; write list(...) around it to take all items at once"
-    )
+def _describe_iterator(kind: str, *, is_endless: bool = False) -> ModelError:
+    advice = "write a `while` loop, with the position in an int"
+    if not is_endless:
+        advice = f"if it ends, write list(...) around it to take all items at once; otherwise {advice}"
+    return ModelError(f"a process cannot keep {kind} across a pause; {advice}")
 
 
 @dataclass(frozen=True)
@@ -197,7 +199,7 @@ def find_generator(items: Any) -> Any:
     cls: Any = type(items)
     if type(iterator := iter(items)) is GeneratorType and not is_internal(cls):
         return iterator
-    raise _describe_iterator(f"{with_article(cls.__name__)} object")
+    raise _describe_iterator(f"{with_article(cls.__name__)} object", is_endless=cls in _ENDLESS)
 
 
 def find_unstarted(items: Unstarted) -> Unstarted:
@@ -365,12 +367,15 @@ def enter_context(manager: Any, model: object) -> tuple[Any, tuple[Any, Any]]:
     return value, (reference, frame)
 
 
+def list_exit_arguments(error: BaseException | None) -> tuple[Any, Any, Any]:
+    return (None, None, None) if error is None else (type(error), error, error.__traceback__)
+
+
 def exit_context(context: tuple[Any, Any], model: object, error: BaseException | None) -> bool:
     """Return whether the error is suppressed."""
     reference, saved = context
     if reference is None:
-        details = (None, None, None) if error is None else (type(error), error, error.__traceback__)
-        return bool(type(saved).__exit__(saved, *details))
+        return bool(type(saved).__exit__(saved, *list_exit_arguments(error)))
     _, frame = find_resume(reference)(None, model, saved, None, error)
     if frame is not None:
         raise RuntimeError("generator didn't stop")

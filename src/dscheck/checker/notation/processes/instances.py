@@ -87,7 +87,7 @@ class ProcessVariable(Variable):
         try:
             super().set(owner, value, key)
         except ModelError as error:
-            error.args = (_explain_local(run, place, value) or str(error),)
+            error.args = (_explain_local(run, place, value) or value.explain_recursion(place) or str(error),)
             raise
         if run.resolved_copies > copies:  # the state would have the node itself
             raise ModelError(_explain_local(run, place, value))

@@ -10,6 +10,7 @@ The text has the position, the next line, and the locals:
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from inspect import iscoroutinefunction, isgeneratorfunction
@@ -33,6 +34,7 @@ from dscheck.checker.notation.processes.generators import (
 )
 from dscheck.checker.notation.processes.references import VariableReference
 from dscheck.checker.notation.processes.translation import Saved, Site
+from dscheck.checker.notation.source import format_line
 from dscheck.checker.notation.values import format_value
 from dscheck.common.annotations import list_alternatives, strip_arguments
 from dscheck.common.user_frames import is_dscheck
@@ -47,6 +49,7 @@ class Position(NamedTuple):
 
 UNNAMED: Final = Position(None)
 DONE: Final = Position("done", may_step=False)
+_DEEP_RECURSION: Final = 10
 
 
 def parse_position(yielded: Any) -> Position | None:
@@ -208,6 +211,18 @@ class Paused:
         copyable = self.frame[1] if is_coroutine else (self.reference, self.frame)
         start = Stack(Running(copyable, position=self.position), ())
         return list(_extend(start, copyable, is_process=not is_coroutine))
+
+    def explain_recursion(self, process: object) -> str:
+        """Given that no state can hold it, return the error if deep recursion is the cause."""
+        calls = Counter(call.function.__code__ for stack in self.list_stacks() for call in stack.shown_calls)
+        code = max(calls, key=calls.__getitem__, default=None)
+        if code is None or calls[code] < _DEEP_RECURSION:
+            return ""
+        return (
+            f"{process} is inside {calls[code]} calls of {code.co_name} "
+            f"({format_line(code.co_filename, code.co_firstlineno)}), more than a state can hold; write a "
+            "loop, or bound the recursion"
+        )
 
     def list_lines(self) -> list[tuple[str, int]]:
         """Return the file and the line of the next statement of each task."""

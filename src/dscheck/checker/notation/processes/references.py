@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from operator import is_
 from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.codec import is_packed
@@ -52,7 +53,8 @@ def insert_references(model: Model, frame: Any) -> Any:
 
 
 def _map_locals(convert: Callable[[Any], Any], frame: Any) -> Any:
-    """The frames of helpers are tuples in it."""
+    """The frames of helpers are tuples in it. Any tuple without a change keeps its identity, for `is`."""
     if type(converted := convert(frame)) is not tuple or converted is not frame:
         return converted
-    return tuple([_map_locals(convert, value) for value in frame])
+    values = [_map_locals(convert, value) for value in frame]
+    return frame if all(map(is_, values, frame)) else tuple(values)

@@ -7,6 +7,8 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from dscheck.common.errors import ModelError
+
 if TYPE_CHECKING:
     from dscheck.checker.notation.nodes import Node
     from dscheck.checker.notation.processes.instances import Process, ProcessPlace
@@ -35,7 +37,7 @@ class Processes:
         self.left_sites: set[tuple[str, ...]] = set()
         """Those from which a step was taken; see `identify_site`."""
         self.dropped_calls: set[str] = set()
-        """A warning for each call in a coroutine whose result was to be awaited, but was not."""
+        """The warnings of coroutines: for a call that was never awaited, or code that is not modelled."""
 
     def __iter__(self) -> Iterator[Process]:
         return iter(self._processes)
@@ -53,6 +55,13 @@ class Processes:
     def list_files(self) -> set[str]:
         """Return those in which a process has paused."""
         return {name.rsplit(":", 2)[0] for site in self.left_sites for name in site}
+
+    def check_recursion(self) -> None:
+        """Given that the state is nested too deeply, raise ModelError if a process is the cause."""
+        for place, process in self.places.items():
+            paused = process.read(place.owner.layout.model, place.arguments)
+            if problem := paused.explain_recursion(place):
+                raise ModelError(problem) from None
 
     def restart(self, node: Node) -> None:
         for place, process in self.places.items():

@@ -54,6 +54,8 @@ _CONSTANTS: Final = {
     "THE_MODEL": Saved.MODEL,
     "UNCATCHABLE": UNCATCHABLE,
     "NameError": NameError,
+    "StopIteration": StopIteration,
+    "RuntimeError": RuntimeError,
     "BaseException": BaseException,
 }
 
@@ -199,6 +201,7 @@ class _Translator:
         loop = fill(
             "BLOCK = FRAME[0]\nwhile True: CASES", function, CASES=self._dispatch(sorted(cases.items()))
         )
+        loop = self.graph.wrap_body(loop)
         given = self._parameters if self._is_process else [*self._parameters, HIDDEN][:1]
         names = [*given, *(REGISTERS[name] for name in ("MODEL", "FRAME", "SENT", "THROWN"))]
         parameters = [ast.copy_location(ast.arg(name), function) for name in names]

@@ -32,6 +32,8 @@ class ObjectRun(TrackedRun):
     off.
     """
 
+    follows_identity = True
+
     def __init__(self, system: CompiledModel, state: State, read: Read, picks: Sequence[int] = ()) -> None:
         super().__init__(system.encoding, observe_state(state), picks)
         self._read = read

@@ -6,8 +6,11 @@ modelled, so the rest runs unmodified, as any helper does.
     syntax.py         translates `await`, `async with` and `async for`
     awaitables.py     what that code calls; coroutines and asynchronous generators that a state can hold
     substitutes.py    `sleep`, `gather` and `wait_for`
-    event_loop.py     the helper that runs the tasks of one process, and what asyncio sees as its loop
+    event_loop.py     the helper that runs the tasks of one process
+    running_loop.py   what asyncio sees as its loop meanwhile
     futures.py        futures, tasks and timers
+    finalizers.py     warns of code that runs when an object is freed
+    turn.py           the current turn, and the errors for what is not modelled
 
 Terms:
 

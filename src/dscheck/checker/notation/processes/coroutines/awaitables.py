@@ -7,15 +7,22 @@ import gc
 import inspect
 import sys
 import weakref
-from collections.abc import Generator, Iterator
+from collections.abc import Iterator
 from contextlib import _AsyncGeneratorContextManager
-from types import AsyncGeneratorType, CoroutineType, GeneratorType
+from types import AsyncGeneratorType, CoroutineType, FrameType, GeneratorType
 from typing import Any, Final, NamedTuple, Self
 
 from dscheck.checker.notation.introspection import Storable
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
-from dscheck.checker.notation.processes.coroutines.event_loop import Tasks, current_turn, refuse, run_tasks
+from dscheck.checker.notation.processes.coroutines.event_loop import Tasks, run_tasks
+from dscheck.checker.notation.processes.coroutines.finalizers import check_loop, describe_finalizer
 from dscheck.checker.notation.processes.coroutines.substitutes import find_modelled, find_substitute
+from dscheck.checker.notation.processes.coroutines.turn import (
+    current_turn,
+    format_frame,
+    refuse,
+    refuse_attribute,
+)
 from dscheck.checker.notation.processes.generators import (
     Copyable,
     Frame,
@@ -25,11 +32,11 @@ from dscheck.checker.notation.processes.generators import (
     find_resume,
     find_translation,
     get_model,
+    list_exit_arguments,
     make_copyable,
 )
-from dscheck.checker.notation.processes.positions import Nested, Running
+from dscheck.checker.notation.processes.positions import Nested, Running, is_shown
 from dscheck.checker.notation.run import current_run
-from dscheck.checker.notation.source import format_line
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import with_article
 
@@ -52,6 +59,8 @@ class Coroutine(Storable):
     @property  # type: ignore[misc]
     def __class__(self) -> type:
         return CoroutineType  # for `inspect.iscoroutine`
+
+    __getattr__ = refuse_attribute
 
     def __repr__(self) -> str:
         return f"{self.__name__}(...)"
@@ -83,24 +92,30 @@ class AsyncGenerator(Nested):
     def __class__(self) -> type:
         return AsyncGeneratorType
 
+    __getattr__ = refuse_attribute
+
     def __repr__(self) -> str:
         return f"{find_function(self._reference).__name__}(...)"
 
     def __aiter__(self) -> Self:
         return self
 
-    def __anext__(self) -> Generator[Any, Any, Any]:
-        return self._resume(None, None)
+    async def __anext__(self) -> Any:
+        return await self._resume(None, None)
 
-    def asend(self, value: object) -> Generator[Any, Any, Any]:
-        return self._resume(value, None)
+    async def asend(self, value: object) -> Any:
+        if value is not None and self._frame is not None and self._frame[0] == 0:
+            raise TypeError("can't send non-None value to a just-started async generator")
+        return await self._resume(value, None)
 
-    def athrow(self, error: Any, value: Any = None, _traceback: object = None) -> Generator[Any, Any, Any]:
-        return self._resume(None, error if value is None else value)
+    async def athrow(self, error: Any, value: Any = None, _traceback: object = None) -> Any:
+        if self._frame is None:
+            return None
+        return await self._resume(None, error if value is None else value)
 
-    def aclose(self) -> Generator[Any, Any, None]:
+    async def aclose(self) -> None:
         try:
-            yield from self._resume(None, GeneratorExit())
+            await self._resume(None, GeneratorExit())
         except (GeneratorExit, StopAsyncIteration):
             return
         raise RuntimeError("async generator ignored GeneratorExit")
@@ -114,7 +129,7 @@ class AsyncGenerator(Nested):
         if self._frame is not None:
             yield Running((self._reference, self._frame))
 
-    def _resume(self, sent: object, thrown: Any) -> Generator[Any, Any, Any]:
+    def _resume(self, sent: object, thrown: Any) -> Any:
         """Pass its pauses on, and return its next item."""
         if self._is_running:
             raise RuntimeError("asynchronous generator is already running")
@@ -154,11 +169,13 @@ def _make_storable(value: Any) -> Any:
 def adopt(result: Any) -> Any:
     """Return the result of a call in a form that a state can hold, and note it if it has yet to run."""
     adopted = _make_storable(result)
-    if type(result) in (CoroutineType, GeneratorType):
-        caller = sys._getframe(1)
-        place = f"{caller.f_code.co_name} ({format_line(caller.f_code.co_filename, caller.f_lineno)})"
+    cls: Any = type(result)
+    if cls in (CoroutineType, GeneratorType):
+        place = format_frame(sys._getframe(1))
         warning = f"{place}: this call of {result.__name__} never runs; write `await` before it"
         current_turn.get().unstarted[result if adopted is result else weakref.ref(adopted)] = warning
+    elif warning := describe_finalizer(cls):
+        current_turn.get().warn(warning)
     return adopted
 
 
@@ -189,6 +206,8 @@ def _copy_awaitable(value: Any) -> Copyable:
         return Coroutine.start(value)
     if cls.__name__ == "coroutine_wrapper":  # from `__await__`
         return _copy_coroutine(*gc.get_referents(value))
+    if cls.__name__ == "anext_awaitable":
+        raise ModelError("anext with a default is not modelled in a process; catch StopAsyncIteration")
     if issubclass(cls, asyncio.Future):
         refuse("a real asyncio.Future")
     if not inspect.isfunction(getattr(cls, "__await__", None)):
@@ -220,10 +239,7 @@ def enter_async(manager: Any) -> Unstarted:
 
 
 def exit_async(manager: Any, error: BaseException | None) -> Unstarted:
-    """It passes no traceback, which no state can hold."""
-    return open_awaitable(
-        type(manager).__aexit__(manager, None if error is None else type(error), error, None)
-    )
+    return open_awaitable(type(manager).__aexit__(manager, *list_exit_arguments(error)))
 
 
 def begin_async_loop(items: Any) -> Any:
@@ -249,7 +265,26 @@ def end_async_loop(iterator: Any) -> None:
         current_turn.get().tasks.add_task(make_copyable(iterator.aclose()))
 
 
+def check_traceback(traceback: object) -> object:
+    """Translated code passes each `error.__traceback__` that it tests."""
+    if traceback is None:
+        _warn_of_attribute(sys._getframe(1), "__traceback__, which an exception loses at a pause")
+    return traceback
+
+
+def check_chained(context: object) -> object:
+    """Likewise for `__context__`. Translated code raises an exception again, which may replace that."""
+    _warn_of_attribute(sys._getframe(1), "__context__, which may differ from Python's in nested handlers")
+    return context
+
+
+def _warn_of_attribute(caller: FrameType, text: str) -> None:
+    if is_shown(caller.f_globals):
+        current_turn.get().warn(f"{format_frame(caller)} reads {text}; test its class or its __cause__")
+
+
 RUNTIME: Final[dict[str, object]] = {
     **{one.__name__: one for one in (Item, adopt, open_awaitable, find_substitute, enter_async, exit_async)},
-    **{one.__name__: one for one in (begin_async_loop, fetch_item, end_async_loop)},
+    **{one.__name__: one for one in (begin_async_loop, fetch_item, end_async_loop, check_loop)},
+    **{one.__name__: one for one in (check_traceback, check_chained)},
 }

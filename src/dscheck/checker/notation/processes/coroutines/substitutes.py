@@ -3,20 +3,24 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import sys
 from collections.abc import Generator
-from functools import partial
 from types import FunctionType
 from typing import Any, Final
 
-from dscheck.checker.notation.processes.coroutines.event_loop import add_timer, current_turn, refuse
 from dscheck.checker.notation.processes.coroutines.futures import Future, Gathering, Watcher
+from dscheck.checker.notation.processes.coroutines.running_loop import add_timer
+from dscheck.checker.notation.processes.coroutines.turn import current_turn, refuse
 from dscheck.checker.notation.processes.generators import Reference, make_copyable
 
 _UNMODIFIED: Final = ("asyncio.locks", "asyncio.queues", "asyncio.timeouts")
 
 
-def sleep(_delay: float, result: Any) -> Generator[None, None, Any]:
+def sleep(delay: float, result: Any) -> Generator[None, None, Any]:
+    is_immediate = delay <= 0  # as in asyncio, this raises TypeError for None or a timedelta
+    if not is_immediate and sys.version_info >= (3, 13) and math.isnan(delay):
+        raise ValueError("Invalid delay: NaN (not a number)")
     yield
     return result
 
@@ -51,25 +55,36 @@ async def _wait_in_task(awaitable: Any, timeout: float) -> Any:
     task = _ensure_future(awaitable)
     if timeout > 0:
         await _watch_task(task)
-    if task.cancel():
-        await Watcher([task])
-        if task.cancelled():
-            raise TimeoutError
-    return task.result()
+    if task.done():
+        return task.result()
+    await _cancel_and_watch(task)
+    try:
+        return task.result()
+    except asyncio.CancelledError as error:
+        raise TimeoutError from error
 
 
 async def _watch_task(task: Future) -> None:
     """Wait until it is done or the time is up. As in Python 3.11, its result overrides a cancellation."""
     watcher = Watcher([task])
-    timer = add_timer(partial(watcher.notice, task))
+    timer = add_timer(watcher.notice, task)
     try:
         await watcher
     except asyncio.CancelledError:
         timer.cancel()
-        if task.cancel():
-            await Watcher([task])
+        if not task.done():
+            await _cancel_and_watch(task)
             raise
     timer.cancel()
+
+
+def _cancel_and_watch(future: Future) -> Watcher:
+    """A gather ends with its first cancelled child, but asyncio has by then scheduled the others too."""
+    future.cancel()
+    if type(future) is Gathering:
+        turn = current_turn.get()
+        turn.task.ahead = tuple(one for one in turn.tasks.tasks if one in future.children and one.is_ready)
+    return Watcher([future])
 
 
 _SUBSTITUTES: Final = (

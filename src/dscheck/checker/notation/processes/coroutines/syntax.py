@@ -13,7 +13,7 @@ from copy import copy
 from functools import partial
 from typing import Any, Final
 
-from dscheck.checker.notation.processes.blocks import SCOPES, Block, Goto, has_yield
+from dscheck.checker.notation.processes.blocks import SCOPES, Block, Goto, Handler, has_yield
 from dscheck.checker.notation.processes.control_flow import ControlFlowGraph
 from dscheck.common.generated_code import map_children
 from dscheck.common.syntax import list_bound_names
@@ -21,6 +21,12 @@ from dscheck.common.syntax import list_bound_names
 _SUBSTITUTED: Final = ("gather", "Future")
 """These may be asyncio's, which bypass the event loop. Under another name, they are refused."""
 
+_BODY: Final = """
+try:
+    BODY
+except StopIteration as A:
+    raise RuntimeError("coroutine raised StopIteration") from A
+"""
 _ASYNC_FOR: Final = """
 ITERATOR = begin_async_loop(VALUE)
 try:
@@ -42,6 +48,7 @@ _COMPREHENSIONS: Final = {
 
 def rewrite_as_generator(function: ast.AsyncFunctionDef, runtime: Mapping[str, Any]) -> ast.FunctionDef:
     """`async with` and `async for` remain, for `CoroutineGraph`."""
+    arguments = {one for node in ast.walk(function) if isinstance(node, ast.Call) for one in node.args}
 
     def call(name: str, argument: ast.expr) -> ast.expr:
         callee = ast.copy_location(ast.Constant(runtime[name]), argument)
@@ -67,6 +74,10 @@ def rewrite_as_generator(function: ast.AsyncFunctionDef, runtime: Mapping[str, A
                 return ast.copy_location(ast.Yield(call("Item", item)), node)
             case ast.Call():
                 return call("adopt", convert_parts(node))
+            case ast.Attribute(attr="__traceback__", ctx=ast.Load()) if node not in arguments:
+                return call("check_traceback", map_children(node, convert))
+            case ast.Attribute(attr="__context__", ctx=ast.Load()):
+                return call("check_chained", map_children(node, convert))
             case ast.For() | ast.AsyncFor() | ast.comprehension():
                 return map_children(
                     node, lambda one: convert_parts(one) if one is node.iter else convert(one)
@@ -78,6 +89,9 @@ def rewrite_as_generator(function: ast.AsyncFunctionDef, runtime: Mapping[str, A
 
 
 class CoroutineGraph(ControlFlowGraph):
+    def wrap_body(self, body: list[ast.stmt]) -> list[ast.stmt]:
+        return self.fill(_BODY, self._function, BODY=body)
+
     def _add_block(self) -> Block:
         block = super()._add_block()
         block.active = self._context.caught
@@ -93,6 +107,14 @@ class CoroutineGraph(ControlFlowGraph):
             self._add_template(_ASYNC_FOR, node, **hidden, **parts)
         else:
             super()._add(node)
+
+    def _begin_iteration(self, iterable: ast.expr) -> tuple[str, str | None]:
+        generator, keys = super()._begin_iteration(iterable)
+        self._write("check_loop(G)", iterable, G=generator)
+        return generator, keys
+
+    def _mark_handling(self, handler: Handler) -> None:
+        handler.block.active = handler.variable
 
     def _add_template(self, template: str, place: ast.stmt | ast.expr, /, **parts: object) -> None:
         self._add_all(self.fill(template, place, **parts))
