@@ -23,6 +23,7 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.object_graph import walk_state
 from dscheck.checker.notation.singletons import find_singleton
 from dscheck.checker.rules.networks import Queue
+from dscheck.common.limits import Budget, Limits
 
 if TYPE_CHECKING:
     from dscheck._engine import Search
@@ -36,6 +37,8 @@ _MAX_IGNORED_SIZE: Final = 10
 _MAX_EARLY_STATES: Final = 2_000
 _MAX_SAMPLE_SIZE: Final = 500
 """At most this many values of a variable, or members of a set, are measured."""
+_GRACE_SECONDS: Final = 1.0
+"""How long it may go on after the time limit, which is often what has stopped the search."""
 
 
 class _Sizes(NamedTuple):
@@ -46,11 +49,14 @@ class _Sizes(NamedTuple):
     overall: int
 
 
-def find_growing(system: System, search: Search, levels: Sequence[int]) -> tuple[str, ...]:
+def find_growing(
+    system: System, search: Search, levels: Sequence[int], seconds_left: float | None = None
+) -> tuple[str, ...]:
     """Return the variables, or else the messages, that grow at least half as fast late as early.
 
-    `levels` has the number of states at each depth.
+    `levels` has the number of states at each depth. If the time runs out, it returns those found so far.
     """
+    budget = Budget(Limits(seconds=None if seconds_left is None else seconds_left + _GRACE_SECONDS))
     early_depth, early_states = _find_early_levels(levels)
     if early_depth == 0:
         return ()
@@ -61,7 +67,10 @@ def find_growing(system: System, search: Search, levels: Sequence[int]) -> tuple
     late_levels = len(levels) - 1 - early_depth
 
     def is_growing(places: Sequence[Place]) -> bool:
-        sizes = [_measure_place(system, place, early_maxima) for place in _sample(places)]
+        try:
+            sizes = [_measure_place(system, place, early_maxima, budget) for place in _sample(places)]
+        except TimeoutError:
+            return False
         initial, early, overall = (max(column) for column in zip(*sizes, strict=True))
         early_rate, late_rate = (early - initial) / early_depth, (overall - early) / late_levels
         return bool(overall > limit and early_rate > 0 and late_rate >= early_rate / 2)
@@ -89,7 +98,7 @@ def find_outgrown(system: System, original: System) -> tuple[str, ...]:
 
 
 def _measure_largest(system: System, places: Sequence[Place]) -> int:
-    return max(_measure_place(system, place, ()).overall for place in _sample(places))
+    return max(_measure_place(system, place, (), Budget(Limits())).overall for place in _sample(places))
 
 
 def _find_early_levels(levels: Sequence[int]) -> tuple[int, int]:
@@ -121,7 +130,7 @@ def _group_messages(system: System) -> dict[str, list[Place]]:
     return groups
 
 
-def _measure_place(system: System, place: Place, early_maxima: Sequence[int]) -> _Sizes:
+def _measure_place(system: System, place: Place, early_maxima: Sequence[int], budget: Budget) -> _Sizes:
     """Value codes are given in order of appearance, so the early values of a state slot are a prefix of its
     values.
 
@@ -134,7 +143,12 @@ def _measure_place(system: System, place: Place, early_maxima: Sequence[int]) ->
     key_size = _measure(place.key) if place.within or isinstance(place.key, Message) else 0
 
     def find_largest(values: Sequence[Any]) -> int:
-        return max(max(_measure(value), key_size if value else 0) for value in _sample(values))
+        largest = 0
+        for value in _sample(values):
+            if budget.is_expired:
+                raise TimeoutError
+            largest = max(largest, _measure(value), key_size if value else 0)
+        return largest
 
     values = slot.values
     return _Sizes(find_largest(values[:1]), find_largest(values[: last_early + 1]), find_largest(values))
