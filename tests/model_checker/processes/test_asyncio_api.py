@@ -463,7 +463,6 @@ def test_a_timeout_has_no_line_from_outside_its_task():
     assert "chose the timeout in task 1" in str(search(run))
 
 
-@pytest.mark.skipif(sys.version_info >= (3, 12), reason="wait_for is a timeout, after which any task may run")
 def test_the_children_of_a_gather_are_cancelled_before_wait_for_raises():
     class Probing(Model):
         has_ended: bool = var(False)

@@ -206,4 +206,4 @@ def test_a_checkpoint_with_a_wrong_result_of_an_earlier_release_starts_again(tmp
     del manifest["indexes_code"]
     (folder / "search.json").write_text(json.dumps(manifest))
     assert explore(cls(), checkpoint=folder).verdict is Verdict.VIOLATED
-    assert "overlooked some of the model's code" in caplog.text
+    assert "starts again" in caplog.text

@@ -34,6 +34,7 @@ import os
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from inspect import iscoroutinefunction
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any, Final, NoReturn
 
@@ -362,11 +363,11 @@ class Checkpoint:
                 "release saved it and treated these processes differently, or the model has changed"
             )
             raise CheckpointReopened
-        if "indexes_code" not in self._manifest and _depends_on_index(self.model):
+        if "indexes_code" not in self._manifest and _may_have_been_wrong(self.model):
             self._open_subfolder()
             _log_warning(
                 f"the search in {self.folder} starts again in {self._file.parent}, because an earlier "
-                "release saved it and overlooked some of the model's code, or the model has changed"
+                "release saved it and treated some of its code differently, or the model has changed"
             )
             raise CheckpointReopened
         if (
@@ -484,9 +485,14 @@ def open_checkpoint(folder: Path, interval: float, model: Model, request: Reques
             raise
 
 
-def _depends_on_index(model: Model) -> bool:
-    """Return whether the states may have been wrong in a release that found less of the model's code."""
+def _may_have_been_wrong(model: Model) -> bool:
+    """Return whether the states may have been wrong in release 0.7.0 or earlier.
+
+    Those found less of a model's code, and gave some coroutines other outcomes than asyncio does.
+    """
     layout = model.layout
+    if layout.processes and any(map(iscoroutinefunction, layout.code.functions)):
+        return True
     has_own_objects = layout.proxy_uses.exposed_names != frozenset() or layout.precision.modules
     return bool(layout.type_substitutes.found or has_own_objects)
 

@@ -234,7 +234,7 @@ class FinishedSearch:
         if self.search is None or not self.keeps_states or not isinstance(report, Report):
             return ()
         try:
-            return find_growing(self.system, self.search, report.stored)
+            return find_growing(self.system, self.search, report.stored, self.budget.seconds_left)
         except KeyboardInterrupt:  # the result of the search remains valid
             return ()
 

@@ -36,7 +36,7 @@ class Processes:
         """The variable of each instance."""
         self.left_sites: set[tuple[str, ...]] = set()
         """Those from which a step was taken; see `identify_site`."""
-        self.dropped_calls: set[str] = set()
+        self.warnings: set[str] = set()
         """The warnings of coroutines: for a call that was never awaited, or code that is not modelled."""
 
     def __iter__(self) -> Iterator[Process]:

@@ -41,10 +41,10 @@ _NEVER_ITERATING: Final = (
 
 
 def check_unstarted(model: Model, methods: Sequence[Method]) -> Iterator[str]:
-    yield from sorted(model.layout.processes.dropped_calls)
+    yield from sorted(model.layout.processes.warnings)
     reported: set[tuple[str, int]] = set()
     for method in methods:
-        for call, kind in _find_dropped_calls(method, methods):
+        for call, kind in _find_warnings(method, methods):
             lines = range(call.lineno, (call.end_lineno or call.lineno) + 1)
             reported.update((method.function.__code__.co_filename, line) for line in lines)
             can_delegate = isgeneratorfunction(method.function) and kind != "context manager"
@@ -56,7 +56,7 @@ def check_unstarted(model: Model, methods: Sequence[Method]) -> Iterator[str]:
             yield f"{place}: this call of {callee} never runs; {_ADVICE['coroutine']}"
 
 
-def _find_dropped_calls(method: Method, methods: Sequence[Method]) -> Iterator[tuple[ast.Call, str]]:
+def _find_warnings(method: Method, methods: Sequence[Method]) -> Iterator[tuple[ast.Call, str]]:
     if isinstance(method.node, ast.AsyncFunctionDef):  # its calls are watched as it runs
         return
     parents = {child: node for node in method.syntax_nodes for child in ast.iter_child_nodes(node)}

@@ -57,7 +57,7 @@ class Tasks(Nested):
                 task.copyable,
                 "" if task is self.main else task.label,
                 task.position,
-                is_cancelled=task.must_cancel or (task.awaited is not None and task.awaited.cancelled()),
+                is_cancelled=task.is_cancelled,
                 awaits_future=task.awaited is not None,
                 awaits_tasks=any(child in self.tasks for child in children),
             )

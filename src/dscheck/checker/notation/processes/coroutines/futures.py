@@ -219,6 +219,12 @@ class Gathering(Watcher):
         inner = (one for one in self.children if type(one) is Gathering and not one._is_delivered)
         return 1 + max((one._count_callbacks() for one in inner), default=0)
 
+    @property
+    def is_cancelling_children(self) -> bool:
+        """Whether `cancel` has scheduled a child that has yet to run. asyncio runs its waiter later."""
+        tasks = (one for one in self.children if type(one) is Task and not one.has_outcome)
+        return self._is_cancelling and any(one.is_cancelled and one.cancelling() == 1 for one in tasks)
+
     def _may_cancel(self) -> bool:
         return not self._is_delivered and any(
             one._may_cancel() if type(one) is Gathering else not one.has_outcome for one in self.children
@@ -269,6 +275,11 @@ class Task(Future):
     @property
     def label(self) -> str:
         return f"task {self.number}"
+
+    @property
+    def is_cancelled(self) -> bool:
+        """Whether its next turn gets a CancelledError."""
+        return self.must_cancel or (self.awaited is not None and self.awaited.cancelled())
 
     @property
     def is_ready(self) -> bool:

@@ -9,6 +9,7 @@ from collections.abc import Generator
 from types import FunctionType
 from typing import Any, Final
 
+from dscheck.checker.notation.actions import require
 from dscheck.checker.notation.processes.coroutines.futures import Future, Gathering, Watcher
 from dscheck.checker.notation.processes.coroutines.running_loop import add_timer
 from dscheck.checker.notation.processes.coroutines.turn import current_turn, refuse
@@ -46,7 +47,11 @@ async def wait_for(awaitable: Any, timeout: float | None) -> Any:
         return await awaitable
     if timeout > 0 and sys.version_info >= (3, 12):
         async with asyncio.timeout(timeout):
-            return await awaitable
+            try:
+                return await awaitable
+            except asyncio.CancelledError:
+                require(not (type(awaitable) is Gathering and awaitable.is_cancelling_children))
+                raise
     else:
         return await _wait_in_task(awaitable, timeout)
 

@@ -44,7 +44,7 @@ class CurrentTurn:
     """The gathers that are ending throughout this turn, each with whether the task has seen that."""
 
     def warn(self, warning: str) -> None:
-        self.processes.dropped_calls.add(warning)
+        self.processes.warnings.add(warning)
 
     def check_context(self) -> None:
         """Raise ModelError if the turn has set a context variable so far."""
