@@ -38,6 +38,8 @@ from dscheck import (
     view,
 )
 from dscheck.checker.search.reduction import view_audit
+from dscheck.checker.search.reduction.view_audit import ViewAudit
+from dscheck.common.limits import Budget, Limits
 from model_checker.oracle import search
 
 
@@ -601,3 +603,33 @@ def test_views_and_bounds_run_once_for_each_footprint() -> None:
         cost.name: cost.tracked_runs + cost.direct_runs for cost in explore(Dials(), audit="none").profile
     }
     assert (runs["small"], runs["first"], runs["second"]) == (10, 9, 10)
+
+
+class HidesOverflow(Model):
+    count: int = var(0)
+
+    @action
+    def add(self) -> None:
+        self.count += 1
+
+    @view
+    def parity(self) -> int:
+        return self.count % 2
+
+    @always
+    def is_small(self) -> bool:
+        return self.count < 20
+
+
+@pytest.mark.slow
+def test_an_audit_that_the_time_limit_cuts_short_is_undecided(monkeypatch: pytest.MonkeyPatch) -> None:
+    find_doubt = ViewAudit.find_doubt
+
+    def find_too_late(audit: ViewAudit, report: Any) -> Any:
+        audit._budget = Budget(Limits(seconds=0))
+        return find_doubt(audit, report)
+
+    monkeypatch.setattr(ViewAudit, "find_doubt", find_too_late)
+    result = explore(HidesOverflow(), time=3600)
+    assert result.verdict is Verdict.UNDECIDED
+    assert "the time limit was reached before @view parity was fully audited" in result.sentence()

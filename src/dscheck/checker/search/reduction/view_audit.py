@@ -29,6 +29,8 @@ from dscheck.checker.search.temporal.liveness import check_liveness
 from dscheck.checker.traces.from_engine import diff_variables
 from dscheck.checker.traces.view_replay import evaluate_properties, iter_steps
 from dscheck.common.account import Doubt
+from dscheck.common.limits import STOP_REASONS
+from dscheck.common.option_names import format_option
 
 if TYPE_CHECKING:
     from dscheck._engine import Report
@@ -67,6 +69,8 @@ class ViewAudit:
         self._factor = _THOROUGH_FACTOR if request.audit == "all" else 1
         self._needs_fairness = bool(system.trees(*NEED_FAIRNESS))
         self._has_formulas = bool(system.trees(TEMPORAL))
+        self._reached_limit = ""
+        """`time` or `memory`, if that limit has ended a search without the view."""
 
     def find_doubt(self, report: Report) -> Doubt | None:
         name, merged = self._quotient.name, self._quotient.merged
@@ -74,6 +78,16 @@ class ViewAudit:
             return Doubt(f"{name} returns None in every state", "return what identifies a state")
         if self._request.audit == "none" or not merged:
             return None
+        if doubt := self._run_tests(report):
+            return doubt
+        limit = "time" if self._budget.is_expired else self._reached_limit
+        if limit:
+            reason = f"{STOP_REASONS[limit]} before {name} was fully audited"
+            return Doubt(reason, f"raise {format_option(limit)}")
+        return None
+
+    def _run_tests(self, report: Report) -> Doubt | None:
+        name, merged = self._quotient.name, self._quotient.merged
         random = Random(self._request.seed)
         merged = random.sample(merged, len(merged))
         sample = merged if self._request.audit == "all" else merged[: self._count_comparable()]
@@ -128,12 +142,17 @@ class ViewAudit:
                 memory=request.memory,
                 deadlock=request.deadlock,
             )
-            if report.stop == "interrupted":
-                raise KeyboardInterrupt
+            self._note_stop(report.stop)
             count = sum(report.stored)
             is_costly = any(used >= limit for used, limit in zip(self._measure(), limits, strict=True))
             if is_costly or count >= self._factor * MAX_STATES or not report.is_paused:
                 return search, report
+
+    def _note_stop(self, stop: str) -> None:
+        if stop == "interrupted":
+            raise KeyboardInterrupt
+        if stop in ("time", "memory"):
+            self._reached_limit = stop
 
     def _measure(self) -> tuple[int, int, int]:
         """Return the cost of the Python runs so far, and the numbers of values and of trees."""
@@ -175,8 +194,7 @@ class ViewAudit:
             memory=self._request.memory,
             progress=None,
         )
-        if result.stop == "interrupted":
-            raise KeyboardInterrupt
+        self._note_stop(result.stop)
         name = result.finding.name if result.finding else result.unconfirmed
         return f"a violation of {name}" if name else ""
 
