@@ -34,15 +34,15 @@ from dscheck.checker.search.proof.symbols import (
     negate,
 )
 from dscheck.checker.search.proof.unrolling import Unrolling
-from dscheck.common.limits import Budget, Limits
+from dscheck.common.limits import Budget
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.slot import State
     from dscheck.checker.search.proof.domains import Domains
 
 
-_MINIMIZATION_SECONDS: Final = 3.0
-"""Minimisation only helps readability, so it may stop early."""
+_MINIMIZATION_WORK: Final = 10_000_000
+"""Steps of Z3, which take a few seconds. A minimised state may be reachable, and so decide the verdict."""
 MAX_ENUMERATED_FOOTPRINTS: Final = 100
 """This many cases of an invariant are found by varying its slots, before Z3 is queried for the rest."""
 
@@ -200,14 +200,14 @@ class Induction:
         """
         state = find()
         assert state is not None, "the caller has found a solution"
-        budget = Budget(Limits(seconds=_MINIMIZATION_SECONDS))
+        max_work = self._solver.count_work() + _MINIMIZATION_WORK
         start, fixed = self._system.initial[0], list[Any]()
         for slot in self._order_slots():
             is_initial = self._state.holds(slot, (number_at(start, slot),))
             if is_initial is False:  # the initial value is not in the domain
                 continue
             if number_at(state, slot) != number_at(start, slot):
-                simpler = None if budget.is_expired else find(*fixed, is_initial)
+                simpler = None if self._solver.count_work() > max_work else find(*fixed, is_initial)
                 if simpler is None:
                     continue
                 state = simpler

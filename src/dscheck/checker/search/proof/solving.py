@@ -72,6 +72,10 @@ class Solver:
             self._solver.add(self._scoped_definitions)
             self._scoped_definitions.clear()
 
+    def count_work(self) -> int:
+        """Return Z3's count of its steps so far, which is the same on every machine."""
+        return int(self._solver.statistics().get_key_value("rlimit count"))
+
     def solve(self, *assumptions: Any) -> Any:
         """Return a model of all assertions and assumptions; None if they are unsatisfiable."""
         seconds, memory = self._budget.seconds_left, self._budget.memory
