@@ -14,7 +14,7 @@ from collections import UserDict
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from importlib import import_module
-from itertools import count
+from itertools import chain, count, repeat
 from random import Random
 
 import pytest
@@ -24,7 +24,7 @@ from concurrency.shared_objects import Cache, Desk, LockedCache
 from dscheck import DscheckError
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing import Keywords, example, linearizable
-from dscheck.testing.concurrency import budget
+from dscheck.testing.concurrency import budget, trials
 from dscheck.testing.concurrency.scheduling import scheduling_points
 
 TALLY = """
@@ -337,6 +337,20 @@ def test_long_calls_get_enough_schedules_for_a_verdict():
 def test_account_says_if_a_clock_ended_the_search(monkeypatch):
     monkeypatch.setattr(budget, "process_time", count(step=0.1).__next__)
     assert "a clock ended the slow search" in assert_passes(LockedCache, 10**6, seconds=30)
+    with pytest.raises(DscheckError, match="allows no warning: a clock ended the slow search"):
+        assert_passes(LockedCache, 10**6, seconds=30, strict=True)
+
+
+@pytest.mark.slow
+def test_a_default_budget_is_counted_on_a_slow_machine(monkeypatch):
+    def summarize(cpu_seconds):
+        monkeypatch.setattr(budget, "process_time", chain([0], repeat(cpu_seconds)).__next__)
+        test = linearizable(lambda: LockedCache())
+        test()
+        return vars(test)["dscheck_summary"]
+
+    monkeypatch.setattr(trials, "_DEFAULT_SECONDS", 0.3)
+    assert summarize(55) == summarize(0)
 
 
 @pytest.mark.slow

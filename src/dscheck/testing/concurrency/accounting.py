@@ -36,6 +36,7 @@ ARGUMENTS_REMEDY: Final = (
     "annotate its parameters, or give strategies, as in "
     "arguments={'size': hypothesis.strategies.integers(1, 3)}"
 )
+_TIMED_OUT: Final = "a clock ended the slow search, which may end elsewhere next time (seconds=)"
 _UNUSED_REASON: Final = "it is inherited, or may not be meant to be atomic; name it in methods= to use it"
 _RENAMED: Final = "any value of {} is right if the same calls share it"
 _ID_MASK: Final = f"{_RENAMED} (it is named like an id)"
@@ -77,6 +78,8 @@ class FinishedTest:
         return "\n".join([headline, *_format_rows([*rows, *account.doubt_rows()])])
 
     def describe_search(self, stop_reason: str) -> list[str]:
+        if not stop_reason and self.subject.work.was_timed_out:
+            stop_reason = _TIMED_OUT
         stopped = [("stopped", stop_reason)] if stop_reason else []
         return _format_rows(
             [*stopped, *self._list_unmatched(), *self._build_account().rows(), *self._list_covered()]
@@ -90,9 +93,11 @@ class FinishedTest:
     def _list_warnings(self) -> list[tuple[str, str]]:
         """Without a race, an assertion has failed in a sequential run too, and so counted as a result."""
         failed = {} if self.checker.findings.has_races else self.checker.statistics.failed_assertions
-        texts = (
+        texts = [
             f"an assertion of {name} fails even without a race: {error!r}" for name, error in failed.items()
-        )
+        ]
+        if self.subject.work.was_timed_out:
+            texts.append(_TIMED_OUT)
         return [*self._list_unmatched(), *(("warning", text) for text in texts)]
 
     def _list_covered(self) -> list[tuple[str, str]]:
@@ -189,9 +194,7 @@ class FinishedTest:
         yield from sorted(self.subject.assumptions)
         if ITERATE in self.calls.by_member:
             yield "an iteration may yield any items, but must not raise"
-        if self.subject.work.was_timed_out:
-            yield "a clock ended the slow search, which may end elsewhere next time (seconds=)"
-        elif self.was_cut:
+        if self.was_cut and not self.subject.work.was_timed_out:
             yield f"the search ended at its budget of {self.seconds:g} s (seconds=)"
         if self.subject.work.has_long_calls:
             yield "in a long call, threads switch only in the first passes of each line"

@@ -12,7 +12,10 @@ with 10 scheduling points costs 0.8 ms + 10 * 0.02 ms:
 Some work cannot be counted, such as a call into C. So *real time* counts too, once it far exceeds the nominal
 seconds. Real time is the CPU time, plus the time for which the code under test has really waited.
 
-For a test with a budget of 10 seconds, these limits apply:
+If the user has set no `seconds`, the first minute of real time is exempt, so that only the counts end a
+search, unless the object is very slow. A search that real time has shortened gets a warning.
+
+For a test with `seconds=10`, these limits apply:
 
     a `Budget` is spent    when `Work.measure` has grown by its amount
     `Work.limit`           is 2 * 10 + 5 = 25 real seconds, after which no run begins
@@ -41,6 +44,8 @@ _CASE_SECONDS: Final = 15e-6
 _PROGRAM_SECONDS: Final = 10e-3
 _STARTUP_SECONDS: Final = 5.0
 """The real time that is allowed for imports and for the first use of Hypothesis."""
+_EXEMPT_SECONDS: Final = 60.0
+"""The real time that does not count if the user has set no budget."""
 _CLEANUP_SECONDS: Final = 3.0
 """The real time that is allowed for the runs after the search."""
 _OVERRUN_SHARE: Final = 2 / 3
@@ -90,7 +95,9 @@ def convert_steps(steps: int, lines: int) -> float:
 class Work:
     """The work of a test so far in nominal `seconds`, and the test's limit on real time."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, is_timed: bool = True) -> None:
+        """`is_timed` says whether the user has set `seconds`."""
+        self._is_timed = is_timed
         self.seconds = 0.0
         self.was_timed_out = False
         """Whether a clock, and not only the count of work, has shortened the search."""
@@ -150,6 +157,8 @@ class Work:
         that.
         """
         self.limit = max(self.limit, self._measure_real_time() / _OVERRUN_SHARE + _CLEANUP_SECONDS)
+        if not self._is_timed:
+            self.limit = max(self.limit, self.seconds)
 
     def measure(self) -> float:
         """Return the seconds that count against budgets.
@@ -169,6 +178,8 @@ class Work:
         return not is_late
 
     def require_time(self) -> None:
+        if not self._is_timed and self.seconds > 2 * self.limit:  # long runs can overdraw the budgets
+            raise OutOfTime
         real = self._measure_real_time()
         if real > self.limit or min(real, self.seconds) > self.limit * _OVERRUN_SHARE:
             self.was_timed_out = True
@@ -190,7 +201,8 @@ class Work:
         return ", ".join(shares) or "too little to measure"
 
     def _measure_real_time(self) -> float:
-        return process_time() - self._cpu_start + self._waited
+        real = process_time() - self._cpu_start + self._waited
+        return real if self._is_timed else max(real - _EXEMPT_SECONDS, 0.0)
 
 
 class Budget:

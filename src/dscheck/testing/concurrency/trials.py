@@ -130,7 +130,7 @@ def build_test(criterion: Criterion, test: Test, options: Options) -> Test:
             with (
                 replace_running_loop(None),  # the caller may be a task, as a cell of a notebook is
                 patch_primitives(getattr(test, "__globals__", {})) as patcher,
-                watch_runs(work := Work()),
+                watch_runs(work := Work(is_timed="seconds" in options)),
             ):
                 scope = TraceScope(patcher.patch_package)
                 subject = Subject(partial(test, *args, **fixtures), scope, work=work)
