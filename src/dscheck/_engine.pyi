@@ -80,6 +80,12 @@ def has_room(limit: int) -> bool:
 def set_last_resort(exit: tuple[str, int] | None) -> None:
     """Set the message and exit status for a failed allocation in the engine. With None, it aborts."""
 
+def work_left() -> float:
+    """Return the work that this thread's checks may still do, in nominal seconds; at first, infinity."""
+
+def set_work_left(seconds: float) -> None:
+    """Set that work. Once it is used up, searches stop with the reason "work"."""
+
 def limit_memory(most: int | None) -> None:
     """Set the memory limit of the process in bytes, or remove it with None.
 

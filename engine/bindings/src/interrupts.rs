@@ -12,7 +12,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use dscheck_util::budget::{Budget, Limits};
-use dscheck_util::memory;
+use dscheck_util::{memory, work};
 use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError, PyValueError};
 use pyo3::prelude::*;
 
@@ -125,6 +125,16 @@ pub fn has_room(limit: u64) -> bool {
 #[pyfunction]
 pub fn set_last_resort(exit: Option<(String, i32)>) {
     memory::set_out_of_memory_exit(exit);
+}
+
+#[pyfunction]
+pub fn work_left() -> f64 {
+    work::seconds_left()
+}
+
+#[pyfunction]
+pub fn set_work_left(seconds: f64) {
+    work::set_seconds_left(seconds);
 }
 
 /// The limit in bytes that `check_memory` enforces.

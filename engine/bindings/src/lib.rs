@@ -57,7 +57,7 @@ mod _engine {
         host::{LevelDiffers, ModelChanged},
         interrupts::{
             KeepInterrupts, address_space_left, address_space_ran_out, has_room, limit_memory,
-            resident_bytes, set_last_resort,
+            resident_bytes, set_last_resort, set_work_left, work_left,
         },
         isolation::dependency_graph::Dependencies,
         isolation::levels::{StrongLevelReport, WeakLevelReport, check_strong_level, check_weak_level},

@@ -6,16 +6,19 @@
 //!
 //! * `Limits` holds the deadline and the memory limit, and does all comparisons with them.
 //! * `Poller` reads the clock on every call, but the memory only once per interval.
-//! * `Budget` calls a poller once per 16,384 small units of work, and adds the check for Ctrl-C.
+//! * `Budget` calls a poller once per 16,384 small units of work, and adds the checks for Ctrl-C and for the
+//!   limit of the module `work`.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use crate::memory::has_room;
+use crate::work;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StopReason {
     Time,
+    Work,
     Memory,
     Interrupted,
 }
@@ -25,6 +28,7 @@ impl StopReason {
     pub fn name(self) -> &'static str {
         match self {
             StopReason::Time => "time",
+            StopReason::Work => "work",
             StopReason::Memory => "memory",
             StopReason::Interrupted => "interrupted",
         }
@@ -82,16 +86,22 @@ impl Poller {
 
 /// Small units of work between two readings of the clock.
 const STEPS_PER_POLL: u64 = 1 << 14;
+/// The work that is counted for a call of `check`. Most are cheap, but it polls often because some are not.
+const WORK_PER_CHECK: u64 = 16;
 /// Time between two checks of memory and signals.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Time that is always available to explain a violation once it has been detected.
 const GRACE_PERIOD: Duration = Duration::from_millis(500);
 
+#[derive(Clone)]
 pub struct Budget<'a> {
     limits: Cell<Limits>,
     poller: Cell<Poller>,
     is_interrupted: &'a dyn Fn() -> bool,
     steps_until_poll: Cell<u64>,
+    work_since_poll: Cell<u64>,
+    /// Whether the thread's limit on work applies.
+    counts_work: bool,
     /// The time that `start_grace_period` guarantees; zero once it has been used.
     grace_period: Cell<Duration>,
 }
@@ -109,12 +119,27 @@ impl<'a> Budget<'a> {
             poller: Cell::new(Poller { interval: POLL_INTERVAL, next_due: Instant::now() }),
             is_interrupted,
             steps_until_poll: Cell::new(STEPS_PER_POLL),
+            work_since_poll: Cell::new(0),
+            counts_work: true,
             grace_period: Cell::new(GRACE_PERIOD),
         }
     }
 
-    pub fn with_new_deadline(&self, seconds: f64) -> Budget<'a> {
-        Budget::new(Some(seconds), self.memory_limit(), self.is_interrupted)
+    /// Returns the budget for explaining a violation: these seconds, or the remaining work if that is less.
+    ///
+    /// Work that this new deadline may cut short is not counted, or the clock would decide what later checks
+    /// get.
+    pub fn for_explanation(&self, seconds: f64) -> Budget<'a> {
+        let timed = Budget::new(Some(seconds), self.memory_limit(), self.is_interrupted);
+        if work::seconds_left() < seconds {
+            Budget { limits: self.limits.clone(), ..timed }
+        } else {
+            Budget { counts_work: false, ..timed }
+        }
+    }
+
+    pub fn without_work_limit(&self) -> Budget<'a> {
+        Budget { counts_work: false, ..self.clone() }
     }
 
     pub fn memory_limit(&self) -> Option<u64> {
@@ -124,6 +149,12 @@ impl<'a> Budget<'a> {
     /// Counts small units of work, and polls when enough have accumulated.
     #[inline]
     pub fn tick(&self, steps: u64) -> Result<(), StopReason> {
+        self.advance(steps, steps)
+    }
+
+    #[inline]
+    fn advance(&self, steps: u64, work: u64) -> Result<(), StopReason> {
+        self.work_since_poll.set(self.work_since_poll.get() + work);
         match self.steps_until_poll.get().checked_sub(steps) {
             Some(remaining) => {
                 self.steps_until_poll.set(remaining);
@@ -136,13 +167,16 @@ impl<'a> Budget<'a> {
     /// Counts one larger unit of work, such as processing one transaction. About every 64th call polls.
     #[inline]
     pub fn check(&self) -> Result<(), StopReason> {
-        self.tick(STEPS_PER_POLL / 64)
+        self.advance(STEPS_PER_POLL / 64, WORK_PER_CHECK)
     }
 
-    /// Checks the deadline now, and memory and Ctrl-C if they are due.
+    /// Checks the work and the deadline now, and memory and Ctrl-C if they are due.
     #[cold]
     pub fn poll(&self) -> Result<(), StopReason> {
         self.steps_until_poll.set(STEPS_PER_POLL);
+        if self.counts_work {
+            work::spend(self.work_since_poll.take())?;
+        }
         let mut poller = self.poller.get();
         let is_due = poller.poll(&self.limits.get());
         self.poller.set(poller);

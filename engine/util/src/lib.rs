@@ -4,7 +4,8 @@
 //! * Hash tables that number their keys: `dense_ids`, and `interner` with its `buckets`.
 //! * Graphs: `digraph` (orders, cycles and paths), `components` (strongly connected ones).
 //! * Other algorithms: `hashing`, `random`, `sorting`, `minimization` (of a violating input).
-//! * Resources: `budget` (time, memory and Ctrl-C), `memory` (what the process uses), `large_pages`.
+//! * Resources: `budget` (time, memory and Ctrl-C), `work` (a limit that needs no clock), `memory` (what the
+//!   process uses), `large_pages`.
 
 pub mod bit_set;
 pub mod buckets;
@@ -22,3 +23,4 @@ pub mod random;
 pub mod records;
 pub mod sorting;
 pub mod varint;
+pub mod work;

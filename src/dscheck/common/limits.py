@@ -42,6 +42,7 @@ If the model's code takes most of the time, the mapping has an attribute `slowes
 STOP_REASONS: Final = {
     "depth": "the depth limit was reached",
     "time": "the time limit was reached",
+    "work": "the default limit on work was reached",
     "memory": "the memory limit was reached",
     "interrupted": "it was interrupted",
 }
@@ -104,24 +105,14 @@ class Budget:
     def is_expired(self) -> bool:
         return self.seconds_left == 0.0
 
-    @contextmanager
-    def shortened(self, seconds: float) -> Iterator[None]:
-        """Within the block, move the deadline to at most this many seconds from now."""
-        original = self._seconds
-        self._seconds = min(self.elapsed() + seconds, math.inf if original is None else original)
-        try:
-            yield
-        finally:
-            self._seconds = original
-
     def remaining(self, max_seconds: float | None = None) -> Limits:
         """Return the limits for a part of the check: what is left, but no more than `max_seconds`."""
         candidates = [seconds for seconds in (self.seconds_left, max_seconds) if seconds is not None]
         return Limits(seconds=min(candidates, default=None), memory=self.memory)
 
-    def require_remaining(self, max_seconds: float | None = None) -> Limits:
+    def require_remaining(self) -> Limits:
         """As `remaining`, but raise TimeoutError if no time is left."""
-        limits = self.remaining(max_seconds)
+        limits = self.remaining()
         if limits.seconds == 0.0:
             raise TimeoutError
         return limits

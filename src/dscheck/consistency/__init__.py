@@ -15,6 +15,7 @@ In reading order:
       deliveries/         lost, duplicated and reordered messages of queues and logs
       replication/        convergence and availability of sets and counters
       versioned_kv/       stores with versions, expiry and watches
+    work_limit            limits their searches by a count, where the user has set no limit
     readings              checks the history again under its alternative readings
     doubts/               finds out whether a result means less than it says, as when nothing was tested
     durability/           compares the final reads of a recorded run with its acknowledged writes

@@ -51,6 +51,7 @@ from dscheck.consistency.levels import (
     select_weakest,
 )
 from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.work_limit import WorkLimit
 from dscheck.histories.capture.watched_calls import MEMBERSHIP
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.meanings import PUTS_AND_TAKES
@@ -78,7 +79,7 @@ class HistoryChecks:
         self._data_type = get_data_type(self.datatype)
         self.requested = list(dict.fromkeys(map(resolve, interpretation.decisions.levels)))
         """The requested levels, with their families; empty for the default."""
-        self._budget, self._start = budget, budget.elapsed()
+        self._budget = budget
         self._abort_reason = budget.exhausted_reason
         """Why no further level is checked; empty while checking may continue."""
         self.left_out: npt.NDArray[np.bool_] | None = None
@@ -177,11 +178,8 @@ class HistoryChecks:
             size, option = plural(_MAX_UNREQUESTED_OPERATIONS, "operation"), format_option("consistency")
             reason = f"above {size}, it is checked only if you request it with {option}"
             return [mark_unchecked(name, reason) for name in session_levels.DEFAULT_LEVELS]
-        with self._budget.shortened(max(UNREQUESTED_SECONDS, self._budget.elapsed() - self._start)):
-            results = self._check_or_abort(Family.SESSIONS, session_levels.DEFAULT_LEVELS)
-        if self._abort_reason != INTERRUPT_REASON:
-            self._abort_reason = self._budget.exhausted_reason
-        return results
+        with WorkLimit(UNREQUESTED_SECONDS):
+            return self._check_or_abort(Family.SESSIONS, session_levels.DEFAULT_LEVELS)
 
     def _check_deliveries(self) -> list[LevelResult]:
         names = [name for name in delivery_levels.LEVELS if name in self._data_type.guarantees]

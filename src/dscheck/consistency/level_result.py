@@ -35,7 +35,7 @@ MISSING_PARTS_REASON: Final = Reason(
 ABORT_EXCEPTIONS: Final = (KeyboardInterrupt, MemoryError)
 """The exceptions that abort a check. Results obtained before them remain valid."""
 UNREQUESTED_SECONDS: Final = 2.0
-"""After a violation, unrequested levels get this time, or as much as the check has taken so far."""
+"""After a violation, unrequested levels get this much work, in nominal seconds."""
 NOT_FALSIFIABLE: Final = "nothing in this history could violate the level"
 """Why a level was not tested, if its checker gives no `untested_reason`."""
 _NO_ACCOUNT: Final = Account()

@@ -23,6 +23,7 @@ class Remedy(Enum):
     """Of the remedies for one level, a report gives the earliest. Braces stand for options."""
 
     MORE_TIME = "verify the history with a larger {time}, or record a shorter one"
+    SET_TIME = "verify the history with a {time}, which replaces that limit, or record a shorter one"
     MORE_MEMORY = "verify the history with a larger {memory}, or record a shorter one"
     LET_FINISH = "verify the history again, and let the check finish"
     DRAIN = "stop the producers, and then dequeue until the queue is empty"
@@ -64,6 +65,7 @@ class PossibleCause(str):
 
 _REMEDY_BY_STOP: Final = {
     STOP_REASONS["time"]: Remedy.MORE_TIME,
+    STOP_REASONS["work"]: Remedy.SET_TIME,
     STOP_REASONS["memory"]: Remedy.MORE_MEMORY,
     STOP_REASONS["interrupted"]: Remedy.LET_FINISH,
 }

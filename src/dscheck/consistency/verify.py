@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
+from math import inf
 from pathlib import Path
 from threading import current_thread, main_thread
 from typing import TYPE_CHECKING, Any, Final
@@ -63,6 +64,7 @@ from dscheck.consistency.readings import check_readings
 from dscheck.consistency.request import Request
 from dscheck.consistency.unknown_initial.advice import add_advice
 from dscheck.consistency.verification import Verification, build_aborted, build_unread
+from dscheck.consistency.work_limit import WorkLimit
 from dscheck.histories.history import History
 from dscheck.histories.python_objects import to_history
 from dscheck.histories.reading import Source
@@ -82,7 +84,7 @@ _SMALL_HISTORY_OPERATIONS: Final = 5_000
 """A shorter history is checked without a thread that watches the memory: see `_enforce_limits`."""
 _BYTES_PER_OPERATION: Final = 100
 _SECONDS_WITHOUT_VERDICT: Final = 10
-"""The default time limit of a check that cannot give a verdict. It only shows what else is wrong."""
+"""The default limit on the work of a check that cannot give a verdict. It only shows what else is wrong."""
 
 
 @interruptible
@@ -177,9 +179,8 @@ def run(
     if has_only_assertions(history, request):
         return check_assertions(history, request)
     # If the verdict will be undecided in any case, a long search is not worth its time.
-    check_clock = clock
-    if request.time is None and not request.allow_vacuous and _is_undecidable(history):
-        check_clock = Budget(Limits(seconds=_SECONDS_WITHOUT_VERDICT))
+    is_limited = request.time is None and not request.allow_vacuous and _is_undecidable(history)
+    work_limit = WorkLimit(_SECONDS_WITHOUT_VERDICT if is_limited else inf)
     try:
         request, convention = _load_model(history, request, clock)
     except LimitReached as reached:
@@ -188,9 +189,10 @@ def run(
     # A user's specification does not declare which arguments and results it expects, so two wrappers may
     # repeat a check that finds a violation. For a built-in data type, there is a single check.
     def check(attempt: Request) -> Verification:
-        return check_with_convention(convention, partial(_check, history, attempt, check_clock))
+        return check_with_convention(convention, partial(_check, history, attempt, clock))
 
-    return replace(check_with_needed_results(check, request), seconds=clock.elapsed())
+    with work_limit:
+        return replace(check_with_needed_results(check, request), seconds=clock.elapsed())
 
 
 def _check_in_partitions(

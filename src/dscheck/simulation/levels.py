@@ -37,7 +37,7 @@ def resolve_levels(workload_factory: WorkloadFactory, consistency: Sequence[str]
         )
     # A trial check raises the error for an unsuitable level now, before any run. Its verdict is not used.
     if workload_factory.source in WORKLOADS and levels != choose_levels(workload_factory, ()):
-        verify_at_levels(_record_sample(workload_factory), workload_factory, levels, seconds=5)
+        verify_at_levels(_record_sample(workload_factory), workload_factory, levels, seconds=None)
     return levels
 
 

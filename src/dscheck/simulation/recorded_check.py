@@ -5,8 +5,8 @@ isolation. The default levels are those that `verify` checks if none is requeste
 
   1. If the run has final reads, they must show every acknowledged write.
   2. The history is checked at the requested consistency levels, if there are any. Otherwise it is checked at
-     that of the system's level, which decides the verdict. The default levels are then checked too, for a
-     short time, so that the report can say which of them hold.
+     that of the system's level, which decides the verdict. The default levels are then checked too, with
+     little work, so that the report can say which of them hold.
   3. In that second case, replicas whose final reads differ after a fault are a violation too.
 """
 
@@ -14,7 +14,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from math import inf
 from pathlib import Path
 from typing import Final
 
@@ -43,6 +44,7 @@ from dscheck.consistency.levels import (
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
+from dscheck.consistency.work_limit import WorkLimit
 from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.histories.history import WHOLE_FINAL_READS, History
 from dscheck.histories.reading import read
@@ -52,13 +54,39 @@ from dscheck.specifications.specification import Specification
 
 _BASE_SECONDS: Final = 30.0
 _SECONDS_PER_OPERATION: Final = 0.01
-"""The default time limit allows for far more than any check needs, except for an exponential search."""
+"""The default limit on work allows for far more than any check needs, except for an exponential search."""
 _SIDE_SECONDS: Final = 5.0
 _SIDE_SECONDS_PER_OPERATION: Final = 0.001
-"""The separate time limit of the levels that do not determine the verdict."""
+"""The separate limit on the work for the levels that do not determine the verdict."""
 
 Model = str | Specification | None
 """The data type that the user has named, as for `verify`."""
+
+
+@dataclass
+class _Checker:
+    """Calls `verify`, each time with the same limits."""
+
+    model: Model
+    seconds: float | None
+    """The user's time limit."""
+    work: float
+    """In nominal seconds."""
+    reached_limit: str = ""
+    """The limit that has cut a check short, for a message; empty if none has."""
+
+    def check(self, history: History, levels: Sequence[str] = ()) -> Verification:
+        with WorkLimit(self.work) as work_limit:
+            result = verify(history, model=self.model, consistency=levels, time=self.seconds)
+        if self.seconds is not None and result.seconds >= self.seconds:
+            self.reached_limit = f"the time limit of {round(self.seconds, 2):g} s"
+        elif work_limit.is_reached:
+            self.reached_limit = f"the default limit of {self.work:.0f} s of work"
+        return result
+
+    def with_side_limit(self, history: History) -> _Checker:
+        """Return a checker for levels that do not determine the verdict."""
+        return _Checker(self.model, self.seconds, _SIDE_SECONDS + _SIDE_SECONDS_PER_OPERATION * len(history))
 
 
 def validate_model(model: Model) -> None:
@@ -94,21 +122,24 @@ def check_run(
     requested: str | Sequence[str] = (),
     seconds: float | None = None,
     model: Model = None,
+    work: float | None = None,
 ) -> Verification:
     """Check a run at the `requested` consistency levels if there are any, or else at the system's `level`.
 
     In the second case the default levels are reported too. They determine the verdict only if `level` cannot
     be checked, and a remark then gives the reason.
 
-    `seconds` limits the check of the levels that determine the verdict. By default it grows with the history.
+    `seconds` and `work` limit the check of the levels that determine the verdict. Without either, the limit
+    on work grows with the history.
     """
     history = run if isinstance(run, History) else read(run)
-    limit = _BASE_SECONDS + _SECONDS_PER_OPERATION * len(history) if seconds is None else seconds
+    if work is None:
+        work = _BASE_SECONDS + _SECONDS_PER_OPERATION * len(history) if seconds is None else inf
     names = split_levels(requested or ())
     if has_only_assertions(history, request := Request(model=model, consistency=names)):
         return check_assertions(history, request)
     try:
-        return _check_calls(history, model, system, level, names, limit)
+        return _check_calls(history, _Checker(model, seconds, work), system, level, names)
     except UnknownTypeError:
         raise DscheckError(
             f"no data type has the workload's functions ({join_first(history.functions)}): name one with "
@@ -118,27 +149,25 @@ def check_run(
 
 
 def _check_calls(
-    history: History, model: Model, system: type[System], level: str, names: Sequence[str], limit: float
+    history: History, checker: _Checker, system: type[System], level: str, names: Sequence[str]
 ) -> Verification:
     if any(resolve(name)[0] == DURABLE for name in names):
-        return verify(history, model=model, consistency=names, time=limit)
+        return checker.check(history, names)
     levels = names or [find_consistency_name(system, level) or "linearizable"]
     # A user's type may drop acknowledged writes, as a cache does.
-    durability = Durability() if ".py" in str(model) or is_own(model) else _check_durability(history, levels)
-    if durability.violation:  # it already decides the verdict, so the other checks get little time
-        limit = min(limit, _choose_side_limit(history))
+    is_own_type = ".py" in str(checker.model) or is_own(checker.model)
+    durability = Durability() if is_own_type else _check_durability(history, levels)
+    if durability.violation:  # it already decides the verdict, so the other checks get little work
+        checker = checker.with_side_limit(history)
     # The hint says that the final reads cover all data. If it stayed set, each call of `verify` would repeat
     # the comparison above.
     history = replace(history, hints={**history.hints, WHOLE_FINAL_READS: False})
-    if names:
-        result = verify(history, model=model, consistency=names, time=limit)
-    else:
-        result = _check_level(history, model, system, level, limit)
+    result = checker.check(history, names) if names else _check_level(history, checker, system, level)
     result = durability.add_to(result)
     if not names and result.verdict is not Verdict.VIOLATED:
-        result = _include_divergence(result, history, model, limit)
-    if result.verdict is Verdict.UNDECIDED and result.seconds >= limit:
-        remark = f"the time limit of {round(limit, 2):g} s was reached: raise --time, or use `dscheck verify`"
+        result = _include_divergence(result, history, checker)
+    if result.verdict is Verdict.UNDECIDED and checker.reached_limit:
+        remark = f"{checker.reached_limit} was reached: raise --time, or use `dscheck verify`"
         result = replace(result, remarks=(*result.remarks, remark))
     return result
 
@@ -153,36 +182,30 @@ def _check_durability(history: History, names: Sequence[str]) -> Durability:
     return check_durability(interpret(history, Request()), [resolve(name)[0] for name in names])
 
 
-def _choose_side_limit(history: History) -> float:
-    return _SIDE_SECONDS + _SIDE_SECONDS_PER_OPERATION * len(history)
-
-
-def _check_level(
-    history: History, model: Model, system: type[System], level: str, limit: float
-) -> Verification:
-    """Check the default levels within a short time, and then the system's `level` within `limit` seconds."""
-    short_limit = min(limit, _choose_side_limit(history))
+def _check_level(history: History, checker: _Checker, system: type[System], level: str) -> Verification:
+    """Check the default levels with little work, and then the system's `level` within the full limits."""
     name = find_consistency_name(system, level)
     if name is None:
         mode = "default mode" if level == next(iter(system.levels), None) else "mode"
         reason = f"{system.name} declares no consistency level for its {mode} {level!r}"
-        return _explain_substitute(verify(history, model=model, time=limit), reason)
-    default = verify(history, model=model, time=short_limit)
+        return _explain_substitute(checker.check(history), reason)
+    side = checker.with_side_limit(history)
+    default = side.check(history)
     is_out_of_memory = any(entry.out_of_memory for entry in default.level_results)
-    is_cut_short = default.seconds >= short_limit or is_out_of_memory
+    is_cut_short = bool(side.reached_limit) or is_out_of_memory
     requested, _ = resolve(name)
     try:
-        result = _include_level(default, history, model, requested, limit, is_cut_short=is_cut_short)
+        result = _include_level(default, history, checker, requested, is_cut_short=is_cut_short)
     except DscheckError:  # the history itself is valid: the default check accepted it
-        # The default levels decide the verdict instead, so they are entitled to the full time limit.
-        if is_cut_short and short_limit < limit and default.verdict is Verdict.UNDECIDED:
-            default = verify(history, model=model, time=limit)
+        # The default levels decide the verdict instead, so they are entitled to the full limits.
+        if is_cut_short and default.verdict is Verdict.UNDECIDED:
+            default = checker.check(history)
         return _explain_substitute(default, f"{requested} does not apply to this {default.datatype} history")
     # A level may overlook lost data. A log is linearizable even if no poll returns a record, for example, so
     # its data type adds the level at-least-once.
     further = get_data_type(result.datatype).list_further_levels(requested)
     for other in further:
-        result = _include_level(result, history, model, other, limit, is_cut_short=is_cut_short)
+        result = _include_level(result, history, checker, other, is_cut_short=is_cut_short)
     return replace(
         result,
         requested_levels=tuple(dict.fromkeys((requested, *further))),
@@ -190,7 +213,7 @@ def _check_level(
     )
 
 
-def _include_divergence(result: Verification, history: History, model: Model, limit: float) -> Verification:
+def _include_divergence(result: Verification, history: History, checker: _Checker) -> Verification:
     """Add the level `eventual`, that replicas converge, if the final reads violate it after a fault.
 
     A weak level may hold although the replicas never agree again. The check is skipped if an earlier one was
@@ -201,7 +224,7 @@ def _include_divergence(result: Verification, history: History, model: Model, li
     if {"linearizable", "strict-serializable"}.intersection(result.strongest_satisfied):
         return result
     with suppress(DscheckError):  # `eventual` may not apply to the data type
-        extended = _include_level(result, history, model, "eventual", limit)
+        extended = _include_level(result, history, checker, "eventual")
         if extended.level_result("eventual").verdict is Verdict.VIOLATED:
             levels = (*result.requested_levels, "eventual")
             return replace(extended, requested_levels=levels, remarks=result.remarks)
@@ -223,15 +246,14 @@ def find_consistency_name(system: type[System], level: str) -> str | None:
 def _include_level(
     default: Verification,
     history: History,
-    model: Model,
+    checker: _Checker,
     level: str,
-    limit: float,
     *,
     is_cut_short: bool = False,
 ) -> Verification:
     """Add the result of `level` to the earlier results, `default`. Raises DscheckError if it does not apply.
 
-    `is_cut_short` says that the earlier check ran out of its short time, or of memory. The cases are:
+    `is_cut_short` says that the earlier check ran out of work, time or memory. The cases are:
 
         the earlier check            `level`
         was cut short                is checked again, unless it is already violated
@@ -253,7 +275,7 @@ def _include_level(
         return replace(default, level_results=tuple(others))
     if any(entry.level == level for entry in others):
         return replace(default, level_results=tuple(others))
-    result = verify(history, model=model, consistency=[level], time=limit)
+    result = checker.check(history, [level])
     merged = {entry.level: entry for entry in (*others, *result.level_results)}
     return replace(
         result,
@@ -265,7 +287,7 @@ def _include_level(
 
 
 def _was_checked(entry: LevelResult, default: Verification) -> bool:
-    """Whether a level was not only listed, or given the short time of one that follows a violation."""
+    """Whether a level was not only listed, or given the little work of one that follows a violation."""
     is_rationed = default.verdict is Verdict.VIOLATED and entry.verdict is Verdict.UNDECIDED
     return entry.algorithm != "none" and (entry.interrupted or not is_rationed)
 

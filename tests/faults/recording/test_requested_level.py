@@ -13,6 +13,7 @@ from dscheck.recording.systems import load_system_class
 from dscheck.simulation import recorded_check
 from dscheck.simulation.recorded_check import check_run
 from support.command import dscheck
+from support.fast_clock import speed_up_clock
 
 SYSTEM = """
 from dscheck.recording.systems.databases import sqlite
@@ -49,6 +50,23 @@ def test_a_level_outside_the_default_results_is_checked() -> None:
     forked = [("add", 1, None), ("add", 2, None), ("read", None, [1]), ("read", None, [2])]
     result = check_run(write_history(forked), etcd, "serializable")
     assert result.sentence() == "history.jsonl is not consistent-prefix"
+
+
+def test_a_slow_machine_checks_the_same_levels() -> None:
+    def check() -> dict[str, Verdict]:
+        result = check_run(write_history(STALE_SET), load_system_class("etcd"), "serializable")
+        return {entry.level: entry.verdict for entry in result.level_results}
+
+    expected = check()
+    with speed_up_clock(10**6):
+        assert check() == expected
+
+
+def test_a_check_that_reaches_the_default_limit_says_so() -> None:
+    file = write_history([("write", 1, None), ("read", None, None), ("read", None, 1)])
+    result = check_run(file, load_system_class("etcd"), "linearizable", "causal-consistency", work=0)
+    assert result.verdict is Verdict.UNDECIDED
+    assert "of work was reached: raise --time" in result.remarks[-1]
 
 
 def test_postgres_replicas_are_checked_for_snapshot_isolation() -> None:
@@ -105,10 +123,11 @@ def test_junit_does_not_replace_a_foreign_file() -> None:
     assert not Path("run").exists()
 
 
-def test_levels_that_were_not_requested_have_a_time_limit_of_their_own(
+def test_levels_that_were_not_requested_have_a_limit_of_their_own(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(recorded_check, "_choose_side_limit", lambda _: 0.0)
+    monkeypatch.setattr(recorded_check, "_SIDE_SECONDS", 0)
+    monkeypatch.setattr(recorded_check, "_SIDE_SECONDS_PER_OPERATION", 0)
     etcd, file = load_system_class("etcd"), write_history(STALE_SET)
     assert check_run(file, etcd, "serializable").sentence() == "history.jsonl is consistent-prefix"
     assert check_run(file, etcd, "linearizable").verdict is Verdict.VIOLATED

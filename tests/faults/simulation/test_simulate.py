@@ -30,6 +30,7 @@ from faults.simulation.fake_machines import Echo, FakeHost, FakeMachine, Json
 from faults.simulation.test_concurrency import Serial
 from faults.simulation.test_run import Gossip
 from support.command import dscheck
+from support.fast_clock import speed_up_clock
 
 HOSTILE = "<script>\x1b[2J"
 
@@ -200,6 +201,16 @@ def test_pass_has_an_account() -> None:
         assert text not in str(result)
         assert any(text in line.text for line in result.lines(verbose=True))
     assert not list(Path().iterdir())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("program", [Gossip, KeepsToItself])
+def test_a_slow_machine_gets_the_same_result(program: type[Echo], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(trial.Setup, "run_seconds", 10**12)  # the timeout for nodes that hang
+    expected = run(program, runs=2)
+    with speed_up_clock(10**6):
+        result = run(program, runs=2)
+    assert (result.sentence(), result.account) == (expected.sentence(), expected.account)
 
 
 @pytest.mark.slow

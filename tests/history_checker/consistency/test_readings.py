@@ -314,14 +314,14 @@ def test_results_were_misread_if_no_read_returns_a_value(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_check_that_can_give_no_verdict_has_a_time_limit(monkeypatch):
+def test_a_check_that_can_give_no_verdict_has_a_limit_on_its_work(monkeypatch):
     def check(**options):
         convert = mapping(**options)(lambda row: Op(row["op"], value=1, process="a"))
-        return verify([{"op": "write"}, {"op": "read"}], mapping=convert)
+        return verify([{"op": "write"}, {"op": "read"}], mapping=convert, consistency=["causal-consistency"])
 
     monkeypatch.setattr(sys.modules["dscheck.consistency.verify"], "_SECONDS_WITHOUT_VERDICT", 0)
     assert check().verdict is HOLDS
-    assert "time limit" in json.dumps(check(unanswered=["Is it?"]).to_json())
+    assert "work limit" in json.dumps(check(unanswered=["Is it?"]).to_json())
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""Once a violation has settled the verdict, the levels that were not requested get little time."""
+"""Once a violation has settled the verdict, the levels that were not requested get little work."""
 
 from __future__ import annotations
 
@@ -27,16 +27,15 @@ def test_session_levels_of_a_long_history_are_checked_only_on_request(monkeypatc
 
 
 @pytest.mark.parametrize("initial", [None, "unknown"])
-def test_session_levels_that_run_out_of_time_leave_the_violation(monkeypatch, initial):
+def test_session_levels_that_run_out_of_work_leave_the_violation(monkeypatch, initial):
     monkeypatch.setattr(checks, "UNREQUESTED_SECONDS", 0)
-    monkeypatch.setattr(checks.Budget, "elapsed", lambda _: 0)
     history = [("a", "write", 2, None), *STALE[:1], ("b", "read", None, 2), STALE[2]]
     result = verify(history, initial=initial)
     assert result.verdict is Verdict.VIOLATED
-    assert result.level_result("monotonic-reads").verdict is Verdict.UNDECIDED
+    assert result.level_result("causal-consistency").verdict is Verdict.UNDECIDED
 
 
-def test_searches_that_run_out_of_time_leave_the_levels_that_need_none(monkeypatch):
+def test_searches_that_run_out_of_work_leave_the_levels_that_need_none(monkeypatch):
     assert verify(STALE_TRANSACTIONS).level_result("serializable").verdict is Verdict.HOLDS
     monkeypatch.setattr(search_budget, "UNREQUESTED_SECONDS", 0)
     result = verify(STALE_TRANSACTIONS)

@@ -30,17 +30,19 @@ pub struct Dependencies {
 }
 
 /// Runs `work` under a budget. If it stops early, raises `TimeoutError`, `MemoryError` or the signal
-/// handler's exception.
+/// handler's exception. The limit on work is for exponential searches, and does not apply.
 fn run_or_raise<T: Send>(
     py: Python<'_>,
     signals: &Signals,
     limits: (Option<f64>, Option<u64>),
     work: impl FnOnce(&Budget) -> Result<T, StopReason> + Send,
 ) -> PyResult<T> {
-    run_with_budget(py, signals, limits, work).map_err(|stop| match stop {
-        StopReason::Time => PyTimeoutError::new_err("out of time"),
-        StopReason::Memory => PyMemoryError::new_err("out of memory"),
-        StopReason::Interrupted => signals.error(),
+    run_with_budget(py, signals, limits, |budget| work(&budget.without_work_limit())).map_err(|stop| {
+        match stop {
+            StopReason::Time | StopReason::Work => PyTimeoutError::new_err("out of time"),
+            StopReason::Memory => PyMemoryError::new_err("out of memory"),
+            StopReason::Interrupted => signals.error(),
+        }
     })
 }
 

@@ -114,7 +114,7 @@ pub fn check_weak_level(
         }
         let is_violated = ambiguous_writers::is_violated(fact_set, level, base, budget)?;
         Ok(is_violated
-            .then(|| ambiguous_writers::prove(fact_set, level, base, &budget.with_new_deadline(explain))))
+            .then(|| ambiguous_writers::prove(fact_set, level, base, &budget.for_explanation(explain))))
     });
     let (verdict, proof) = match outcome {
         Ok(Some(proof)) => ("violated", proof),
@@ -194,7 +194,7 @@ pub fn check_strong_level(
         let verdict = polygraph::check(fact_set, level, base, budget);
         let proof = match &verdict {
             PolygraphVerdict::Violated(core) => {
-                polygraph::prove(fact_set, level, base, core.clone(), &budget.with_new_deadline(explain))
+                polygraph::prove(fact_set, level, base, core.clone(), &budget.for_explanation(explain))
             }
             _ => Proof::default(),
         };

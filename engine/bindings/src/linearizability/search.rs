@@ -166,13 +166,12 @@ pub struct StepCache {
 /// Returns the name of a stop reason, or the error if the search failed.
 ///
 /// "done" is a complete search. "width" means that more operations overlap than the search can represent.
-/// "known" means that one object has a violation, so that the others were left undecided. A limit on the
-/// work is reported like that on the time.
+/// "known" means that one object has a violation, so that the others were left undecided.
 fn stop_name(stop: Option<SearchStop>) -> PyResult<&'static str> {
     match stop {
         None => Ok("done"),
         Some(SearchStop::Budget(reason)) => Ok(reason.name()),
-        Some(SearchStop::WorkLimit) => Ok("time"),
+        Some(SearchStop::WorkLimit) => Ok("work"),
         Some(SearchStop::TooManyOpen) => Ok("width"),
         Some(SearchStop::ViolationFound) => Ok("known"),
         Some(SearchStop::Failed(error) | SearchStop::Signalled(error)) => {

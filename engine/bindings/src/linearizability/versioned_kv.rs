@@ -69,7 +69,7 @@ impl StoreHistory {
         let functions: Vec<String> = history.getattr("functions")?.extract()?;
         let signals = Signals::default();
         let is_interrupted = || raised.get().is_some() || signals.poll();
-        let budget = Budget::new(None, memory, &is_interrupted);
+        let budget = Budget::new(None, memory, &is_interrupted).without_work_limit();
         let compiled = compile(&values, &list_rows(history, &functions, has_times)?, &options, &budget);
         match (compiled, raised.get()) {
             (_, Some(error)) => Err(error.clone_ref(history.py())),

@@ -94,7 +94,7 @@ pub fn is_violated(
         if cycles.is_empty() {
             return Ok(false);
         }
-        if !cycles.iter().all(|steps| search.block_cycle(steps)) || !search.solve() {
+        if !cycles.iter().all(|steps| search.block_cycle(steps)) || !search.solve(budget)? {
             return Ok(true);
         }
     }
@@ -175,11 +175,12 @@ impl WriterSearch<'_> {
 
     /// Chooses writers that satisfy all clauses, preferring the previous choice. Returns false if there are
     /// none.
-    fn solve(&mut self) -> bool {
+    fn solve(&mut self, budget: &Budget) -> Result<bool, StopReason> {
         loop {
+            budget.tick(std::mem::take(&mut self.sat.work))?;
             if let Some(conflict) = self.sat.propagate() {
                 if !self.sat.learn(&conflict) {
-                    return false;
+                    return Ok(false);
                 }
             } else if let Some(variable) = self.sat.pick_branch_variable() {
                 let (read, writer) = self.variables[variable as usize];
@@ -193,7 +194,7 @@ impl WriterSearch<'_> {
                 self.chosen_writers[read as usize] = writer;
             }
         }
-        true
+        Ok(true)
     }
 }
 

@@ -33,6 +33,8 @@ pub fn variable_of(literal: u32) -> usize {
 pub struct CdclSolver {
     /// The first two literals of each clause are the watched ones.
     clauses: Vec<Vec<u32>>,
+    /// The clauses that propagation has visited, since the caller last reset this.
+    pub work: u64,
     watches: Vec<Vec<u32>>,
     /// Per variable: the lowest bit of its true literal (0 for true, 1 for false), or `UNASSIGNED`.
     value: Vec<u8>,
@@ -69,6 +71,7 @@ impl CdclSolver {
     pub fn new() -> CdclSolver {
         CdclSolver {
             clauses: Vec::new(),
+            work: 0,
             watches: Vec::new(),
             value: Vec::new(),
             level: Vec::new(),
@@ -152,6 +155,7 @@ impl CdclSolver {
             self.propagated_count += 1;
             // The clauses that keep their watch are moved to the front of this list.
             let mut watching = std::mem::take(&mut self.watches[falsified as usize]);
+            self.work += 1 + watching.len() as u64;
             let mut kept_count = 0;
             let mut index = 0;
             let mut conflict = None;

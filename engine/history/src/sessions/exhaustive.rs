@@ -90,6 +90,7 @@ pub fn has_valid_order(
         committed: 0,
     }];
     while let Some(mut state) = worklist.pop() {
+        budget.tick((node_count + edges.len()) as u64)?;
         budget.poll()?;
         search.place_non_commits(&mut state);
         if state.in_degrees.iter().all(|&degree| degree == NONE)

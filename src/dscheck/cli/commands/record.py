@@ -271,7 +271,7 @@ _OPTIONS: Final = (
         TIME.adapt(
             "It covers the check; with --simulate, the whole search.",
             section="Checks",
-            default_text="30s, and 1s for every 100 operations; none with --simulate",
+            default_text="30s of counted work, and 1s for every 100 operations; none with --simulate",
             no_effect=({**_UNCHECKED, "simulate": False},),
         ),
     ),

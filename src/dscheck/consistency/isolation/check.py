@@ -17,6 +17,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from math import inf
 from typing import Final
 
 from dscheck import _engine
@@ -60,11 +61,12 @@ from dscheck.consistency.level_result import (
     undecided_if_violated,
 )
 from dscheck.consistency.reasons import Reason, Remedy
+from dscheck.consistency.work_limit import WorkLimit
 from dscheck.histories.history import APPEND, DELETE, History
 from dscheck.histories.values import LIST
 
 _DEFAULT_SEARCH_SECONDS: Final = 60.0
-"""Time for each level if some reads have several possible writers and no time limit is set."""
+"""The work for each level if some reads have several possible writers and no time limit is set."""
 
 
 def check(
@@ -76,7 +78,7 @@ def check(
 ) -> list[LevelResult]:
     """Check the given isolation levels, or all of them.
 
-    Unless they `are_requested`, the searches get little time once a level is violated.
+    Unless they `are_requested`, the searches get little work once a level is violated.
 
     Raises:
         DscheckError: A level is unknown, or the history has no supported transactions.
@@ -145,9 +147,10 @@ def _check_levels(
     # The reduction makes each delete a write of nil, so a read of nil has several possible writers, and some
     # levels may be undecided. A direct search for a serial order of the transactions may decide them.
     if DELETE in get_micro_kinds(history) and not abort_reason:
-        with suppress(TimeoutError):
-            if allotted := budget.allot():
-                results = mixed_objects.decide_by_serial_order(history, results, Budget(allotted))
+        with suppress(TimeoutError), budget.allot():
+            results = mixed_objects.decide_by_serial_order(
+                history, results, Budget(budget.require_remaining())
+            )
     failed = FailedWrites(history)
     results = {name: failed.annotate(result) for name, result in results.items()}
     # A partial history lacks some transactions, which may have appended the elements that look wrong.
@@ -279,40 +282,36 @@ def _search_levels(
     """Search for version orders, strongest level first: a level that holds implies the weaker ones."""
     satisfied: list[LevelResult] = []
     # Ambiguous reads can make the search very slow. So a serial order, which would prove many levels, is
-    # tried first, and each level gets a time limit even if the user set none.
-    max_seconds = None
+    # tried first, and each level gets a limit on its work unless the user set one on the time.
+    max_seconds = inf
     if transactions.has_ambiguous_reads and names and not transactions.gaps:
         serial = mixed_objects.try_quick_serial_order(history, budget)
         if serial:
             satisfied.append(serial)
-        max_seconds = _DEFAULT_SEARCH_SECONDS if budget.seconds_left is None else None
+        max_seconds = _DEFAULT_SEARCH_SECONDS
     for name in sorted(names, key=list(LEVELS).index):
         stronger = next((result for result in satisfied if implies(result.level, name, IMPLICATIONS)), None)
         if stronger is not None:
             yield replace(stronger, level=name, implied_by=None if name == stronger.level else stronger.level)
             continue
-        start = budget.elapsed()
-        level_result = _search_level(transactions, name, budget, max_seconds)
+        with WorkLimit.unless_timed(max_seconds, budget.seconds_left) as work_limit:
+            level_result = _search_level(transactions, name, budget)
         if level_result.verdict is Verdict.HOLDS:
             satisfied.append(level_result)
-        if max_seconds is not None and budget.elapsed() - start > max_seconds:
-            max_seconds = _DEFAULT_SEARCH_SECONDS / 10  # the remaining levels are likely to time out too
+        if work_limit.is_reached:
+            max_seconds = _DEFAULT_SEARCH_SECONDS / 10  # the remaining levels are likely to reach it too
         yield level_result
 
 
-def _search_level(
-    transactions: TransactionFacts, name: str, budget: SearchBudget, max_seconds: float | None = None
-) -> LevelResult:
+def _search_level(transactions: TransactionFacts, name: str, budget: SearchBudget) -> LevelResult:
     if LEVELS[name].base not in (*unordered.SEARCHED, "causal") and not transactions.has_ambiguous_reads:
-        return check_unordered(transactions, name, budget.require_remaining(max_seconds))
-    if (limits := budget.allot(max_seconds)) is None:
-        return mark_unchecked(
-            name,
-            Reason(
-                f"it needs more time, so request it with {format_option('consistency')}", Remedy.MORE_TIME
-            ),
-        )
-    return check_unordered(transactions, name, limits)
+        return check_unordered(transactions, name, budget.require_remaining())
+    with budget.allot() as share:
+        result = None if share.is_reached else check_unordered(transactions, name, budget.require_remaining())
+    if result is None or (share.is_reached and result.verdict is Verdict.UNDECIDED):
+        advice = f"it needs more time, so request it with {format_option('consistency')}"
+        return mark_unchecked(name, Reason(advice, Remedy.MORE_TIME))
+    return result
 
 
 def check_unordered(transactions: TransactionFacts, name: str, limits: Limits) -> LevelResult:

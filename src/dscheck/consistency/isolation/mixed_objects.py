@@ -37,6 +37,7 @@ from dscheck.consistency.level_result import Anomaly, LevelResult, with_undecide
 from dscheck.consistency.linearizability.transactions import find_obstacle
 from dscheck.consistency.operation_formatting import cite, format_size
 from dscheck.consistency.reasons import Reason, Remedy
+from dscheck.consistency.work_limit import WorkLimit
 from dscheck.histories.history import ADD, APPEND, DELETE, READ, SCAN, WRITE, History
 from dscheck.specifications.register import MultiRegister
 
@@ -98,8 +99,7 @@ def decide_by_serial_order(
     by_level = {result.level: result for result in propagate_verdicts(results.values(), IMPLICATIONS)}
     if reason := find_obstacle(history):
         return _warn_undecided(by_level, reason)
-    if budget.seconds_left is None:
-        budget = Budget(budget.remaining(_DEFAULT_SEARCH_SECONDS))
+    work_limit = WorkLimit.unless_timed(_DEFAULT_SEARCH_SECONDS, budget.seconds_left)
     for level, object_level in _SINGLE_OBJECT_LEVELS.items():
         implied = {level, *collect_implied(level, IMPLICATIONS)}
         is_undecided = any(
@@ -107,7 +107,8 @@ def decide_by_serial_order(
         )
         if not is_undecided or (object_level == "linearizable" and not history.ordered_in_time):
             continue
-        serial = _search_serial_order(history, level, budget.remaining())
+        with work_limit:
+            serial = _search_serial_order(history, level, budget.remaining())
         if serial.verdict is Verdict.UNDECIDED:
             return _warn_undecided(by_level, f"no serial order was found: {serial.covered}")
         updated = {**by_level, level: serial}
@@ -118,12 +119,12 @@ def decide_by_serial_order(
 def try_quick_serial_order(history: History, budget: Budget) -> LevelResult | None:
     if len(history) > _QUICK_SEARCH_MAX_TRANSACTIONS or find_obstacle(history):
         return None
-    budget = Budget(budget.remaining(_QUICK_SEARCH_SECONDS))
     levels = [
         level for level in _SINGLE_OBJECT_LEVELS if level != "strict-serializable" or history.ordered_in_time
     ]
     results = (_search_serial_order(history, level, budget.remaining()) for level in levels)
-    return next((result for result in results if result.verdict is Verdict.HOLDS), None)
+    with WorkLimit(_QUICK_SEARCH_SECONDS):
+        return next((result for result in results if result.verdict is Verdict.HOLDS), None)
 
 
 def _search_serial_order(history: History, level: str, limits: Limits) -> LevelResult:

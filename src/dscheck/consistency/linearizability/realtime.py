@@ -46,6 +46,7 @@ from dscheck.consistency.linearizability.search import HistorySearch
 from dscheck.consistency.linearizability.transition_table import OutOfTimeError, TransitionTable
 from dscheck.consistency.operation_formatting import cite, format_value
 from dscheck.consistency.reasons import Reason, Remedy, reword
+from dscheck.consistency.work_limit import limit_witness
 from dscheck.histories.history import FAIL, History
 
 _MAX_WITNESSES: Final = 3
@@ -53,6 +54,7 @@ _WITNESS_SECONDS: Final = 2.0
 """The time for minimising the witness of one key that the general search has refuted."""
 _STOP_REASONS: Final = {
     "time": STOP_REASONS["time"],
+    "work": STOP_REASONS["work"],
     "memory": STOP_REASONS["memory"],
     "interrupted": Reason("interrupted", Remedy.LET_FINISH),
     "known": "further search would not change the verdict",
@@ -220,7 +222,8 @@ def _build_anomalies(
     anomalies = []
     for index, (key, cause) in enumerate(violations[:_MAX_WITNESSES]):
         try:
-            evidence = _build_witness(history, table, search, key, cause, budget)
+            with limit_witness(budget) as share:
+                evidence = _build_witness(history, table, search, key, cause, share)
         except (OutOfTimeError, *ABORT_EXCEPTIONS):  # the violation is already established
             evidence = _build_unminimised_witness(history, cause)
         anomaly = Anomaly(

@@ -34,6 +34,7 @@ from dscheck.consistency.linearizability.search import OPTIONAL, REQUIRED, Histo
 from dscheck.consistency.linearizability.transition_table import OutOfTimeError, TransitionTable
 from dscheck.consistency.operation_formatting import abridge, cite
 from dscheck.consistency.reasons import reword
+from dscheck.consistency.work_limit import WorkLimit, limit_witness
 from dscheck.histories.history import FAIL, OK, History
 
 _WITNESS_SECONDS: Final = 2.0
@@ -48,12 +49,9 @@ def check(history: History, table: TransitionTable, level: str, limits: Limits) 
     budget = Budget(limits)
     stop = "done"
     if history.ordered_in_time:
-        seconds = (
-            _LINEARIZABILITY_SECONDS
-            if limits.seconds is None
-            else min(limits.seconds / 3, _LINEARIZABILITY_SECONDS)
-        )
-        holds, stop = realtime.is_linearizable(history, table, Limits(seconds=seconds, memory=limits.memory))
+        seconds = None if limits.seconds is None else limits.seconds / 3
+        with WorkLimit(_LINEARIZABILITY_SECONDS):
+            holds, stop = realtime.is_linearizable(history, table, budget.remaining(seconds))
         if holds:
             stronger = "linearizable"
             return _build_result(level, Verdict.HOLDS, history, budget, stronger, implied_by=stronger)
@@ -79,10 +77,11 @@ def check(history: History, table: TransitionTable, level: str, limits: Limits) 
             violations.append((number, report))
     algorithm = f"{_SEARCH}, key by key"
     if violations:
-        anomalies = tuple(
-            _build_anomaly(search, level, [number], report, budget)
-            for number, report in violations[:_MAX_WITNESSES]
-        )
+        with limit_witness(budget) as share:
+            anomalies = tuple(
+                _build_anomaly(search, level, [number], report, share)
+                for number, report in violations[:_MAX_WITNESSES]
+            )
         return _build_result(level, Verdict.VIOLATED, history, budget, algorithm, anomalies=anomalies)
     # No key has a violation. That settles coherence, and with a single key also sequential consistency, if
     # all searches finished. After an interrupt, no further search may start.
@@ -97,7 +96,8 @@ def check(history: History, table: TransitionTable, level: str, limits: Limits) 
         return _build_stopped(level, history, budget, _SEARCH, report.stop, progress)
     if report.possible:
         return _build_result(level, Verdict.HOLDS, history, budget, _SEARCH)
-    anomaly = _build_anomaly(search, level, objects, report, budget)
+    with limit_witness(budget) as share:
+        anomaly = _build_anomaly(search, level, objects, report, share)
     return _build_result(level, Verdict.VIOLATED, history, budget, _SEARCH, anomalies=(anomaly,))
 
 

@@ -21,6 +21,7 @@ from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.linearizability import realtime
 from dscheck.consistency.linearizability.check import get_table
 from dscheck.consistency.linearizability.positions import validate_positions
+from dscheck.consistency.work_limit import WorkLimit
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import History
 
@@ -66,15 +67,11 @@ def _mark_implied(level: BoundedLevel, result: LevelResult, stronger: str) -> Le
 def _is_linearizable(history: History, limits: Limits) -> bool:
     if not history.ordered_in_time or history.micro is not None:
         return False
-    seconds = (
-        _MAX_LINEARIZABILITY_SECONDS
-        if limits.seconds is None
-        else min(limits.seconds, _MAX_LINEARIZABILITY_SECONDS)
-    )
     try:
         validate_positions(history)
         table = get_table(build_specification(history))
-        holds, _ = realtime.is_linearizable(history, table, Limits(seconds=seconds, memory=limits.memory))
+        with WorkLimit(_MAX_LINEARIZABILITY_SECONDS):
+            holds, _ = realtime.is_linearizable(history, table, limits)
     except (DscheckError, HistoryError):
         return False
     return holds

@@ -243,7 +243,7 @@ class Simulation(Outcome):
         limits = (
             f"{plural(settings.message_limit, 'message')}, {format_size(settings.output_limit)} of output"
         )
-        times = f"{self._setup.run_seconds:.0f} s of real time, and {CHECK_SECONDS:g} s to check it"
+        times = f"{self._setup.run_seconds:.0f} s of real time, and {CHECK_SECONDS:g} s of work to check it"
         # `drawn` names the settings that vary between runs. The limits vary with these two.
         run = "a run of the usual size" if {"duration", "rate"}.intersection(settings.drawn) else "each run"
         yield Fact("limits", f"for {run}, {limits}, {times}", "note")

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
+from math import inf
 from pathlib import Path
 from typing import Final
 
@@ -25,6 +26,7 @@ from dscheck.common.option_names import format_option
 from dscheck.common.options import OptionError, from_arguments
 from dscheck.common.platforms import require_posix
 from dscheck.common.resources import default_workers
+from dscheck.consistency.work_limit import WorkLimit
 from dscheck.harness.plan import Plan
 from dscheck.recording.workloads.workload import Workload
 from dscheck.simulation.levels import resolve_levels
@@ -42,7 +44,7 @@ from dscheck.simulation.search.series import Seeds, find_cheap_start
 from dscheck.simulation.search.shrinking import Shrinker
 from dscheck.simulation.search.starting import StartError, check_process_arguments, require_start
 from dscheck.simulation.search.tally import Summary, Tally
-from dscheck.simulation.search.trial import CHECK_SECONDS, Runner, Setup, Trial, open_runner
+from dscheck.simulation.search.trial import Runner, Setup, Trial, open_runner
 from dscheck.simulation.settings import Distribution, Settings
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import find_workload
@@ -270,10 +272,11 @@ class _Search:
     def _check_again(self, run: Run) -> Trial:
         """Check a run again in this process, since the details of a worker's check cannot be pickled.
 
-        A failure gets twice the usual time limit, because its report needs the complete check. Any other run
-        only serves as an example, and gets one second.
+        The report of a failure needs the complete check. Any other run only serves as an example, and gets
+        little work.
         """
-        return self._runner.check(run, 2 * CHECK_SECONDS if self._tally.has_failure else 1.0)
+        with WorkLimit(inf if self._tally.has_failure else 1.0):
+            return self._runner.check(run, None)
 
     def _attempt(self, settings: Settings, plan: Plan) -> Trial:
         self._report_progress()

@@ -23,6 +23,7 @@ from dscheck.common.report.tree import Fact
 from dscheck.common.resources import collect_garbage_rarely
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.levels import DURABLE
+from dscheck.consistency.work_limit import WorkLimit
 from dscheck.harness.plan import SECOND, Plan
 from dscheck.harness.relocation import Place, Relocation
 from dscheck.recording.assertions.shared_state import find_carried_data
@@ -41,7 +42,7 @@ from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory, find_workload
 
 CHECK_SECONDS: Final = 60.0
-"""The time limit for checking one history."""
+"""The limit on the work of checking one history, in nominal seconds."""
 
 Status = Literal["passed", "failed", "vacuous", "undecided"]
 """A vacuous run ended, but tested too little. An undecided one reached a limit, or its nodes did not recover
@@ -82,14 +83,14 @@ class Runner:
                 f"an assertion failed, but `{carried}` still has data of an earlier run: create it in the "
                 "workload's `prepare`, as an attribute of `self`"
             )
-        trial = self.check(run, budget.remaining(CHECK_SECONDS).seconds)
+        trial = self.check(run, budget.seconds_left)
         # Some workloads make their final reads without a pause. At a level without real time, a write that
         # those reads lack may then only be late. If lost writes must be detected in this run, `settling` is
         # the same workload with a pause, and the run is repeated with it.
         settling = find_settling_variant(run, self.setup.workload, self.setup.consistency)
         if settling and not trial.has_failed:
             run = execute(self.host, settling, self.setup.settings, run.plan, deadline)
-            settled = self.check(run, budget.remaining(CHECK_SECONDS).seconds)
+            settled = self.check(run, budget.seconds_left)
             trial = settled if settled.has_failed else trial
         if budget.is_expired and not trial.has_failed:
             raise RunCutOff(run.simulated_time)
@@ -232,7 +233,8 @@ class Setup:
         return execute(host, workload, self.settings, plan, deadline)
 
     def check(self, run: Run, seconds: float | None) -> RunCheck:
-        return check_run(run, self.workload, self.consistency, seconds)
+        with WorkLimit(CHECK_SECONDS):
+            return check_run(run, self.workload, self.consistency, seconds)
 
     def list_further_fields(self, run: Run) -> dict[str, Any]:
         """Return what the saved plan of a run needs, beside the fields of this class."""

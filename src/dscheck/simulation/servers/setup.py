@@ -259,7 +259,7 @@ class ServerSetup(Setup):
                 lambda half_open: execute_on_servers(
                     host, self.system, self.workload, self.settings, plan, half_open, deadline
                 ),
-                lambda run: self.check(run, CHECK_SECONDS),
+                lambda run: self.check(run, None),
             )
         return _require_model(run) if self.model else run
 
@@ -273,7 +273,7 @@ class ServerSetup(Setup):
             return conclude_check(run, None)
         history, system = read_history(run.history), self.system
         verification = check_run(
-            history, system.system_class, system.full_level, self._levels, seconds, self.model
+            history, system.system_class, system.full_level, self._levels, seconds, self.model, CHECK_SECONDS
         )
         if verification.abort_reason == INTERRUPT_REASON:
             raise KeyboardInterrupt

@@ -48,6 +48,8 @@ pub struct DynamicOrder {
     /// The fixed edges of all cycles and paths returned so far. Those are returned as literals only, so if
     /// the solver proves that a cycle is unavoidable, it takes the other edges of its proof from here.
     pub used_fixed_edges: FastSet<(u32, u32)>,
+    /// The edges that searches have followed, since the caller last reset this.
+    pub work: u64,
 }
 
 impl DynamicOrder {
@@ -66,6 +68,7 @@ impl DynamicOrder {
             visits: vec![Visit::default(); node_count],
             epoch: 0,
             used_fixed_edges: FastSet::default(),
+            work: 0,
         }
     }
 
@@ -120,6 +123,8 @@ impl DynamicOrder {
                 return Err(self.collect_path_literals(start, end));
             }
             descendants.push(node);
+            self.work += self.fixed_successors.successors(node).len() as u64;
+            self.work += self.added_successors[node as usize].len() as u64;
             for &next in self.fixed_successors.successors(node) {
                 if self.position[next as usize] <= max_position
                     && self.visits[next as usize].epoch != self.epoch
@@ -176,6 +181,7 @@ impl DynamicOrder {
             let added = self.added_predecessors[node as usize].iter().map(|&(before, _)| before);
             // `fixed_predecessors` is the reversed graph, so its successors are the node's predecessors.
             for before in self.fixed_predecessors.successors(node).iter().copied().chain(added) {
+                self.work += 1;
                 if self.position[before as usize] >= min_position
                     && self.visits[before as usize].epoch != self.epoch
                 {

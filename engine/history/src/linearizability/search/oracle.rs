@@ -7,12 +7,13 @@ use std::error::Error;
 use std::time::Duration;
 
 use dscheck_util::budget::{Limits, Poller, StopReason};
+use dscheck_util::work;
 
 use super::step_cache::{SpecStepCache, StepEntry};
 
 /// The reason why a search stopped without a verdict.
 pub enum SearchStop {
-    /// The time or memory limit was reached, or the user interrupted.
+    /// A limit of the whole check was reached, or the user interrupted.
     Budget(StopReason),
     /// More operations are in progress at once than the sweep's bit sets can hold.
     TooManyOpen,
@@ -75,6 +76,8 @@ impl<'a> StepOracle<'a> {
         if self.work < self.next_check {
             return Ok(());
         }
+        let previous_check = self.next_check - WORK_PER_CHECK;
+        work::spend(self.work - previous_check).map_err(SearchStop::Budget)?;
         self.next_check = self.work + WORK_PER_CHECK;
         if self.work >= self.work_limit { Err(SearchStop::WorkLimit) } else { self.check_limits() }
     }

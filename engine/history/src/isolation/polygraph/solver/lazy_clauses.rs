@@ -42,6 +42,7 @@ impl PolygraphSolver<'_, '_> {
     fn refute_wrong_reads(&mut self, budget: &Budget) -> Result<LazyClauses, StopReason> {
         let polygraph = self.polygraph;
         let mut clauses = Vec::new();
+        budget.tick((polygraph.node_count + polygraph.facts.ambiguous_reads.len()) as u64)?;
         for read_index in certificate::replay(polygraph, &self.order.nodes()).unwrap_or_default() {
             budget.check()?;
             let read = &polygraph.facts.ambiguous_reads[read_index as usize];

@@ -21,6 +21,8 @@
 
 mod lazy_clauses;
 
+use std::mem::take;
+
 use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::hashing::FastMap;
 
@@ -122,6 +124,7 @@ impl PolygraphSolver<'_, '_> {
         let mut next_restart = luby.next();
         while self.conflicts <= max_conflicts {
             budget.check()?;
+            budget.tick(take(&mut self.sat.work) + take(&mut self.order.work))?;
             if let Some(conflict) = self.propagate() {
                 self.conflicts += 1;
                 if !self.sat.learn(&conflict) {
