@@ -217,7 +217,8 @@ def _include_divergence(result: Verification, history: History, checker: _Checke
     """Add the level `eventual`, that replicas converge, if the final reads violate it after a fault.
 
     A weak level may hold although the replicas never agree again. The check is skipped if an earlier one was
-    aborted, or if the history satisfies a level that allows no stale reads at all.
+    aborted, or if the history satisfies a level that allows no stale reads at all. If a limit cuts the
+    check short, the level is added as undecided.
     """
     if history.final is None or not history.events or result.abort_reason:
         return result
@@ -225,7 +226,8 @@ def _include_divergence(result: Verification, history: History, checker: _Checke
         return result
     with suppress(DscheckError):  # `eventual` may not apply to the data type
         extended = _include_level(result, history, checker, "eventual")
-        if extended.level_result("eventual").verdict is Verdict.VIOLATED:
+        verdict = extended.level_result("eventual").verdict
+        if verdict is Verdict.VIOLATED or (verdict is Verdict.UNDECIDED and checker.reached_limit):
             levels = (*result.requested_levels, "eventual")
             return replace(extended, requested_levels=levels, remarks=result.remarks)
     return result

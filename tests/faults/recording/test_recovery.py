@@ -25,10 +25,12 @@ from dscheck.recording.systems.lines import JsonLinesSystem
 from dscheck.recording.systems.system import NoEffect, NotLeader
 from dscheck.recording.workloads import load_workload_class
 from dscheck.recording.workloads.workload import Client
+from dscheck.simulation import recorded_check
 from dscheck.simulation.recorded_check import check_run
 from faults.recording.available import SQL_WORKLOADS
 from faults.recording.conftest import TIMEOUT_SECONDS
 from support.command import dscheck
+from support.fast_clock import speed_up_clock
 
 NODE = """
 import json, os, sys, threading, time
@@ -319,6 +321,28 @@ def test_final_reads_keep_their_marks_on_disk(record, tmp_path: Path) -> None:
 def test_a_linearizable_log_must_keep_its_records(final_reads, status: int, tmp_path: Path) -> None:
     path = write_log(tmp_path / "log.jsonl", *final_reads, hints={"whole_final_polls": True})
     assert check_run(path, JsonLinesSystem, "linearizable").exit_code == status
+
+
+@pytest.mark.slow
+def test_a_run_does_not_pass_if_the_time_ends_before_its_replicas_are_compared(tmp_path, monkeypatch) -> None:
+    def verify_slowly(history, **options):
+        with speed_up_clock(10**12 if options["consistency"] == ["eventual"] else 1):
+            return verify(history, **options)
+
+    with Recorder(tmp_path / "history.jsonl") as recorder:
+        with recorder.transaction(process=1) as first, recorder.transaction(process=2) as second:
+            first.write("x", 1)
+            second.write("x", 2)
+        recorder.note("partition")
+        for process in (1, 2):
+            transaction = recorder.transaction(process=process)
+            transaction.annotate("final", True)
+            with transaction:
+                transaction.read("x", process)
+    arguments = (recorder.path, JsonLinesSystem, "read-committed")
+    assert check_run(*arguments).level_result("eventual").verdict is Verdict.VIOLATED
+    monkeypatch.setattr(recorded_check, "verify", verify_slowly)
+    assert check_run(*arguments, seconds=3600).verdict is Verdict.UNDECIDED
 
 
 def test_a_drained_queue_that_lost_jobs_needs_no_search() -> None:
