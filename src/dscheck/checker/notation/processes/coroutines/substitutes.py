@@ -47,10 +47,12 @@ async def wait_for(awaitable: Any, timeout: float | None) -> Any:
         return await awaitable
     if timeout > 0 and sys.version_info >= (3, 12):
         async with asyncio.timeout(timeout):
+            if type(awaitable) is not Gathering:
+                return await awaitable
             try:
                 return await awaitable
             except asyncio.CancelledError:
-                require(not (type(awaitable) is Gathering and awaitable.is_cancelling_children))
+                require(not awaitable.is_cancelling_children)
                 raise
     else:
         return await _wait_in_task(awaitable, timeout)
