@@ -49,6 +49,10 @@ def retry(sleep=time.sleep):
 def transaction():
     yield
 
+def rows():
+    try: yield 1
+    finally: pass
+
 def back_off():
     nap(0)
 
@@ -83,6 +87,7 @@ def search(folder, kind, body, **options):
         (PROCESS, "from time import sleep\nsleep(0)", "write `yield`"),
         (PROCESS, "doze()", "write `yield`"),
         (PROCESS, "retry()", "write `yield`"),
+        (PROCESS, "for row in rows(): yield; break", "skipped if this loop ends early"),
         (PROCESS, "blink()", "write `yield`"),
         (PROCESS, "Wallet().wait(nap)", "call wait with `yield from`"),
         (ACTION, "Wallet().flush()", "add ()"),
@@ -118,6 +123,7 @@ def test_a_slip_gets_one_warning(kind, body, advice, tmp_path):
         (PROCESS, "yield from (None or lock_new())"),
         (PROCESS, "if not self.done: nap(1)"),
         (ACTION, "Wallet().union()"),
+        (PROCESS, "for row in rows(): yield"),
         (ACTION, "Wallet().size"),
         (ACTION, "try: Wallet().save\nexcept AttributeError: pass"),
         (ACTION, "list(Wallet().lock())"),

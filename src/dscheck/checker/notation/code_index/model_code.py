@@ -59,7 +59,7 @@ class ModelCode:
         load_modules(precision.imports)
         self.model_class: Any = type(owners[0])
         bases = dict.fromkeys(base for owner in owners for base in type(owner).__mro__)
-        classes = [cls for cls in bases if not is_standard(cls.__module__)]
+        classes: list[Any] = [cls for cls in bases if not is_standard(cls.__module__)]
         self.model_modules = sorted({cls.__module__ for cls in classes})
         self.state_modules = [sys.modules[name] for name in sorted(precision.modules) if name in sys.modules]
         self.libraries = Libraries(self.model_modules, precision.modules)

@@ -74,6 +74,16 @@ def walk_scope(node: ast.AST) -> Iterator[ast.AST]:
                     yield from walk_scope(child)
 
 
+def has_cleanup(generator: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
+    """Return whether a generator has a `yield` inside `with`, or inside a `try` with `finally`."""
+    nodes = (node for statement in generator.body for node in walk_scope(statement))
+    return any(
+        has_yield(node)
+        for node in nodes
+        if isinstance(node, ast.With) or (isinstance(node, ast.Try) and node.finalbody)
+    )
+
+
 def has_yield(node: ast.AST) -> bool:
     """Return whether some code may pause, also as that of a coroutine does."""
     return any(isinstance(part, _PAUSES) or getattr(part, "is_async", False) for part in walk_scope(node))

@@ -8,6 +8,7 @@
     truth.py          require(self.is_ready), without the call
     unused.py         self.count + 1 as a statement; a method that lacks its @action
     sleeps.py         time.sleep(1) for a pause of a process
+    cleanups.py       a generator whose `finally` a loop of a process skips
     unstarted.py      self.acquire(me), without `yield from` or `await`
     unawaited.py      collects the coroutines that a search drops
     methods.py        the source and the inferred types

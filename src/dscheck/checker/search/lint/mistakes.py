@@ -74,6 +74,10 @@ def find_mistakes_in_source(
     yield from check_unused_methods(methods)
     yield from check_unstarted(system.model, checked)
     yield from check_sleeps(system, methods)
+    if system.model.layout.processes:
+        from dscheck.checker.search.lint.cleanups import check_cleanups  # it needs the translation
+
+        yield from check_cleanups(methods)
     yield from find_excluded_parameters(system.model)
 
 

@@ -14,7 +14,7 @@ from inspect import isfunction
 from types import CodeType, GeneratorType
 from typing import Any, Final
 
-from dscheck.checker.notation.processes.blocks import has_yield, walk_scope
+from dscheck.checker.notation.processes.blocks import has_cleanup
 from dscheck.checker.notation.processes.coroutines.turn import current_turn
 from dscheck.checker.notation.processes.generators import Copyable, find_code, find_function
 from dscheck.checker.notation.source import format_line
@@ -76,11 +76,4 @@ def _list_generators(arguments: tuple[Any, ...]) -> Iterator[CodeType]:
 @lru_cache(maxsize=1024)
 def _has_cleanup(code: CodeType) -> bool:
     definition, _ = find_definition(code) or (None, "")
-    if not isinstance(definition, ast.FunctionDef):
-        return False
-    nodes = (node for statement in definition.body for node in walk_scope(statement))
-    return any(
-        has_yield(node)
-        for node in nodes
-        if isinstance(node, ast.With) or (isinstance(node, ast.Try) and node.finalbody)
-    )
+    return isinstance(definition, ast.FunctionDef) and has_cleanup(definition)
