@@ -31,9 +31,7 @@ from dscheck.checker.search.auditing import is_mutating
 from dscheck.checker.search.checkpoint import Checkpoint, CheckpointReopened
 from dscheck.checker.search.exploration import Exploration
 from dscheck.checker.search.omissions import find_failed, omit_properties
-from dscheck.checker.search.request import (
-    Request,
-)
+from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result
 from dscheck.common.limits import Budget, Progress
 
@@ -108,6 +106,8 @@ class Attempts:
         while last.open_labels:
             model = with_precision(last.model, Precision(last.open_labels))
             last = attempts._search(model, request, may_leave_open=True)
+        if last.result.stop == "interrupted":
+            raise KeyboardInterrupt
         assert isinstance(first.exploration, Exploration)
         ordered, system = last.model.layout.precision.ordered, first.exploration.system
         if first.result.finding is None and ordered_search.is_spurious(last.result, ordered, system):

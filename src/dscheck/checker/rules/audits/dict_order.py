@@ -122,7 +122,7 @@ class DictOrderAudit:
         """Whether the caller decides the open dicts, also for a counterexample."""
         self.open_labels: frozenset[str] = frozenset()
         self.has_skipped_orders = False
-        """Whether it has left out some orders of a run, although it had runs left."""
+        """Whether it has left out some orders of a run that it has repeated."""
         self._state_count, self._has_all_runs = 0, True
         self._depth: int | None = None
         self._is_complete = True

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import builtins
 from abc import ABC, abstractmethod
 from collections import Counter, defaultdict, deque
 from collections.abc import Hashable, ItemsView, Iterator, KeysView
@@ -118,7 +119,7 @@ class Expressions(ABC):
                 return self.heap.read(scope.frame, name)
             scope = scope.parent
         function = self.scope.function
-        for namespace in (list_captured(function), function.__globals__, function.__builtins__):
+        for namespace in (list_captured(function), function.__globals__, vars(builtins)):
             if name in namespace:
                 return self.heap.summarize((function, name), [namespace[name]])
         raise UnknownUseError
