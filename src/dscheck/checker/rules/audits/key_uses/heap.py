@@ -37,7 +37,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
 )
 
 _MAX_ACCESSES: Final = 100_000
-"""This ends the analysis of cyclic data, and of code with too many paths of calls."""
+"""This ends the analysis of code with too many paths of calls."""
 
 
 class Heap:

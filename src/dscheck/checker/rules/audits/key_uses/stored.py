@@ -45,6 +45,8 @@ _IMITATED: Final[dict[type, type]] = {
 }
 _CODE: Final = (type, FunctionType, BuiltinFunctionType, ModuleType, NewType)
 _KNOWN_BASES: Final = frozenset((*Model.__mro__, *Node.__mro__, *Message.__mro__, Generic))
+_MAX_DEPTH: Final = 12
+"""Objects that refer to each other would have summaries without end."""
 _CONSTRUCTORS: Final = ("__init__", "__post_init__", "__init_subclass__")
 
 
@@ -127,9 +129,13 @@ class Stored:
 
     # -- objects
 
-    def summarize(self, objects: Iterable[Any], labels: frozenset[str] = frozenset()) -> Value:
+    def summarize(
+        self, objects: Iterable[Any], labels: frozenset[str] = frozenset(), depth: int = 0
+    ) -> Value:
+        if depth > _MAX_DEPTH:
+            raise UnknownUseError
         by_class: defaultdict[type, list[Any]] = defaultdict(list)
-        for one in objects:
+        for one in {id(one): one for one in objects}.values():
             by_class[_IMITATED.get(type(one), type(one))].append(one)
         summaries: set[Summary] = set()
         for cls, samples in by_class.items():
@@ -139,10 +145,12 @@ class Stored:
                 for code in map(restore_builtin, samples):
                     summaries.add(self._unique.setdefault(id(code), Summary(Code, constant=code)))
             else:
-                summaries.add(self._summarize_instances(cls, samples, labels))
+                summaries.add(self._summarize_instances(cls, samples, labels, depth))
         return frozenset(summaries)
 
-    def _summarize_instances(self, cls: type, samples: list[Any], labels: frozenset[str]) -> Summary:
+    def _summarize_instances(
+        self, cls: type, samples: list[Any], labels: frozenset[str], depth: int
+    ) -> Summary:
         self.check_class(cls)
         if issubclass(cls, Model | Node):
             if not all(one.layout is self.layout for one in samples) or cls not in self._owners:
@@ -151,7 +159,7 @@ class Stored:
         if issubclass(cls, Message):
             labels |= {cls.__name__}
         has_length = issubclass(cls, tuple) and len(set(map(len, samples))) == 1
-        return Summary(cls, samples, labels, length=len(samples[0]) if has_length else None)
+        return Summary(cls, samples, labels, length=len(samples[0]) if has_length else None, depth=depth)
 
     def _check_class(self, cls: type) -> None:
         """Raise UnknownUseError if an operator on its instances may run code."""
@@ -187,7 +195,10 @@ class Stored:
             for sample in summary.samples:
                 for part, child in self._list_children(summary, sample):
                     children[part].append(child)
-        return {part: self.summarize(objects, summary.labels) for part, objects in children.items()}
+        return {
+            part: self.summarize(objects, summary.labels, summary.depth + 1)
+            for part, objects in children.items()
+        }
 
     def _list_children(self, summary: Summary, sample: Any) -> Iterator[tuple[Hashable, Any]]:
         if summary.cls in DICTS:

@@ -50,6 +50,8 @@ class Summary:
     constant: Any = None
     length: int | None = None
     """That of a tuple, if it is known."""
+    depth: int = 0
+    """The number of objects around its samples."""
 
     @property
     def is_sequence(self) -> bool:
