@@ -32,6 +32,7 @@ OBSERVED = [
     "return sum(([k] for k in d), [])",
     "sum = list\nreturn sum(d)",
     "return str(d)",
+    "return repr({v if k == 'b' else float(v) for k, v in d.items() if v == 2})",
     "return f'{[d]}'",
     "return '%s' % (d,)",
     "return ''.join(d)",

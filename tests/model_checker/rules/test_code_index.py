@@ -14,6 +14,7 @@ from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.type_calls import TypeSubstitutes
 from dscheck.checker.rules.audits.profile_hooks import observe_calls
 from dscheck.checker.rules.conjunctions.purity import Purity
+from dscheck.common.errors import HiddenState
 from dscheck.common.user_frames import is_user_code, nested_codes
 from model_checker.rules.routes import ROUTES, Route, write_project
 from support.command import dscheck
@@ -163,6 +164,12 @@ def test_a_module_that_no_step_imports_is_not_loaded(tmp_path):
     model = load(tmp_path, Route("not len", "", before="if self.ticks > 99: import depot.wire"))()
     assert explore(model).verdict is Verdict.HOLDS
     assert "depot.wire" not in sys.modules
+
+
+def test_a_direct_run_may_be_the_first_to_import_a_module(tmp_path):
+    route = Route("wire.f", "", before="if self.ticks == 10: from depot import wire")
+    with pytest.raises(HiddenState, match="reads the clock"):
+        explore(load(tmp_path, route, "clock")(), direct="on", audit="none")
 
 
 def test_a_step_gets_the_error_of_its_import(tmp_path):

@@ -317,6 +317,10 @@ class Run(ABC):
             return copy_value(option)
         return option
 
+    def find_layout(self) -> Layout | None:
+        """Return that of its model, also if it has no `layout` because it holds no objects."""
+        return self.layout
+
     def find_key_orders(self, holder: Place | Collection | type) -> KeyOrders | None:
         """Return the record of the orders that a variable or class of messages loses, if it loses any."""
         orders = self.key_orders

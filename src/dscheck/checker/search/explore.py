@@ -16,9 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 from dscheck._compat import aliases
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.parameters import resolve_parameters
-from dscheck.checker.notation.precision import (
-    with_precision,
-)
+from dscheck.checker.notation.precision import with_precision
 from dscheck.checker.notation.properties import TEMPORAL
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.compiler import Compile

@@ -78,13 +78,14 @@ class ImportWatch:
     def find_spec(cls, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> None:
         """Raise NeedsPrecision if a step or property is about to load a module of the user's."""
         run = current_run()
-        if run is None or run.is_setup or run.layout is None or name in run.layout.precision.imports:
+        layout = None if run is None or run.is_setup else run.find_layout()
+        if layout is None or name in layout.precision.imports:
             return
         finders = (one for one in sys.meta_path if one is not cls and hasattr(one, "find_spec"))
         spec = next(filter(None, (finder.find_spec(name, path, target) for finder in finders)), None)
         if spec is None or not spec.has_location:
             return
-        if not run.layout.code.libraries.is_library_file(name, str(spec.origin)):
+        if not layout.code.libraries.is_library_file(name, str(spec.origin)):
             raise NeedsPrecision(
                 f"a method is the first to import {name}; import it at the top of the model's file",
                 Precision(imports=frozenset([name])),

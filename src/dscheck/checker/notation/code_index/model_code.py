@@ -54,10 +54,10 @@ Visits = dict[int, Visit]
 
 
 class ModelCode:
-    def __init__(self, owners: Sequence[object], values: Iterable[Any], precision: Precision) -> None:
+    def __init__(self, owners: Sequence[Any], values: Iterable[Any], precision: Precision) -> None:
         """`owners` are the model and its nodes. `values` are those that `setup` has given to variables."""
         load_modules(precision.imports)
-        self.model_class: Any = type(owners[0])
+        self.model_class = owners[0].__class__
         bases = dict.fromkeys(base for owner in owners for base in type(owner).__mro__)
         classes: list[Any] = [cls for cls in bases if not is_standard(cls.__module__)]
         self.model_modules = sorted({cls.__module__ for cls in classes})

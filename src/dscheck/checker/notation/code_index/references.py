@@ -13,6 +13,7 @@ from __future__ import annotations
 import gc
 import importlib
 import sys
+import threading
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
@@ -319,6 +320,8 @@ def _from_standard_object(value: Any) -> Iterable[Reference] | None:
         return _hold([value.__wrapped__])
     if cls is BuiltinFunctionType:
         return [] if isinstance(value.__self__, ModuleType) else _hold([value.__self__])
+    if cls is threading.local:
+        return _hold([vars(value)])
     if issubclass(cls, Enum):
         return _hold(vars(value).values())
     if find_module(cls) in ("builtins", "itertools") and cls.__name__ not in ("generator", "frame"):

@@ -17,8 +17,8 @@ audit then repeats a larger sample, also with the object's earlier contents.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from itertools import islice, zip_longest
+from collections.abc import Iterable, Iterator
+from itertools import islice, product, zip_longest
 from math import ceil
 from random import Random
 from typing import TYPE_CHECKING
@@ -32,14 +32,19 @@ from dscheck.common.limits import Budget, Limits
 
 if TYPE_CHECKING:
     from dscheck._engine import Path
-    from dscheck.checker.rules.audits.surroundings import Surroundings
+    from dscheck.checker.rules.audits.surroundings import Surroundings, Version
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.direct.runner import DirectRunner
+
+    _Footprint = tuple[int, Path, int]
+    """A tree, a path in it, and its leaf."""
 
 _SAMPLE_AFTER_CHANGE = 1000
 """The footprints of the extended audit, for a model that has changed an object outside the state."""
 _RUNS_PER_EARNED_FOOTPRINT = 1000
 """That sample grows by one footprint for this many runs of the search."""
+_SAMPLE_AFTER_RARE_CHANGE = 20_000
+"""The footprints that are repeated twice more, if that sample lacks the run that has made a change."""
 _ROUNDS = 3
 """How often the footprints are repeated at the end without restoring anything, so that changes accumulate."""
 
@@ -67,16 +72,33 @@ def audit(
     if surroundings is not None and surroundings.changed:
         if sample is not None:
             sample = _SAMPLE_AFTER_CHANGE + system.python_calls // _RUNS_PER_EARNED_FOOTPRINT
-        footprints = list(islice(_sample_footprints(system, sample, Random(seed)), sample))
-        footprints += islice(_track_direct_runs(system, direct, budget, Random(seed)), sample)
+        footprints, is_whole = _select_footprints(system, direct, sample, budget, seed)
         _audit_changes(system, surroundings, footprints, budget)
+        if not is_whole and _lacks_a_change(system, surroundings, footprints, budget):
+            footprints, is_whole = _select_footprints(system, direct, _SAMPLE_AFTER_RARE_CHANGE, budget, seed)
+            with surroundings.preserve():
+                _repeat(system, surroundings, footprints, (None, {}), budget)
+        surroundings.are_changes_sampled = not is_whole
         surroundings.are_changes_audited = not budget.is_expired
     return count
 
 
+def _select_footprints(
+    system: CompiledModel, direct: DirectRunner, sample: int | None, budget: Budget, seed: int
+) -> tuple[list[_Footprint], bool]:
+    """Return a sample of the tracked runs and one of the direct runs, and whether they have all runs."""
+    beyond = None if sample is None else sample + 1
+    tracked = list(islice(_sample_footprints(system, None, Random(seed)), beyond))
+    of_direct = list(islice(_track_direct_runs(system, direct, budget, Random(seed)), beyond))
+    is_whole = beyond not in (len(tracked), len(of_direct)) and direct.has_kept_all_runs
+    if len(tracked) == beyond:  # each tree gets its quota
+        tracked = list(islice(_sample_footprints(system, sample, Random(seed)), sample))
+    return tracked + of_direct, is_whole
+
+
 def _track_direct_runs(
     system: CompiledModel, direct: DirectRunner, budget: Budget, random: Random
-) -> Iterator[tuple[int, Path, int]]:
+) -> Iterator[_Footprint]:
     """Yield the footprints that a sample of the direct runs would have had."""
     runs = list(direct.list_kept_runs())
     random.shuffle(runs)
@@ -90,7 +112,7 @@ def _track_direct_runs(
 def _audit_changes(
     system: CompiledModel,
     surroundings: Surroundings,
-    footprints: list[tuple[int, Path, int]],
+    footprints: list[_Footprint],
     budget: Budget,
 ) -> None:
     """Check that footprints do not depend on the objects outside the state that have changed.
@@ -107,19 +129,37 @@ def _audit_changes(
     """
     with surroundings.preserve():
         accumulating = [None] * _ROUNDS
-        for version in (None, *surroundings.versions(), *accumulating):
-            for footprint in footprints:
-                if budget.is_expired:
-                    return
-                if version is not None:
-                    surroundings.restore(version)
-                _check_footprint(system, *footprint)
+        _repeat(system, surroundings, footprints, (None, *surroundings.versions(), *accumulating), budget)
         surroundings.check()
 
 
-def _sample_footprints(
-    system: CompiledModel, sample: int | None, random: Random
-) -> Iterator[tuple[int, Path, int]]:
+def _lacks_a_change(
+    system: CompiledModel, surroundings: Surroundings, footprints: list[_Footprint], budget: Budget
+) -> bool:
+    """Return whether the search has changed an object that none of these footprints changes."""
+    with surroundings.preserve():
+        surroundings.restore({})
+        _repeat(system, surroundings, footprints, [None], budget)
+        return not surroundings.are_changes_repeated()
+
+
+def _repeat(
+    system: CompiledModel,
+    surroundings: Surroundings,
+    footprints: list[_Footprint],
+    versions: Iterable[Version | None],
+    budget: Budget,
+) -> None:
+    """Check each footprint with each version. None stands for the contents that the last run has left."""
+    for version, footprint in product(versions, footprints):
+        if budget.is_expired:
+            return
+        if version is not None:
+            surroundings.restore(version)
+        _check_footprint(system, *footprint)
+
+
+def _sample_footprints(system: CompiledModel, sample: int | None, random: Random) -> Iterator[_Footprint]:
     """Yield (tree, path, leaf) for the footprints that runs of Python methods have produced.
 
     A sample has an equal quota for each tree. It prefers enabled runs, since a disabled one stops at a guard.

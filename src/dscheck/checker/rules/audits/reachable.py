@@ -25,18 +25,20 @@ from collections.abc import Iterable
 from enum import Enum
 from functools import _lru_cache_wrapper, cached_property
 from inspect import unwrap
+from itertools import islice
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
 from dscheck.checker.notation.bytecode import list_bound_names, may_use_is
 from dscheck.checker.notation.closures import list_captured
-from dscheck.checker.notation.code_index.contents import is_code
+from dscheck.checker.notation.code_index.contents import is_code, list_contents, walk_contents
 from dscheck.checker.notation.code_index.libraries import find_module, is_standard
-from dscheck.checker.notation.code_index.references import Kind, Reference, refer_to_attributes
+from dscheck.checker.notation.code_index.references import MAX_PARTS, Kind, Reference, refer_to_attributes
 from dscheck.checker.notation.code_names import used_names
 from dscheck.checker.notation.introspection import inspect_type
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.values import is_value
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.rules.audits import randomness, snapshots
 from dscheck.checker.rules.audits.snapshots import Mutable
@@ -86,6 +88,25 @@ class Reachable:
     def may_read(self, code: CodeType) -> bool:
         """Return whether a function names a part of the state, itself or through other functions."""
         return not self._state_names.isdisjoint(self._code.calls.reach(used_names(code)))
+
+    def list_mutable_caches(self) -> list[str]:
+        """Return the functions whose `lru_cache` has a mutable object. No snapshot precedes its changes."""
+        return [
+            function.__qualname__
+            for cache, function in self.caches
+            if not isinstance(cache, cached_property) and self._has_mutable_entry(cache)
+        ]
+
+    def _has_mutable_entry(self, cache: Any) -> bool:
+        contents = (part for part in list_contents(cache) if part is not vars(cache))
+        parts = islice(walk_contents(contents, lambda part: not is_code(part)), MAX_PARTS)
+        return sum(map(self._is_mutable, parts)) > 1  # one is the cache's own dict
+
+    def _is_mutable(self, value: Any) -> bool:
+        if is_code(value) or issubclass(type(value), Model | Node):
+            return False
+        is_data = type(value) in (list, dict, set) or self._code.references.is_data(value)
+        return is_data and not is_value(value)
 
     def _list_owned(self, value: Any) -> list[Reference]:
         """Unlike the index, this also follows the attributes of an installed package's object."""

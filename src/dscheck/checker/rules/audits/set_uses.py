@@ -135,9 +135,14 @@ class SetUses:
         # The members of models and nodes are followed by their names.
         if issubclass(value if issubclass(cls, type) else cls, (Model, Node, Variable, Param)):
             return ()
-        if is_code(value):
-            return [reference.value for reference in self._code.references.list_from(value)]
-        return [cls, *list_contents(value)]
+        # A class such as `tuple` is a consumer only where code names it.
+        if not is_code(value):
+            return list_contents(value) if is_standard(find_module(cls)) else [cls, *list_contents(value)]
+        return [
+            one.value
+            for one in self._code.references.list_from(value)
+            if one.name or not (type(one.value) is type and is_consumer(one.value))
+        ]
 
 
 _UNKNOWN: Final = _Reach(has_set=True, has_consumer=True)

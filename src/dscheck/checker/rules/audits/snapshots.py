@@ -20,6 +20,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
+from contextvars import ContextVar
 from functools import partial
 from operator import length_hint
 from random import Random
@@ -146,6 +147,8 @@ def watch_opaque(name: str, value: Any, is_owned: bool) -> Mutable | None:
     if cls.__module__.startswith("numpy.random") and hasattr(cls, "random"):
         state = getattr(value, "get_state", lambda: value.bit_generator.state)
         return Mutable(name, lambda: _to_lists(state()), is_random=True, only_grows=True)
+    if cls is ContextVar:
+        return _watch_context_variable(name, value)
     if isinstance(value, GeneratorType):
         return Mutable(name, partial(_position, value), is_owned=is_owned)
     if isinstance(value, Iterator) and cls.__module__ in ("builtins", "itertools"):
@@ -158,6 +161,20 @@ def watch_opaque(name: str, value: Any, is_owned: bool) -> Mutable | None:
             memoryview(value)
             return Mutable(name, lambda: memoryview(value).tobytes(), is_owned=is_owned)
     return None
+
+
+def _watch_context_variable(name: str, variable: ContextVar[Any]) -> Mutable:
+    def read() -> list[Any]:
+        try:
+            return [variable.get()]
+        except LookupError:
+            return []
+
+    def write(content: list[Any]) -> None:
+        if content:  # only the code that has set it can remove its value
+            variable.set(content[0])
+
+    return Mutable(name, read, write)
 
 
 def _position(generator: GeneratorType[Any, Any, Any]) -> Any:

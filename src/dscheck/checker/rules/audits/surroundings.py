@@ -35,6 +35,7 @@ from dscheck.checker.rules.audits import randomness
 from dscheck.checker.rules.audits.reachable import Reachable
 from dscheck.checker.rules.audits.snapshots import Mutable, is_filled_in, is_same
 from dscheck.common.errors import HiddenState, ModelError
+from dscheck.common.formatting import join_first
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -148,6 +149,8 @@ class Surroundings:
         self._steps_compared: Counter[str] = Counter()
         self._changed: set[int] = set()
         self.are_changes_audited = False
+        self.are_changes_sampled = False
+        """Whether their audit has left out some runs."""
         self._versions: list[Version] = []
         self._shared_random = randomness.shared_state()
         """The state of the global random generator. If it changes, some code has drawn a number."""
@@ -219,6 +222,12 @@ class Surroundings:
         assumptions = list(randomness.list_assumptions()) if self.may_be_nondeterministic else []
         if self._changed and not self.are_changes_audited:
             assumptions.append(f"the changes to {self.changed} affect no step or property (not tested)")
+        elif self._changed and self.are_changes_sampled:
+            assumptions.append(
+                f"the changes to {self.changed} affect no step or property (tested on a sample)"
+            )
+        if names := self._reachable.list_mutable_caches():
+            assumptions.append(f"no step changes the cached results of {join_first(names)} (not tested)")
         return assumptions
 
     def check_before_calls(self) -> None:
@@ -258,6 +267,10 @@ class Surroundings:
             self._credit -= _cost(current)  # so that a growing object is compared less and less often
         if is_new and len(self._versions) < _MAX_VERSIONS:
             self._versions.append({index: self._last[index] for index in self._changed})
+
+    def are_changes_repeated(self) -> bool:
+        """After `restore({})`: return whether runs have changed each of these objects again."""
+        return not any(is_same(self._mutables[index].read(), self._first[index]) for index in self._changed)
 
     def versions(self) -> list[Version]:
         """Return the first contents, as the empty version, and some later ones."""

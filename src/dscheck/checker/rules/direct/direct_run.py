@@ -28,6 +28,7 @@ from dscheck.checker.rules.runs.step_run import detach
 from dscheck.checker.rules.runs.tracked_run import TrackedRun
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.network import MessageFilter
     from dscheck.checker.notation.operations import Event
@@ -108,6 +109,9 @@ class DirectRun(Run):
             list(restore)
             restore_type()
             self.clear()
+
+    def find_layout(self) -> Layout:
+        return self._encoding.layout
 
     def clear(self) -> None:
         self.has_effects, self._bindings = False, None

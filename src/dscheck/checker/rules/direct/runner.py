@@ -157,6 +157,10 @@ class DirectRunner:
             trees, state = sample.describe(0)
             yield from ((tree, state) for tree in trees)
 
+    @property
+    def has_kept_all_runs(self) -> bool:
+        return self._order_audit.may_have_all_runs
+
     def list_kept_runs(self) -> Iterator[tuple[int, State]]:
         """Like `list_sampled_runs`, but all of a small search, and thousands of a large one."""
         trees = range(len(self._system.instances))

@@ -21,6 +21,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     DICTS,
     INT,
     NOTHING,
+    NUMBERS,
     SETS,
     STR,
     VIEWS,
@@ -114,6 +115,18 @@ class Heap:
         if part is not Part.SOURCE and any(one.cls is Iterator for one in value):
             raise UnknownUseError
         self._extend(summary, part, value)
+        # Of 1 and True, a set or dict keeps the one that comes first.
+        if (summary.cls in SETS or part is Part.KEYS) and self._mixes_numbers(self._added[summary].get(part)):
+            raise UnknownUseError
+
+    def _mixes_numbers(self, value: Value | None) -> bool:
+        """Return whether it may have numbers of several classes, itself or at one position of its tuples."""
+        if not value:
+            return False
+        tuples = [one for one in value if one.length]
+        positions = range(max((one.length or 0 for one in tuples), default=0))
+        columns = (unite(self.get(one, position) for one in tuples) for position in positions)
+        return any(len(part & NUMBERS) > 1 for part in (value, *columns))
 
     def pass_argument(self, frame: Summary, name: str, value: Value) -> None:
         self.observe(frozenset(one for one in value if one.cls is Iterator))  # the callee may use it in parts
