@@ -63,7 +63,8 @@ def test_a_change_outside_the_sample_is_refused(make_counter):
         search(lambda served: served != 13 or count() < 2)
 
 
-def test_a_sampled_audit_of_a_log_is_an_assumption():
+def test_a_sampled_audit_of_a_log_is_an_assumption(monkeypatch):
+    monkeypatch.setattr(hidden_state, "_WIDE_SAMPLE", 3)
     log = []
     assumed = ("the changes to log affect no step or property (tested on a sample)",)
     assert search(lambda served: not log.append(served)).account.assumptions == assumed

@@ -43,8 +43,8 @@ _SAMPLE_AFTER_CHANGE = 1000
 """The footprints of the extended audit, for a model that has changed an object outside the state."""
 _RUNS_PER_EARNED_FOOTPRINT = 1000
 """That sample grows by one footprint for this many runs of the search."""
-_SAMPLE_AFTER_RARE_CHANGE = 20_000
-"""The footprints that are repeated twice more, if that sample lacks the run that has made a change."""
+_WIDE_SAMPLE = 5_000
+"""These many footprints are repeated with the first and the last contents alone, to find a rare use."""
 _ROUNDS = 3
 """How often the footprints are repeated at the end without restoring anything, so that changes accumulate."""
 
@@ -74,8 +74,8 @@ def audit(
             sample = _SAMPLE_AFTER_CHANGE + system.python_calls // _RUNS_PER_EARNED_FOOTPRINT
         footprints, is_whole = _select_footprints(system, direct, sample, budget, seed)
         _audit_changes(system, surroundings, footprints, budget)
-        if not is_whole and _lacks_a_change(system, surroundings, footprints, budget):
-            footprints, is_whole = _select_footprints(system, direct, _SAMPLE_AFTER_RARE_CHANGE, budget, seed)
+        if sample is not None and not is_whole:
+            footprints, is_whole = _select_footprints(system, direct, _WIDE_SAMPLE, budget, seed)
             with surroundings.preserve():
                 _repeat(system, surroundings, footprints, (None, {}), budget)
         surroundings.are_changes_sampled = not is_whole
@@ -131,16 +131,6 @@ def _audit_changes(
         accumulating = [None] * _ROUNDS
         _repeat(system, surroundings, footprints, (None, *surroundings.versions(), *accumulating), budget)
         surroundings.check()
-
-
-def _lacks_a_change(
-    system: CompiledModel, surroundings: Surroundings, footprints: list[_Footprint], budget: Budget
-) -> bool:
-    """Return whether the search has changed an object that none of these footprints changes."""
-    with surroundings.preserve():
-        surroundings.restore({})
-        _repeat(system, surroundings, footprints, [None], budget)
-        return not surroundings.are_changes_repeated()
 
 
 def _repeat(

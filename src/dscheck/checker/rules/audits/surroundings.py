@@ -268,10 +268,6 @@ class Surroundings:
         if is_new and len(self._versions) < _MAX_VERSIONS:
             self._versions.append({index: self._last[index] for index in self._changed})
 
-    def are_changes_repeated(self) -> bool:
-        """After `restore({})`: return whether runs have changed each of these objects again."""
-        return not any(is_same(self._mutables[index].read(), self._first[index]) for index in self._changed)
-
     def versions(self) -> list[Version]:
         """Return the first contents, as the empty version, and some later ones."""
         return [{}, *self._versions]
