@@ -85,7 +85,7 @@ def load(folder, route, behaviour="harmless"):
     return catalogue.model_class(str(write_project(folder, route, source, body)))
 
 
-@pytest.mark.sampled(29, ci=3)
+@pytest.mark.sampled(101, ci=7)
 @pytest.mark.parametrize("behaviour", BEHAVIOURS)
 @pytest.mark.parametrize("route", ROUTES)
 def test_each_behaviour_is_found_by_each_route(route, behaviour, tmp_path):
@@ -142,6 +142,7 @@ def test_the_index_has_what_a_profiler_sees_of_the_catalogue(name):
         ("computed import", ["the modules that Depot.step imports by computed names"]),
     ],
 )
+@pytest.mark.sampled(3)
 def test_a_gap_is_an_assumption(route, assumed, tmp_path):
     assumptions = explore(load(tmp_path, ROUTES[route])()).account.assumptions
     assert list(assumptions) == [f"no hidden state in {text} (not examined)" for text in assumed]
@@ -166,6 +167,7 @@ def test_a_module_that_no_step_imports_is_not_loaded(tmp_path):
     assert "depot.wire" not in sys.modules
 
 
+@pytest.mark.slow
 def test_a_direct_run_may_be_the_first_to_import_a_module(tmp_path):
     route = Route("wire.f", "", before="if self.ticks == 10: from depot import wire")
     with pytest.raises(HiddenState, match="reads the clock"):
