@@ -132,9 +132,11 @@ def test_model_texts_are_escaped(here: Path) -> None:
     explored = dscheck("explore", "./mine.py", "--coverage", *(f"--{name}={name}" for name in names))
     assert explored.exit_code in (1, 4), explored.stderr
     check_harmless(explored.output)
-    graphed = dscheck(
-        "graph", "./mine.py", "--svg", "graph.svg", "--dot", "graph.dot", "--graphml", "graphml"
-    )
+    raised = dscheck("graph", "./mine.py")
+    assert raised.exit_code == 4, raised.stderr
+    check_harmless(raised.output)
+    outputs = ("--svg", "graph.svg", "--dot", "graph.dot", "--graphml", "graphml")
+    graphed = dscheck("graph", "./mine.py", "--depth", "1", *outputs)
     assert graphed.exit_code == 0, graphed.stderr
     replayed = dscheck("replay", "json", "--html", "again")
     assert replayed.exit_code == explored.exit_code, replayed.stderr
