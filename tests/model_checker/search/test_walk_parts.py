@@ -87,6 +87,19 @@ def test_the_account_counts_all_parts() -> None:
     assert sum(cost.compiled_runs for cost in result.profile) == direct_runs > 0
 
 
+def test_the_assumptions_of_the_audits_are_kept() -> None:
+    log = []
+
+    class Logging(Digits):
+        def append(self) -> None:
+            log.append(1)
+            super().append()
+
+    result = explore(Logging(), walks=40, workers=2, audit="none", **OPTIONS)
+    assert result.states_accuracy == "lower bound"
+    assert sum("affect no step" in text for text in result.account.assumptions) == 1
+
+
 def test_the_fallbacks_of_all_parts_are_counted() -> None:
     class Printing(Digits):
         def append(self) -> None:

@@ -40,7 +40,6 @@ from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforc
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.audits.dict_order import DictOrderAudit
-    from dscheck.checker.rules.audits.set_dependences import Dependence
     from dscheck.checker.rules.reduction.quotient import Quotient
     from dscheck.checker.search.symbolic.report import SymbolicReport
     from dscheck.checker.search.temporal.liveness import LivenessResult
@@ -130,10 +129,6 @@ class Exploration:
     def needs_tracked_runs(self) -> bool:
         """Whether the caller must search again with `direct="off"`, so that the audit can check all runs."""
         return self._auditor.needs_tracked_runs
-
-    @property
-    def set_order_dependences(self) -> list[Dependence]:
-        return self._auditor.set_order_dependences
 
     @property
     def system(self) -> System:

@@ -36,7 +36,6 @@ from dscheck.common.limits import Budget, Progress
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
-    from dscheck.checker.rules.audits.set_dependences import Dependence
     from dscheck.checker.search.request import Request
     from dscheck.checker.search.result import Result
     from dscheck.checker.search.worker_pool import WorkerPool
@@ -84,23 +83,25 @@ class DividedWalks:
             self._interruption = name_stop(interrupt)
         # The later parts continue where the first stopped, so its "states" is not the reason of the total.
         total = replace(total, stop="walks")
-        system = System(self._model, properties=self._request.properties)
-        system.set_order_dependences += first.set_order_dependences
+        assumptions = list(first.assumptions)
         for part in sorted(parts, key=_position):
             if part.error is not None:
                 raise part.error
             if part.result is None:  # its child died, and an interruption prevented its repetition
                 continue
             total, self.needs_tracked_runs = add_results(total, part.result), part.needs_tracked_runs
-            system.set_order_dependences += part.set_order_dependences
+            assumptions += part.assumptions
             if part.is_final:
                 break
         if total.finding is None and self._interruption:
             total = replace(total, stop=self._interruption)
         # A child's request has only its share of the memory, and its verdict covers only its own walks.
         total = replace(total, request=self._request)
-        total = add_verdict(system, total, None)
-        return replace(total, seconds=self._budget.elapsed())
+        total = add_verdict(System(self._model, properties=self._request.properties), total, None)
+        distinct = tuple(dict.fromkeys((*total.account.assumptions, *assumptions)))
+        return replace(
+            total, account=replace(total.account, assumptions=distinct), seconds=self._budget.elapsed()
+        )
 
     # -- in one process
 
@@ -118,7 +119,8 @@ class DividedWalks:
         result = exploration.run(self._progress and self._report)
         counters = {name: getattr(result, name) or 0 for name in COUNTERS}
         self._finished = add_counters([self._finished, counters])
-        return Part(numbers, result, exploration.needs_tracked_runs, None, exploration.set_order_dependences)
+        assumptions = exploration.system.list_assumptions() if result.walks else ()
+        return Part(numbers, result, exploration.needs_tracked_runs, None, assumptions)
 
     def _report(self, counters: Mapping[str, float]) -> None:
         assert self._progress is not None
@@ -128,15 +130,15 @@ class DividedWalks:
     def _take_part(self, numbers: range) -> Part:
         """Take walks with an empty cache, and with another one whenever that is full."""
         total = None
-        dependences: list[Dependence] = []
+        assumptions: list[str] = []
         while True:
             _free_cache()
             part = self._explore(numbers[total.walks :] if total is not None else numbers)
             assert part.result is not None
-            dependences += part.set_order_dependences
+            assumptions += part.assumptions
             total = part.result if total is None else add_results(replace(total, stop="walks"), part.result)
             if total.stop != "states" or part.is_final:
-                return Part(numbers, total, part.needs_tracked_runs, None, dependences)
+                return Part(numbers, total, part.needs_tracked_runs, None, assumptions)
 
     def _take_parts(self, first_size: int, parts: list[Part]) -> None:
         """Append the parts after the first, up to one that is final or has reached a limit.

@@ -17,7 +17,6 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import LimitReached
 
 if TYPE_CHECKING:
-    from dscheck.checker.rules.audits.set_dependences import Dependence
     from dscheck.checker.search.result import Result
 
 _SUMMED: Final = ("walks", "transitions", "python_calls")
@@ -36,7 +35,8 @@ class Part:
     """Whether the caller must repeat all walks with `direct="off"`, to audit a method that depends on `is`.
     """
     error: DscheckError | None = None
-    set_order_dependences: Sequence[Dependence] = ()
+    assumptions: Sequence[str] = ()
+    """Those of its audits."""
 
     @property
     def is_final(self) -> bool:
