@@ -7,7 +7,7 @@ from functools import lru_cache
 
 import pytest
 
-from dscheck import Model, action, always, explore, require, var
+from dscheck import Model, action, always, choose, explore, require, var
 from dscheck.checker.rules.audits import cached_results, hidden_state
 from dscheck.checker.search import auditing
 from dscheck.common.errors import HiddenState
@@ -127,6 +127,50 @@ def test_a_cached_result_may_be_a_constant_or_a_log(use):
     get = lru_cache(lambda _: Limiter())
     result = search(lambda served: use(get(served % 2)) > 0)
     assert (result.exit_code, result.account.assumptions) == (0, ())
+
+
+@pytest.mark.parametrize("is_filled", [False, True])
+def test_a_change_to_one_of_many_cached_objects_is_refused(is_filled, monkeypatch):
+    monkeypatch.setattr(cached_results, "_MAX_RESULTS", 3)
+    get = lru_cache(lambda _: [True])
+    for served in range(21 if is_filled else 0):
+        get(served)
+
+    def allow(served):
+        entry = get(served)
+        is_allowed, entry[0] = entry[0], served != 17
+        return is_allowed
+
+    with pytest.raises(HiddenState, match="has changed the cached result"):
+        search(allow)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("direct", ["on", "off"])
+def test_a_change_to_an_evicted_object_is_noticed(direct, monkeypatch):
+    monkeypatch.setattr(cached_results, "_MAX_RESULTS", 3)
+    get = lru_cache(4)(lambda _: [True])
+
+    class Wide(Model):
+        key: int = var(0)
+        is_allowed: bool = var(True)
+
+        @action
+        def select(self):
+            require(self.key == 0)
+            self.key = choose(range(40))
+
+        @action
+        def serve(self):
+            entry = get(self.key)
+            self.is_allowed, entry[0] = entry[0], self.key != 17
+
+        @always
+        def allows(self):
+            return self.is_allowed
+
+    with pytest.raises(HiddenState, match="has changed the cached result"):
+        explore(Wide(), direct=direct, compile="off")
 
 
 @pytest.mark.parametrize(("cls", "is_mutable"), [(dict, True), (tuple, False)])

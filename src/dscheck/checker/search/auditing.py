@@ -19,7 +19,7 @@ from dscheck._engine import Report, Search
 from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision, Precision
 from dscheck.checker.rules.audits.dict_order import Scope, StoredStates
 from dscheck.checker.rules.audits.identity_search import IDENTITY_ADVICE, IdentitySearch
-from dscheck.checker.rules.audits.set_dependences import Dependence, warn_of_order
+from dscheck.checker.rules.audits.set_dependences import warn_of_order
 from dscheck.checker.rules.audits.set_order import StoredSearch, audit_set_order
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.lint.mistakes import are_mistakes_skipped
@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
 AUDIT_SAMPLE_SIZE: Final = 200
 """Footprints that `audit="sample"` runs again. This takes a few milliseconds."""
+_MAX_REPEATED_STATES: Final = 10_000
+"""With `audit="sample"`, a larger search is not repeated only to watch the results of a cache."""
 is_mutating: ContextVar[bool] = ContextVar("the search is one of `mutate`", default=False)
 """If so, nothing is split, and `is` is audited after direct runs even with `audit="none"`."""
 
@@ -46,7 +48,6 @@ class Auditor:
         """The number of footprints that were run again."""
         self.is_complete = False
         self.identity_warnings: list[str] = []
-        self.set_order_dependences: list[Dependence] = []
         self.needs_tracked_runs = False
         """Whether the search must be repeated with `direct="off"`."""
 
@@ -81,8 +82,8 @@ class Auditor:
                 )
             with system.timing_audit("`is`"):
                 self._audit_identity(system, report)
+            self.needs_tracked_runs |= self._must_track_cached_results(system, report, mode)
             if not (self.needs_tracked_runs or are_mistakes_skipped.get()):
-                self.set_order_dependences = system.set_order_dependences  # the audit fills it
                 with system.timing_audit("the order of sets"):
                     self._audit_sets(system, report, stored, mode)
         except KeyboardInterrupt:  # the result of the search remains valid
@@ -95,6 +96,17 @@ class Auditor:
                 error.args = (f"{error}. The cause may be {warning}",)
             raise
         self.footprints, self.is_complete = footprints, not self._budget.is_expired
+
+    def _must_track_cached_results(self, system: System, report: Report | SymbolicReport, mode: str) -> bool:
+        """A batch of direct runs may evict the results of an `lru_cache` before they are watched."""
+        return (
+            system.surroundings is not None
+            and system.surroundings.has_lost_cached_results
+            and report.stop in ("exhausted", "depth")
+            and (mode != "sample" or report.states <= _MAX_REPEATED_STATES)
+            and not self._has_checkpoint
+            and _has_run_directly(system)
+        )
 
     def _audit_sets(
         self, system: System, report: Report | SymbolicReport, stored: StoredSearch | None, mode: str

@@ -28,7 +28,11 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.audits.reachable import Reachable
 
 _MAX_RESULTS: Final = 500
-"""Of one cache. Beyond these, the verdict lists an assumption."""
+"""Further results of a cache are compared only after the search. That misses a change that a later step has
+reversed, so the verdict lists an assumption.
+"""
+_MAX_DEFERRED: Final = 100_000
+"""The most of those that are kept alive until then, although the cache may evict them."""
 
 
 class Watched(NamedTuple):
@@ -43,29 +47,62 @@ class CachedResults:
         self._label = f"the cached result of {name}"
         self._seen: dict[tuple[int, int], object] = {}
         """The entries, by the ids of their key and result. Holding them keeps the ids valid."""
-        self._misses: int | None = None
-        self._lacks_first_contents = False
+        self._deferred: list[tuple[Any, Any]] = []
+        """Those of them that are not watched yet."""
+        info = cache.cache_info()
+        self._misses: int = info.misses - info.currsize
+        """The number of its misses when the entries were last listed."""
+        self._is_searching = False
+        self._has_mutables = self._has_evicted_unseen = self._lacks_first_contents = False
 
     def watch_new(self) -> Iterator[Watched]:
-        """Yield the objects in the results since the last call. The first call precedes the search."""
-        known, self._misses = self._misses, self._cache.cache_info().misses
-        if known == self._misses or len(self._seen) == _MAX_RESULTS:
-            return
-        for key, result in self._list_unseen()[: _MAX_RESULTS - len(self._seen)]:
-            self._seen[id(key), id(result)] = key, result
-            if known is None:
-                yield from self._watch_as_it_is(result)
-            elif self._list_mutables(result):
-                yield from self._watch_created(result, _bind_arguments(self._cache, key))
+        """Yield the objects in the results since the last call, up to `_MAX_RESULTS`."""
+        info, room = self._cache.cache_info(), max(_MAX_RESULTS - len(self._seen), 0)
+        added = abs(info.misses - self._misses)  # `cache_clear` resets the count
+        may_evict = info.maxsize is not None and 2 * added >= info.maxsize
+        if added and (room or (may_evict and self._has_mutables and len(self._deferred) < _MAX_DEFERRED)):
+            entries = self._take_unseen()
+            self._deferred += entries[room:]
+            yield from self._watch(entries[:room])
+
+    def watch_rest(self) -> Iterator[Watched]:
+        """Yield the objects that `watch_new` has left out. The first call precedes the search."""
+        deferred, self._deferred = self._deferred, []
+        yield from self._watch(deferred + self._take_unseen())
+        self._is_searching = True
 
     @property
-    def has_unwatched(self) -> bool:
-        unseen = (result for _, result in self._list_unseen())
-        return self._lacks_first_contents or any(map(self._list_mutables, unseen))
+    def evicts_mutables(self) -> bool:
+        info = self._cache.cache_info()
+        return bool(self._has_mutables and info.currsize == info.maxsize and info.misses > info.maxsize)
 
-    def _list_unseen(self) -> list[tuple[Any, Any]]:
-        entries = _list_entries(self._cache)
-        return [(key, result) for key, result in entries if (id(key), id(result)) not in self._seen]
+    @property
+    def has_lost_results(self) -> bool:
+        """Whether the cache has evicted results before they were listed, as in a batch of direct runs."""
+        return self._has_mutables and self._has_evicted_unseen
+
+    @property
+    def may_miss_changes(self) -> bool:
+        has_many = self._has_mutables and len(self._seen) >= _MAX_RESULTS
+        return has_many or self.has_lost_results or self._lacks_first_contents
+
+    def _take_unseen(self) -> list[tuple[Any, Any]]:
+        info, entries = self._cache.cache_info(), _list_entries(self._cache)
+        unseen = [(key, result) for key, result in entries if (id(key), id(result)) not in self._seen]
+        self._seen.update(((id(key), id(result)), (key, result)) for key, result in unseen)
+        self._has_evicted_unseen |= info.currsize == info.maxsize and info.misses - self._misses > len(unseen)
+        self._misses = info.misses
+        return unseen
+
+    def _watch(self, entries: list[tuple[Any, Any]]) -> Iterator[Watched]:
+        for key, result in entries:
+            if not self._list_mutables(result):
+                continue
+            self._has_mutables = True
+            if self._is_searching:
+                yield from self._watch_created(result, _bind_arguments(self._cache, key))
+            else:
+                yield from self._watch_as_it_is(result)
 
     def _list_mutables(self, result: Any) -> list[Mutable]:
         return [] if type(result) in LEAVES else self._reachable.watch_deeply(self._label, result)

@@ -78,7 +78,7 @@ def audit(
             footprints, is_whole = _select_footprints(system, direct, _WIDE_SAMPLE, budget, seed)
             with surroundings.preserve():
                 _repeat(system, surroundings, footprints, (None, {}), budget)
-        surroundings.are_changes_sampled = not is_whole
+        surroundings.are_changes_sampled = not is_whole or surroundings.evicts_cached_results
         surroundings.are_changes_audited = not budget.is_expired
     return count
 
@@ -147,6 +147,8 @@ def _repeat(
         if version is not None:
             surroundings.restore(version)
         _check_footprint(system, *footprint)
+        if version is None and surroundings.evicts_cached_results:
+            _check_footprint(system, *footprint)  # with the objects that it has just cached
 
 
 def _sample_footprints(system: CompiledModel, sample: int | None, random: Random) -> Iterator[_Footprint]:

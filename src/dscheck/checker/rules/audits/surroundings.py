@@ -151,7 +151,7 @@ class Surroundings:
         with self._lock:
             for mutable in reachable.mutables:
                 self._add(mutable, mutable.read())
-        self._add_cached_results()
+        self._add_all_cached_results()
         self._credit = _FIRST_CREDIT
         self._steps_compared: Counter[str] = Counter()
         self._changed: set[int] = set()
@@ -168,8 +168,8 @@ class Surroundings:
         surroundings = prepared.get()
         return surroundings if surroundings and surroundings._lock is model.layout.lock else cls(model)
 
-    def _add(self, mutable: Mutable, first: Any) -> None:
-        if not mutable.only_grows:
+    def _add(self, mutable: Mutable, first: Any, *, is_frequent: bool = True) -> None:
+        if is_frequent and not mutable.only_grows:
             self._frequently_checked.append(len(self._mutables))
             self._cost += _cost(first)
             self._first_steps = max(_MIN_FIRST_STEPS, _FIRST_CREDIT // self._cost)
@@ -182,6 +182,13 @@ class Surroundings:
             with self._lock:
                 for mutable, first in results.watch_new():
                     self._add(mutable, first)
+
+    def _add_all_cached_results(self) -> None:
+        self._add_cached_results()
+        for results in self._cached_results:
+            with self._lock:
+                for mutable, first in results.watch_rest():
+                    self._add(mutable, first, is_frequent=False)
 
     def watch(self, instance: Instance | None, perform: Callable[..., T], *arguments: Any) -> T:
         """Perform one run of an instance, or with None many runs, and check the effects outside the state."""
@@ -223,7 +230,7 @@ class Surroundings:
         """Check all objects for changes. If a library has used `random`, watch for that in all later runs."""
         thread = _gate.enter()
         try:
-            self._add_cached_results()
+            self._add_all_cached_results()
             self._compare(list(range(len(self._mutables))), None)
         finally:
             _gate.inside.discard(thread)
@@ -250,9 +257,18 @@ class Surroundings:
             assumptions.append(
                 f"the changes to {self.changed} affect no step or property (tested on a sample)"
             )
-        if names := [results.name for results in self._cached_results if results.has_unwatched]:
-            assumptions.append(f"no step changes the cached results of {join_first(names)} (not tested)")
+        if names := [results.name for results in self._cached_results if results.may_miss_changes]:
+            assumptions.append(f"no step changes the cached results of {join_first(names)} (tested in part)")
         return assumptions
+
+    @property
+    def evicts_cached_results(self) -> bool:
+        """If so, a repeated run may get a new object instead of the changed one."""
+        return any(results.evicts_mutables for results in self._cached_results)
+
+    @property
+    def has_lost_cached_results(self) -> bool:
+        return any(results.has_lost_results for results in self._cached_results)
 
     def check_before_calls(self) -> None:
         """Reject a `before` that never read a variable, unless its code may read one in other states."""
@@ -313,7 +329,7 @@ class Surroundings:
 
     def undo_changes(self) -> None:
         with _gate.exclusive():
-            self._add_cached_results()
+            self._add_all_cached_results()
             for mutable, first in zip(self._mutables, self._first, strict=True):
                 if mutable.write is not None and not is_same(mutable.read(), first):
                     mutable.write(first)
