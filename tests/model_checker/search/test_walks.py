@@ -11,6 +11,7 @@ import pytest
 
 from dscheck import (
     HiddenState,
+    Message,
     Model,
     Node,
     Verdict,
@@ -23,6 +24,7 @@ from dscheck import (
     durable,
     eventually,
     explore,
+    receive,
     recoverable,
     require,
     sometimes,
@@ -327,3 +329,30 @@ def test_the_way_to_an_exception_is_shortened():
 
     result = explore(Raises, walks=100)
     assert (result.verdict, len(result.trace.steps)) == (Verdict.INVALID, 3)
+
+
+def test_a_node_may_have_no_step_until_it_gets_a_message():
+    class Listener(Node):
+        has_heard: bool = var(False)
+
+    class Note(Message):
+        pass
+
+    class Announces(Model):
+        def setup(self):
+            self.make(Worker, 1, "w")
+            self.make(Listener, 2, "l")
+
+        @action
+        def announce(self, w: Worker):
+            w.send(choose(self.all(Listener)), Note())
+
+        @receive
+        def on_note(self, listener: Listener, _: Note):
+            listener.has_heard = True
+
+        @always
+        def one_is_unaware(self):
+            return not all(listener.has_heard for listener in self.all(Listener))
+
+    assert len(explore(Announces(), walks=16, length=8).trace.steps) == 4

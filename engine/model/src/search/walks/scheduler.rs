@@ -192,9 +192,9 @@ impl Scheduler {
     /// Returns a scheduler with a random strategy, for about `steps` steps from the depth `start`.
     pub(crate) fn draw(mut random: Random, start: usize, steps: usize, checks_liveness: bool) -> Scheduler {
         let steps = steps.min(u32::MAX as usize);
-        let mut strategy = match random.below(3) {
+        let mut strategy = match random.below(7) {
             0 => Strategy::skewed(&mut random, steps),
-            1 => Strategy::rounds(&mut random, steps),
+            1..=4 => Strategy::rounds(&mut random, steps),
             _ => Strategy::focused(&mut random),
         };
         if checks_liveness && random.one_in(3) {
@@ -225,7 +225,8 @@ impl Scheduler {
 
     /// Weighs the candidates that are not idle, after `depth` steps.
     pub(crate) fn offer(&mut self, trees: &TreeDescriptions, candidates: &[Candidate], depth: usize) {
-        if depth >= self.phase_end {
+        // A node without actions becomes known with its first message.
+        if depth >= self.phase_end || self.node_terms.len() <= trees.nodes as usize {
             self.begin_phase(trees.nodes as usize, depth);
         }
         self.methods.iter_mut().for_each(|method| method.candidates = 0);
