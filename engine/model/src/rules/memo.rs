@@ -61,15 +61,17 @@ struct Tree {
 #[derive(Default)]
 pub struct Memo {
     trees: Vec<Tree>,
-    /// By the id of a branch and the version that it has read.
+    /// By the id of a branch: the first version that it has read, and what follows. Most branches have no
+    /// other, and those of one path are adjacent, which saves CPU cache misses.
+    first_edges: Vec<(u32, MemoNode)>,
+    /// The others, by the id of a branch and the version.
     edges: FastMap<(u32, u32), MemoNode>,
-    branch_count: u32,
     results: Vec<(Picks, Leaf)>,
 }
 
 impl Memo {
     pub fn len(&self) -> usize {
-        self.edges.len() + self.results.len()
+        self.first_edges.len() + self.edges.len() + self.results.len()
     }
 
     /// Returns the root of a tree, unless it pauses.
@@ -80,7 +82,10 @@ impl Memo {
 
     #[inline]
     pub fn follow(&self, branch: u32, version: u32) -> Option<MemoNode> {
-        self.edges.get(&(branch, version)).copied()
+        match self.first_edges[branch as usize] {
+            (first, node) if first == version => Some(node),
+            _ => self.edges.get(&(branch, version)).copied(),
+        }
     }
 
     /// Appends the results of a reply that was found in a tree.
@@ -105,8 +110,8 @@ impl Memo {
         std::mem::replace(pause, pause.saturating_sub(1)) == 0
     }
 
-    pub fn add(&mut self, tree: u32, reads: &[(Read, u32)], results: &[DirectResult], cost: u32) {
-        let tree = &mut self.trees[tree as usize];
+    pub fn add(&mut self, number: u32, reads: &[(Read, u32)], results: &[DirectResult], cost: u32) {
+        let tree = &mut self.trees[number as usize];
         tree.misses += 1;
         tree.cost += u64::from(cost);
         if tree.misses == WINDOW {
@@ -125,22 +130,31 @@ impl Memo {
         };
         // A subtree that reads something else next is replaced. A method that is not deterministic causes that.
         let (mut edge, mut known) = (None, tree.root);
-        let mut attach = |edges: &mut FastMap<_, _>, edge, node| match edge {
-            Some(edge) => drop(edges.insert(edge, node)),
-            None => tree.root = Some(node),
-        };
         for &(read, version) in reads {
             (edge, known) = match known {
                 Some(MemoNode::Branch(expected, id)) if expected == read => {
-                    (Some((id, version)), self.edges.get(&(id, version)).copied())
+                    (Some((id, version)), self.follow(id, version))
                 }
                 _ => {
-                    self.branch_count += 1;
-                    attach(&mut self.edges, edge, MemoNode::Branch(read, self.branch_count));
-                    (Some((self.branch_count, version)), None)
+                    let id = self.first_edges.len() as u32;
+                    self.first_edges.push((version, MemoNode::End(reply))); // until a later read replaces it
+                    self.attach(number, edge, MemoNode::Branch(read, id));
+                    (Some((id, version)), None)
                 }
             };
         }
-        attach(&mut self.edges, edge, MemoNode::End(reply));
+        self.attach(number, edge, MemoNode::End(reply));
+    }
+
+    /// Sets the target of an edge or, with `None`, the root of the tree.
+    fn attach(&mut self, tree: u32, edge: Option<(u32, u32)>, node: MemoNode) {
+        let Some((branch, version)) = edge else {
+            self.trees[tree as usize].root = Some(node);
+            return;
+        };
+        match &mut self.first_edges[branch as usize] {
+            (first, target) if *first == version => *target = node,
+            _ => drop(self.edges.insert((branch, version), node)),
+        }
     }
 }
