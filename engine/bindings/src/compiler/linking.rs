@@ -24,6 +24,7 @@ use crate::direct::state::DirectState;
 
 /// With this many results of callouts, a run that needs another one is left to CPython.
 const MAX_CALLOUTS: usize = 100_000;
+const FIRST_VALUES: usize = 256;
 
 struct PythonSlot {
     values: Py<PyList>,
@@ -254,6 +255,17 @@ impl Link {
             let Slot { values, numbers, .. } = &mut self.converter.program.slots[slot as usize];
             values.push(value);
             numbers.entry(value).or_insert(number as u32);
+        }
+        Ok(())
+    }
+
+    /// Imports the first values of some slots, even if no compiled run reads them.
+    pub fn import_first_values(&mut self, py: Python<'_>, slots: &[u32]) -> PyResult<()> {
+        for &slot in slots {
+            if self.slots.get(slot as usize).is_some_and(|known| known.values.bind(py).len() <= FIRST_VALUES)
+            {
+                self.import_values(py, slot)?;
+            }
         }
         Ok(())
     }

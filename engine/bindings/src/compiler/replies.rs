@@ -332,10 +332,15 @@ impl Compiler {
     }
 
     #[pyo3(signature = (*, always))]
-    fn plan_inline_runs(&mut self, always: bool) -> PyResult<bool> {
+    fn plan_inline_runs(&mut self, py: Python<'_>, always: bool) -> PyResult<bool> {
         let runs_inline = always || self.novelty.is_low();
         self.withdraw();
-        open(&mut self.link)?.converter.program.runs_inline = runs_inline;
+        // Only random walks describe variables. Their features need the values.
+        let slots: Vec<u32> =
+            self.rules.read().expect("rules are not poisoned").variables.list_slots().collect();
+        let link = open(&mut self.link)?;
+        link.import_first_values(py, &slots)?;
+        link.converter.program.runs_inline = runs_inline;
         self.is_published |= runs_inline;
         self.publish();
         Ok(runs_inline)

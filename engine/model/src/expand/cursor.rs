@@ -111,6 +111,12 @@ impl Cursor {
         })
     }
 
+    pub fn may_change(&self, rules: &RuleSet, outcome: u32) -> bool {
+        let outcome = &rules.outcomes[outcome as usize];
+        !outcome.blind_updates.is_empty()
+            || outcome.writes.iter().any(|&(slot, value)| self.values[slot as usize] != value)
+    }
+
     /// Repeats a step that some walk has taken from this state.
     pub fn repeat(&mut self, rules: &RuleSet, outcome: u32, changes: &mut Changes) {
         let listed = list_changes(rules, &self.values, outcome, changes);

@@ -84,12 +84,15 @@ pub struct Variables {
     positions: Vec<Option<u32>>,
     pub rows: usize,
     pub columns: usize,
+    /// By column: a bit for each row that has this variable.
+    pub rows_of: [u32; MAX_COLUMNS],
 }
 
 impl Variables {
     pub fn add_slot(&mut self, slot: u32, owner: u32, column: usize, member: u64, is_membership: bool) {
         let (row, column, member) = (owner as usize % MAX_ROWS, column % MAX_COLUMNS, hash(member));
         (self.rows, self.columns) = (self.rows.max(row + 1), self.columns.max(column + 1));
+        self.rows_of[column] |= 1 << row;
         self.positions.resize(self.positions.len().max(slot as usize + 1), None);
         self.positions[slot as usize] = Some(self.slots.len() as u32);
         let mut digests = vec![Digest::default()];
@@ -100,6 +103,10 @@ impl Variables {
     #[inline]
     pub(crate) fn get(&self, slot: u32) -> Option<&VariableSlot> {
         Some(&self.slots[(*self.positions.get(slot as usize)?)? as usize])
+    }
+
+    pub fn list_slots(&self) -> impl Iterator<Item = u32> {
+        self.slots.iter().map(|slot| slot.slot)
     }
 
     pub(crate) fn digest_new_values(&mut self, program: &Program) {

@@ -62,6 +62,22 @@ impl Candidates {
         Candidates { all, actions }
     }
 
+    /// Makes the action that was just taken idle if it would now do nothing, as a flush would. It is then
+    /// new again once it has work to do. Call this after `update`.
+    pub fn retest(&mut self, rules: &RuleSet, cursor: &mut Cursor, position: usize) {
+        let Some(taken) = self.all[..self.actions].get_mut(position) else { return };
+        let Some(mut reads) = cursor.try_evaluate(rules, taken.tree) else { return };
+        for branch in &cursor.results {
+            let Some(outcome) = branch.leaf.outcome() else { return };
+            // Even a step without changes can violate a step property.
+            if cursor.may_change(rules, outcome) || !rules.index.step_properties.is_empty() {
+                return;
+            }
+            rules.written_slots(outcome).for_each(|slot| reads.add_slot(slot));
+        }
+        taken.set_idle(reads);
+    }
+
     /// Adapts to step number `depth`, which has led to the cursor's state.
     pub fn update(
         &mut self,

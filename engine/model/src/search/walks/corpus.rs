@@ -17,6 +17,7 @@ use dscheck_util::random::Random;
 use dscheck_util::sorting::SharedSort;
 use serde::{Deserialize, Serialize};
 
+use super::feature_cache::{Cost, FeatureCache, FeatureId};
 use super::features::{FAMILIES, Family, FeatureExtractor, ProjectionId};
 use super::path::Path;
 use crate::expand::Change;
@@ -28,9 +29,9 @@ const MAX_VALUES: usize = 1024;
 /// A visit by a much costlier path does not count: what can follow the cheapest is still unexplored.
 const MAX_EXTRA_COST: Cost = 12;
 /// A draw takes one of these families, and compares some features of some of its projections.
-const DRAWN_FAMILIES: [Family; 12] = {
+const DRAWN_FAMILIES: [Family; 14] = {
     use Family::{Effect, Methods, Order, Ranks, Values};
-    [Methods, Effect, Values, Values, Ranks, Ranks, Ranks, Order, Order, Order, Order, Order]
+    [Methods, Effect, Values, Values, Ranks, Ranks, Ranks, Ranks, Ranks, Ranks, Ranks, Order, Order, Order]
 };
 const DRAWN_PROJECTIONS: usize = 3;
 const DRAWN_FEATURES: usize = 32;
@@ -38,30 +39,19 @@ const DRAWN_FEATURES: usize = 32;
 const MAX_STEPS: usize = 2_000_000;
 /// Visits are counted exactly up to this number, and then by ever fewer of the walks.
 const EXACT_VISITS: u32 = 4;
-
-/// A hash of a feature. A collision only hides one.
-type FeatureId = u32;
-type Cost = u16;
+/// A feature that was hard to reach deserves several draws.
+const DRAWS_PER_VISIT: u32 = 4;
+const RESERVED_FEATURES: usize = 256;
 
 #[derive(Clone)]
 struct Feature {
     id: FeatureId,
-    /// Its draws count too.
+    /// Each visit counts `DRAWS_PER_VISIT`, and each draw 1.
     visits: u32,
     cost: Cost,
     /// It is a feature of this step of the path.
     depth: u32,
     path: Arc<Path>,
-}
-
-/// What a walk needs to know of a feature. It is small, since a step looks up dozens.
-#[derive(Clone, Copy, Serialize, Deserialize)]
-struct IndexEntry {
-    cost: Cost,
-    /// Its position in its projection.
-    position: u16,
-    /// One walk in this many counts its visits, each with this weight.
-    weight: u32,
 }
 
 /// A visit to a feature that changes the corpus.
@@ -85,12 +75,15 @@ pub struct Discovery {
 /// The workers of a cluster do not draw, and so need only the first two fields.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Corpus {
-    index: FastMap<FeatureId, IndexEntry>,
+    cache: FeatureCache,
     /// By projection: the cost from which its features are ignored.
     cost_limits: Vec<Cost>,
     /// By projection.
     #[serde(skip)]
     features: Vec<Vec<Feature>>,
+    /// The position of each feature in its projection.
+    #[serde(skip)]
+    positions: FastMap<FeatureId, u32>,
     /// For each family, the projections that have had a feature.
     #[serde(skip)]
     families: [Vec<ProjectionId>; FAMILIES],
@@ -123,6 +116,7 @@ impl Corpus {
     ) -> Option<Discovery> {
         let mut extractor = FeatureExtractor::new(&rules.variables, initial);
         let (mut visits, mut cost) = (Vec::new(), Cost::MIN);
+        let mut seen = Vec::with_capacity(RESERVED_FEATURES);
         let max_weight = 1_u32 << hash(walk).trailing_zeros().min(u32::BITS - 1);
         for ((depth, step), changes) in (1..).zip(&path.steps).zip(changes) {
             let signature = rules.descriptions.signature(step.tree);
@@ -132,19 +126,18 @@ impl Corpus {
                 continue;
             }
             extractor.for_each(|projection, feature| {
-                if self.ignores(projection, cost) {
-                    return;
-                }
-                let id = feature as FeatureId;
-                let weight = match self.index.get(&id) {
-                    Some(known) if known.cost.saturating_add(MAX_EXTRA_COST) < cost => return,
-                    Some(known) if known.cost <= cost => known.weight,
-                    _ => 1,
-                };
-                if weight <= max_weight {
-                    visits.push(Visit { id, projection, cost, depth, weight });
+                if !self.ignores(projection, cost) {
+                    self.cache.prefetch(feature as FeatureId);
+                    seen.push((projection, feature as FeatureId));
                 }
             });
+            for (projection, id) in seen.drain(..) {
+                let known = self.cache.get(id);
+                let weight = if known.cost <= cost { known.weight() } else { 1 };
+                if weight <= max_weight && cost <= known.cost.saturating_add(MAX_EXTRA_COST) {
+                    visits.push(Visit { id, projection, cost, depth, weight });
+                }
+            }
         }
         path.steps = path.steps[..visits.last()?.depth as usize].to_vec();
         Some(Discovery { walk, path, visits })
@@ -158,6 +151,7 @@ impl Corpus {
     pub(super) fn add(&mut self, discovery: Discovery) {
         self.features.resize_with(ProjectionId::COUNT, Vec::new);
         self.cost_limits.resize(ProjectionId::COUNT, Cost::MAX);
+        self.cache.reserve(self.positions.len() + discovery.visits.len());
         let path = Arc::new(discovery.path);
         for visit in discovery.visits {
             if !self.ignores(visit.projection, visit.cost) {
@@ -177,27 +171,27 @@ impl Corpus {
 
     fn add_visit(&mut self, Visit { id, projection, cost, depth, weight }: Visit, path: &Arc<Path>) {
         let features = &mut self.features[projection.index()];
-        let entry = self.index.entry(id).or_insert_with(|| {
+        let position = *self.positions.entry(id).or_insert_with(|| {
             if features.is_empty() {
                 self.families[projection.family()].push(projection);
             }
             features.push(Feature { id, visits: 0, cost, depth, path: Arc::clone(path) });
-            IndexEntry { cost, position: features.len() as u16 - 1, weight: 1 }
+            features.len() as u32 - 1
         });
-        // After a collision, the entry may belong to another projection.
-        let Some(feature) = features.get_mut(usize::from(entry.position)).filter(|one| one.id == id) else {
+        // After a collision, the position may belong to another projection.
+        let Some(feature) = features.get_mut(position as usize).filter(|one| one.id == id) else {
             return;
         };
         self.improvements += u64::from(feature.visits == 0 || cost < feature.cost);
         if cost < feature.cost {
             feature.visits /= 2; // the new path deserves new draws
         }
-        feature.visits = feature.visits.saturating_add(weight);
-        entry.weight = (feature.visits / EXACT_VISITS).next_power_of_two();
+        feature.visits = feature.visits.saturating_add(weight * DRAWS_PER_VISIT);
         // An equally cheap path replaces the old one too, which varies the rest of the state.
         if cost <= feature.cost {
-            (entry.cost, feature.cost, feature.depth, feature.path) = (cost, cost, depth, Arc::clone(path));
+            (feature.cost, feature.depth, feature.path) = (cost, depth, Arc::clone(path));
         }
+        self.cache.insert(id, feature.cost, feature.visits / EXACT_VISITS / DRAWS_PER_VISIT);
         let capacity = if projection.family() == Family::Values as usize { MAX_VALUES } else { MAX_FEATURES };
         if features.len() >= capacity {
             self.keep_cheapest(projection.index(), capacity * 3 / 4);
@@ -220,10 +214,10 @@ impl Corpus {
         features.sort_by_integer(|feature| feature.cost);
         self.cost_limits[projection] = features[size].cost;
         for dropped in features.drain(size..) {
-            self.index.remove(&dropped.id);
+            self.positions.remove(&dropped.id);
         }
         for (position, feature) in (0..).zip(features.iter()) {
-            self.index.entry(feature.id).and_modify(|entry| entry.position = position);
+            self.positions.insert(feature.id, position);
         }
     }
 

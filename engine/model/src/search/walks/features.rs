@@ -7,7 +7,7 @@
 //! Effect    a step's changes, with the methods so far     a commit of entry 2, after a crash
 //! Values    the values of two variables at all nodes      a leader in term 1, and two followers in term 3
 //! Ranks     the same, with outlines for values            a leader whose term is behind both followers
-//! Order     the same, and which of the two is greater     a log that ends before its node's current term
+//! Order     two outlines, and which variable is greater   a commit while another node has a later log
 //! ```
 //!
 //! The *outline* of a variable is its shape, its rank among the nodes, and whether it has been greater
@@ -15,6 +15,7 @@
 //! a rare one is an unusual situation.
 //!
 //! A *projection* is a family together with the names of its variables, such as "Ranks of role and term".
+//! One of the family `Order` has only the name of the variable that has changed.
 
 use dscheck_util::hashing::hash;
 use serde::{Deserialize, Serialize};
@@ -78,6 +79,8 @@ pub struct FeatureExtractor<'a> {
     /// A bit for each column that the last step has changed, and for each whose hashes are outdated.
     changed: u32,
     stale: u32,
+    /// By column: the row of its last change.
+    changed_rows: [usize; MAX_COLUMNS],
     /// The number of steps of each method, whatever their arguments.
     counts: [u8; MAX_METHODS],
     counts_hash: u64,
@@ -94,6 +97,7 @@ impl<'a> FeatureExtractor<'a> {
             variables,
             table: vec![Default::default(); variables.columns],
             changed: 0,
+            changed_rows: [0; MAX_COLUMNS],
             stale: (1 << variables.columns) - 1,
             counts: [0; MAX_METHODS],
             counts_hash: 0,
@@ -128,12 +132,13 @@ impl<'a> FeatureExtractor<'a> {
         }
         let (before, after) = (slot.digest(change.before), slot.digest(change.after));
         column[slot.row].digest.replace_part(before, after);
+        self.changed_rows[slot.column] = slot.row;
         let difference = after.exact.wrapping_sub(before.exact);
         self.effect = self.effect.wrapping_add(hash(difference ^ slot.column as u64));
     }
 
     fn update_hashes(&mut self) {
-        for number in list_columns(std::mem::take(&mut self.stale)) {
+        for number in list_bits(std::mem::take(&mut self.stale)) {
             let column = &mut self.table[number][..self.variables.rows];
             for row in 0..column.len() {
                 let Digest { exact, shape, level } = column[row].digest;
@@ -155,29 +160,44 @@ impl<'a> FeatureExtractor<'a> {
         self.update_hashes();
         // Each pair is visited once, so a changed column is no partner of the later ones.
         let mut partners = (1 << self.variables.columns) - 1;
-        for column in list_columns(self.changed) {
-            for partner in list_columns(partners) {
-                let (first, second) = (column.min(partner), column.max(partner));
-                // These are sums, so the order of the nodes does not matter.
-                let (mut values, mut ranks, mut order) = (0_u64, 0_u64, 0_u64);
-                for (one, other) in self.table[first][..self.variables.rows].iter().zip(&self.table[second]) {
-                    let outlines = combine(one.outline, other.outline);
-                    let comparison = one.digest.level.cmp(&other.digest.level) as i32;
-                    values = values.wrapping_add(combine(one.value, other.value));
-                    ranks = ranks.wrapping_add(outlines);
-                    order = order.wrapping_add(outlines.rotate_left((32 + 16 * comparison) as u32));
-                }
-                visit(ProjectionId::new(Family::Values, first, second), values);
-                visit(ProjectionId::new(Family::Ranks, first, second), ranks);
-                visit(ProjectionId::new(Family::Order, first, second), order);
+        for column in list_bits(self.changed) {
+            for partner in list_bits(partners) {
+                self.visit_columns(column.min(partner), column.max(partner), &mut visit);
+                self.visit_orders(column, partner, &mut visit);
             }
             partners &= !(1 << column);
         }
     }
+
+    #[inline]
+    fn visit_columns(&self, first: usize, second: usize, visit: &mut impl FnMut(ProjectionId, u64)) {
+        // These are sums, so the order of the nodes does not matter.
+        let (mut values, mut ranks) = (0_u64, 0_u64);
+        for (one, other) in self.table[first][..self.variables.rows].iter().zip(&self.table[second]) {
+            values = values.wrapping_add(combine(one.value, other.value));
+            ranks = ranks.wrapping_add(combine(one.outline, other.outline));
+        }
+        visit(ProjectionId::new(Family::Values, first, second), values);
+        visit(ProjectionId::new(Family::Ranks, first, second), ranks);
+    }
+
+    /// Compares the changed variable of a column with those of the other rows. Its own row counts only if no
+    /// other has the partner.
+    #[inline]
+    fn visit_orders(&self, column: usize, partner: usize, visit: &mut impl FnMut(ProjectionId, u64)) {
+        let (row, rows) = (self.changed_rows[column], self.variables.rows_of[partner]);
+        let changed = &self.table[column][row];
+        for other_row in list_bits(if rows == 1 << row { rows } else { rows & !(1 << row) }) {
+            let other = &self.table[partner][other_row];
+            let comparison = changed.digest.level.cmp(&other.digest.level) as i32;
+            let feature = combine(changed.outline, other.outline.rotate_left((32 + 16 * comparison) as u32));
+            visit(ProjectionId::new(Family::Order, column, 0), feature);
+        }
+    }
 }
 
-fn list_columns(bits: u32) -> impl Iterator<Item = usize> {
-    members(0, bits.into()).map(|column| column as usize)
+fn list_bits(bits: u32) -> impl Iterator<Item = usize> {
+    members(0, bits.into()).map(|bit| bit as usize)
 }
 
 /// Mixes two hashes.

@@ -14,6 +14,7 @@
 mod candidates;
 mod checks;
 mod corpus;
+mod feature_cache;
 mod features;
 mod numbered_graph;
 mod path;

@@ -13,16 +13,22 @@ use super::scheduler::Scheduler;
 use crate::expand::{Changes, Cursor, Entries};
 use crate::rules::RuleSet;
 
-/// One walk in this many starts from an initial state, and has the full length. The interval grows with the
-/// square root of the walk's number, since most of what such walks can find is found early.
+/// One walk in this many starts from an initial state. The interval grows with the square root of the walk's
+/// number, since most of what such walks can find is found early.
 const MIN_FRESH_INTERVAL: u64 = 4;
 const MAX_FRESH_INTERVAL: u64 = 64;
+/// After the first generation, only one in this many of them has the full length. Late steps cost most, since
+/// their messages and values are new.
+const FULL_WALKS: usize = 4;
+const SHORT_WALK_STEPS: usize = 40;
 /// Features cost more than the steps of a small model. So if the corpus is saturated, only one walk in this
 /// many uses it.
 const SATURATED_WALKS: usize = 4;
-/// One burst in this many starts earlier on its path, and one in this many gets a script.
+/// One burst in this many starts earlier on its path, rewinds a node, or gets another path as its script.
 const SHORTENED_PREFIXES: usize = 16;
+const REWOUND_WALKS: usize = 4;
 const SPLICED_WALKS: usize = 3;
+const MAX_REWOUND_STEPS: usize = 24;
 const MAX_SPLICED_STEPS: usize = 28;
 const BURST_STEPS: [usize; 3] = [8, 16, 32];
 
@@ -74,6 +80,18 @@ pub struct WalkPlan {
     pub goal_search_states: usize,
 }
 
+impl WalkPlan {
+    /// Removes the last steps of one node from the prefix. Those of the others become the script. So a rare
+    /// event can recur without the step that has made it harmless, such as the update of a stale replica.
+    fn rewind_node(&mut self, rules: &RuleSet, random: &mut Random) {
+        let steps = &mut self.prefix.steps;
+        self.script = steps.split_off(steps.len() - 1 - random.below(steps.len().min(MAX_REWOUND_STEPS)));
+        let actor_of = |step: &WalkStep| rules.descriptions.signature(step.tree).actor;
+        let node = actor_of(&self.script[0]);
+        self.script.retain(|step| actor_of(step) != node);
+    }
+}
+
 impl RandomWalks {
     /// `initial` has the value of each slot for each initial state.
     pub fn new(
@@ -105,7 +123,13 @@ impl RandomWalks {
         };
         plan.extends_corpus &= !self.is_saturated || random.one_in(SATURATED_WALKS);
         let fresh_interval = (number.isqrt() / 3).clamp(MIN_FRESH_INTERVAL, MAX_FRESH_INTERVAL);
-        if !plan.extends_corpus || random.one_in(fresh_interval as usize) {
+        if !plan.extends_corpus || self.longest_walk.is_none() {
+            return plan;
+        }
+        if random.one_in(fresh_interval as usize) {
+            if !random.one_in(FULL_WALKS) {
+                plan.length = self.length.min(SHORT_WALK_STEPS);
+            }
             return plan;
         }
         let Some(prefix) = self.corpus.draw(&mut random) else { return plan };
@@ -114,7 +138,9 @@ impl RandomWalks {
         if steps.len() >= self.length || random.one_in(SHORTENED_PREFIXES) {
             steps.truncate(random.below(steps.len()));
         }
-        if random.one_in(SPLICED_WALKS) {
+        if !steps.is_empty() && random.one_in(REWOUND_WALKS) {
+            plan.rewind_node(rules, &mut random);
+        } else if random.one_in(SPLICED_WALKS) {
             self.splice(rules, &mut plan, &mut random);
         }
         // A long prefix gets a longer burst, so that repeating it takes only a share of the time.

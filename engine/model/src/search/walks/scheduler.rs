@@ -192,7 +192,7 @@ impl Scheduler {
     /// Returns a scheduler with a random strategy, for about `steps` steps from the depth `start`.
     pub(crate) fn draw(mut random: Random, start: usize, steps: usize, checks_liveness: bool) -> Scheduler {
         let steps = steps.min(u32::MAX as usize);
-        let mut strategy = match random.below(7) {
+        let mut strategy = match random.below(8) {
             0 => Strategy::skewed(&mut random, steps),
             1..=4 => Strategy::rounds(&mut random, steps),
             _ => Strategy::focused(&mut random),

@@ -267,7 +267,12 @@ impl<'a> Walker<'a> {
         }
         let sent_at =
             |guard| recent_changes.iter().rfind(|(slot, _)| *slot == guard).map_or(0, |sent| sent.1);
+        // They also prefer the actions that the last step has enabled.
+        cursor.undo(&changes);
         progress.candidates = Candidates::new(rules, cursor, sent_at);
+        cursor.apply(&changes);
+        let changed = ReadMask::of_changes(rules, &changes);
+        progress.candidates.update(rules, cursor, (&changes, &changed), progress.known_steps);
         progress.checks = Checks::new(context);
         progress.fingerprint =
             cursor.entries().iter().fold(0, |all, &(slot, value)| all ^ hash_entry(slot, value));
@@ -305,6 +310,7 @@ impl<'a> Walker<'a> {
             candidates.all[taken].uses += 1;
             self.scheduler.record(candidates.all[taken].signature, depth);
             candidates.update(rules, cursor, (&choice.changes, &choice.changed), depth);
+            candidates.retest(rules, cursor, taken);
         }
         (choice.is_random, choice.waits) = (false, 0);
         self.progress.mapping = mapping;

@@ -70,6 +70,8 @@ _SLOWDOWN: Final = 8
 """The allowance grows this much slower while more than half of the method's evaluations are direct."""
 _COMPILED_SPEEDUP: Final = 16
 """A compiled run is about this much faster than one in CPython, so a footprint saves that much less."""
+_MOSTLY_COMPARED_RUNS: Final = 256
+"""CPython repeats many of the first compiled runs, so these do not show whether a method is compiled."""
 _FEW_FOOTPRINTS: Final = 10_000
 _DIRECT_RUNS_PER_FOOTPRINT: Final = 4
 """A method with at most `_FEW_FOOTPRINTS` may record them all, after this many direct runs for each."""
@@ -237,7 +239,8 @@ class Policy:
         earned = evaluations // _STATES_PER_UNIT + _round_down(method.direct_runs) // _DIRECT_RUNS_PER_UNIT
         if 2 * method.direct_runs > states * len(method.trees):  # most evaluations were direct
             earned //= _SLOWDOWN
-        speedup = _COMPILED_SPEEDUP if method.is_compiled else 1
+        may_be_compiled = self.is_for_walks and method.direct_runs < _MOSTLY_COMPARED_RUNS
+        speedup = _COMPILED_SPEEDUP if method.is_compiled or may_be_compiled else 1
         earned //= speedup**2 if self.is_for_walks else speedup
         if self.is_for_walks and not method.direct_runs:
             return _FIRST_WALK_ALLOWANCE
