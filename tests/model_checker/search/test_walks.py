@@ -356,3 +356,18 @@ def test_a_node_may_have_no_step_until_it_gets_a_message():
             return not all(listener.has_heard for listener in self.all(Listener))
 
     assert len(explore(Announces(), walks=16, length=8).trace.steps) == 4
+
+
+def test_each_initial_state_gets_a_walk():
+    class Configured(Model):
+        size: int = var(0)
+        is_started: bool = var(False)
+
+        def setup(self):
+            self.size = choose(range(50))
+
+        @action
+        def start(self):
+            self.is_started = True
+
+    assert explore(Configured(), walks=100).states == 100

@@ -3,6 +3,7 @@
 //! Most walks are short *bursts* from a path of the corpus, since a long random walk uses up what a model
 //! allows, and undoes what was rare about its start.
 
+use dscheck_util::hashing::hash;
 use dscheck_util::random::Random;
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +22,8 @@ const MAX_FRESH_INTERVAL: u64 = 64;
 /// their messages and values are new.
 const FULL_WALKS: usize = 4;
 const SHORT_WALK_STEPS: usize = 40;
+/// A prime above any number of initial states, so that its multiples reach them all.
+const INITIAL_STRIDE: u64 = 2_654_435_761;
 /// Features cost more than the steps of a small model. So if the corpus is saturated, only one walk in this
 /// many uses it.
 const SATURATED_WALKS: usize = 4;
@@ -121,6 +124,10 @@ impl RandomWalks {
             goal_search_states: MIN_GOAL_SEARCH_STATES << doublings,
             ..WalkPlan::default()
         };
+        if let Some(initial) = self.select_unused_initial(number) {
+            plan.prefix.initial = initial;
+            return plan;
+        }
         plan.extends_corpus &= !self.is_saturated || random.one_in(SATURATED_WALKS);
         let fresh_interval = (number.isqrt() / 3).clamp(MIN_FRESH_INTERVAL, MAX_FRESH_INTERVAL);
         if !plan.extends_corpus || self.longest_walk.is_none() {
@@ -147,6 +154,13 @@ impl RandomWalks {
         let known = plan.prefix.steps.len();
         plan.length = self.length.min(known + plan.script.len() + random.pick(&BURST_STEPS).max(known / 4));
         plan
+    }
+
+    /// Every second walk starts from another initial state, until each has had one.
+    fn select_unused_initial(&self, number: u64) -> Option<usize> {
+        let (turn, count) = (number / 2, self.initial.len() as u64);
+        (self.is_guided && number % 2 == 0 && turn < count)
+            .then(|| ((hash(self.seed) % count + turn * INITIAL_STRIDE) % count) as usize)
     }
 
     /// Gives a walk a part of another path as its script, perhaps with another node in the first step. So
