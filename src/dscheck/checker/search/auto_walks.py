@@ -36,7 +36,7 @@ _MAX_MULTIPLE: Final = 6
 """However large the forecast, the walks get at most this multiple of the search's work so far."""
 MIN_WORK: Final = 0.7
 """Walks first have to compile the model, so a smaller share is not worth starting them."""
-_WORK_BEYOND_DEPTH: Final = 1.0
+_WORK_BEYOND_DEPTH: Final = 0.5
 _SHARE_BEYOND_DEPTH: Final = 0.5
 """After a search to a depth, the walks get the lesser of these two, if that exceeds their usual share."""
 _MIN_STEPS_BEYOND_DEPTH: Final = 4

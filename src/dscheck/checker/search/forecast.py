@@ -60,7 +60,8 @@ def forecast_states(levels: Sequence[int], depth: float = inf) -> float:
         return total
     earlier, growth = log(levels[-3] / levels[-5]) / 2, log(levels[-1] / levels[-3]) / 2
     decline = max((earlier - growth) / 2, abs(growth) / len(levels))
-    growth -= decline / 2  # it was the mean of the last two levels
+    # A growth that has just risen again is seldom lasting.
+    growth = min(growth, earlier) - decline / 2  # each is the mean of two levels
     size = float(levels[-1])
     for _ in range(len(levels), int(min(depth + 1, 3 * len(levels)))):
         growth -= decline
