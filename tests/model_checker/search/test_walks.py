@@ -371,3 +371,12 @@ def test_each_initial_state_gets_a_walk():
             self.is_started = True
 
     assert explore(Configured(), walks=100).states == 100
+
+
+def test_the_audits_keep_few_states_if_those_are_large(monkeypatch):
+    monkeypatch.setattr(walks, "_MAX_SAMPLED_SLOTS", 1_000)
+    audit = walks.WalkSystem(LateCrash()).dict_order_audit
+    for number in range(100):
+        audit.sample(0, [number] * 100, False)
+    assert [state[0] for _, state in audit.list_sampled_runs({0})] == list(range(0, 100, 16))
+    assert not audit.has_all_runs_of({0})

@@ -99,9 +99,8 @@ class DividedWalks:
         total = replace(total, request=self._request)
         total = add_verdict(System(self._model, properties=self._request.properties), total, None)
         distinct = tuple(dict.fromkeys((*total.account.assumptions, *assumptions)))
-        return replace(
-            total, account=replace(total.account, assumptions=distinct), seconds=self._budget.elapsed()
-        )
+        account = replace(total.account, assumptions=distinct)
+        return replace(total, account=account, seconds=self._budget.elapsed())
 
     # -- in one process
 

@@ -47,6 +47,8 @@ MAX_CACHE_BYTES: Final = 256 << 20
 """The cache counts as full once the values and the results of methods take about this much memory."""
 MIN_DIRECT_RUNS: Final = 250_000
 """Before this many direct runs, which take about a second, walks are not considered bound by Python."""
+_MAX_SAMPLED_SLOTS: Final = 1 << 20
+"""Each message that a walk has sent adds a slot to all later states, so the audits keep ever fewer."""
 _MAX_STEPS_PER_STATE: Final = 8
 """With more steps than this per distinct state, walks revisit states so often that the cache is useful."""
 
@@ -63,6 +65,7 @@ class WalkSystem(System):
         self._columns: dict[tuple[type, str], int] = {}
         self._members: dict[Hashable, int] = {}
         self.direct.policy.is_for_walks = True
+        self.dict_order_audit.max_sampled_slots = _MAX_SAMPLED_SLOTS
         self._step_tests: list[dict[StepTest, int]] = []
         """For each liveness property, the bit of each `enabled(...)` and `taken(...)` in it."""
 

@@ -75,12 +75,14 @@ class _Sample:
         self.stride = 1
         self._count = 0
 
-    def offer(self, count: int, describe: Callable[[int], tuple[Sequence[int], State]]) -> None:
+    def offer(
+        self, count: int, describe: Callable[[int], tuple[Sequence[int], State]], max_slots: float
+    ) -> None:
         first, self._count = self._count, self._count + count
         while (position := len(self.kept) * self.stride) < self._count:
             trees, state = describe(position - first)
             self.kept.append((trees, tuple(state)))
-            if len(self.kept) == _MAX_KEPT + 2:
+            if len(self.kept) == _MAX_KEPT + 2 or (len(self.kept) - 1) * len(state) > max_slots:
                 self.thin_out(2 * self.stride)
 
     def thin_out(self, stride: int) -> None:
@@ -104,6 +106,8 @@ Scope = StoredStates | Literal["reachable", "any"]
 class DictOrderAudit:
     def __init__(self, system: CompiledModel) -> None:
         self._system, self._orders = system, system.encoding.key_orders
+        self.max_sampled_slots = inf
+        """The most slots that the states of one sample have together."""
         self._samples: defaultdict[tuple[str, bool], _Sample] = defaultdict(_Sample)
         """By the method, and whether its runs have met a dict whose order may be lost."""
         self._direct_runs = self._samples[_DIRECT_RUNS, True]
@@ -129,12 +133,15 @@ class DictOrderAudit:
 
     def sample(self, tree: int, state: State, has_met_order: bool) -> None:
         self._has_met_order |= has_met_order
-        self._samples[self._system.instances[tree].name, has_met_order].offer(1, lambda _: ((tree,), state))
+        sample = self._samples[self._system.instances[tree].name, has_met_order]
+        sample.offer(1, lambda _: ((tree,), state), self.max_sampled_slots)
 
     def sample_batch(self, batch: DirectBatch, weight: int) -> None:
         """Each query stands for `weight` states. That is above 1 only once not all runs are kept anyway."""
         self._direct_runs.thin_out(weight)
-        self._direct_runs.offer(weight * len(batch), lambda position: batch.describe(position // weight))
+        self._direct_runs.offer(
+            weight * len(batch), lambda position: batch.describe(position // weight), self.max_sampled_slots
+        )
 
     @property
     def may_have_all_runs(self) -> bool:

@@ -45,6 +45,8 @@ _CODEC_COST: Final = 8
 _FIRST_ALLOWANCE: Final = 6_000
 _FIRST_WALK_ALLOWANCE: Final = 300
 """Random walks go deep at once, where few footprints recur. They get no head start either."""
+_MAX_EARNED_IN_WALKS: Final = 2_000
+"""For a compiled method. A late tracked run copies a state with thousands of slots."""
 _HEAD_START_PER_STATE: Final = 4
 _MAX_HEAD_START: Final = 24_000
 """Until its first direct run, a method's allowance is higher by 4 for each state, up to this limit.
@@ -242,6 +244,8 @@ class Policy:
         may_be_compiled = self.is_for_walks and method.direct_runs < _MOSTLY_COMPARED_RUNS
         speedup = _COMPILED_SPEEDUP if method.is_compiled or may_be_compiled else 1
         earned //= speedup**2 if self.is_for_walks else speedup
+        if self.is_for_walks and speedup > 1:
+            earned = min(earned, _MAX_EARNED_IN_WALKS)
         if self.is_for_walks and not method.direct_runs:
             return _FIRST_WALK_ALLOWANCE
         if not method.direct_runs:
