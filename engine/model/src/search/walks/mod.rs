@@ -2,6 +2,7 @@
 //!
 //! 1. `simulation` is the entry point. It runs the walks, and adds up their counts in a `summary`.
 //! 2. `plan` may give a walk its start from the `corpus`: the path of an earlier walk to rare `features`.
+//!    Walks look those up in the `feature_cache`.
 //! 3. `walker` runs one walk: `scheduler` chooses its steps among the `candidates`, and `checks` evaluates
 //!    its properties. `path` is its record.
 //! 4. `subgraph` and `numbered_graph` check each liveness `property` on the states of a finished walk.
