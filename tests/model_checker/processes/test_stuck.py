@@ -29,6 +29,7 @@ from dscheck import (
     var,
 )
 from dscheck.checker.search.long_calls import LongCalls
+from dscheck.common.user_frames import library_folders
 
 
 class Base(Model):
@@ -438,3 +439,24 @@ def test_a_loop_over_a_variable_keeps_its_symmetry():
                 self.visits[name] += 1
 
     assert explore(Greeting(), symmetry="on").states == 16
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("module", ["sysconfig", "logging"])
+def test_a_sample_of_the_stack_may_interrupt_an_import(module, tmp_path, monkeypatch):
+    calls = LongCalls(sys._getframe())
+    calls._began = -60.0
+    (tmp_path / f"{module}.py").write_text("import sys\nsys.take_sample(0, sys._getframe())\n")
+
+    def step():
+        calls._call = sys._getframe()
+        __import__(module)
+
+    __import__(module)  # so that it is restored
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "take_sample", calls._sample, raising=False)
+        patch.syspath_prepend(tmp_path)
+        patch.delitem(sys.modules, module)
+        library_folders.cache_clear()
+        step()
+    assert not calls.warning

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import signal
 from _thread import interrupt_main
+from itertools import takewhile
 from threading import current_thread, main_thread
 from traceback import walk_stack
 from types import FrameType
 from typing import Final
 
 from dscheck.checker.notation.source import format_line
-from dscheck.common.user_frames import is_user_code
+from dscheck.common.user_frames import is_user_code, library_folders
 
 _SIGNAL: Final[int] = getattr(signal, "SIGURG", 0)
 """It is ignored by default. Windows lacks it, and takes no samples."""
@@ -36,6 +37,7 @@ class LongCalls:
 
     def __enter__(self) -> None:
         if _SIGNAL and current_thread() is main_thread() and signal.getsignal(_SIGNAL) == signal.SIG_DFL:
+            library_folders()  # the first call initializes `sysconfig`, which is not reentrant
             signal.signal(_SIGNAL, self._sample)
             self._has_handler = True
 
@@ -52,6 +54,8 @@ class LongCalls:
             interrupt_main(signal.Signals(_SIGNAL))
 
     def _sample(self, _: int, innermost: FrameType | None) -> None:
+        if self._is_importing(innermost):  # a module that the handler needs may be incomplete
+            return
         seconds, frames = self._sampled, self._list_frames(innermost)
         if not frames or frames[-1] is not self._call:
             self._call, self._began, self.warning = frames[-1] if frames else None, seconds, ""
@@ -66,6 +70,10 @@ class LongCalls:
 
             self._has_warned = True
             logging.getLogger("dscheck").warning("warning: %s", self.warning)
+
+    def _is_importing(self, innermost: FrameType | None) -> bool:
+        inside = takewhile(lambda entry: id(entry[0]) != self._outermost, walk_stack(innermost))
+        return any(frame.f_code.co_filename.startswith("<frozen importlib") for frame, _ in inside)
 
     def _list_frames(self, innermost: FrameType | None) -> list[FrameType]:
         """Return the user's frames, the innermost first."""
