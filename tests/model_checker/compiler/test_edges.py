@@ -17,6 +17,7 @@ def assert_agreement(cases: list[str], modes: tuple[str, ...], *, in_variables: 
     assert len(uncompiled) < len(cases) * 0.8, uncompiled  # many cases are meant to be left to CPython
 
 
+@pytest.mark.slow
 def test_a_sample_of_the_cases():
     groups = [group for group in CASES if group != "lookalikes"]  # few of those are compiled
     assert_agreement([case for group in groups for case in list_cases(group)[3::8]], ("check",))
