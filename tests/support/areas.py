@@ -27,7 +27,7 @@ def _in(folder: str, names: str) -> tuple[str, ...]:
     return tuple(f"{folder}/{name}" for name in names.split())
 
 
-_ALL_SOURCE = ("model_checker", "history_checker", "faults", "concurrency")
+_ALL_SOURCE = ("model_checker", "history_checker", "faults", "concurrency", "handlers")
 
 _SPANNING_TESTS = (
     *_in("tests/model_checker/notation", "test_annotations.py test_new_builtins.py"),
@@ -57,6 +57,7 @@ AREAS = {
         uses=("history_checker",),
     ),
     "concurrency": Area(("src/dscheck/testing/concurrency/",), uses=("history_checker",)),
+    "handlers": Area(("src/dscheck/testing/handlers/",), uses=("concurrency", "faults", "history_checker")),
     "compatibility": Area((), uses=_ALL_SOURCE),
     "product": Area(
         (*_SPANNING_TESTS, "benchmarks/mutants/"),

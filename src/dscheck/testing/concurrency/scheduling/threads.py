@@ -358,12 +358,8 @@ class ScheduledThread:
             self.ident, self.gate = get_ident(), allocate_lock()
             self.gate.acquire()
             return
-        # Starting a real thread waits for an event. The caller leaves `running`, so that this wait is real.
-        caller = self.running.pop(get_ident())
-        try:
+        with leave_scheduler():  # starting a real thread waits for an event
             self._worker = PooledThread.acquire(partial(self._run, body))
-        finally:
-            self.running[caller.ident] = caller
         self.ident, self.gate = self._worker.ident or 0, self._worker.gate
 
     def _run(self, body: Action) -> None:
@@ -521,6 +517,17 @@ class ScheduledThread:
         self.current_line = line
         lines.append(line)
         return line
+
+
+@contextmanager
+def leave_scheduler() -> Iterator[None]:
+    """Give the calling thread real locks, threads and clocks during the block."""
+    thread = ScheduledThread.running.pop(get_ident(), None)
+    try:
+        yield
+    finally:
+        if thread:
+            ScheduledThread.running[thread.ident] = thread
 
 
 def _takes_next_job(frame: FrameType) -> bool:

@@ -1,0 +1,9 @@
+"""The databases at which handlers are interleaved.
+
+* `base`: what each database implements.
+* `lookup`: `database()`, which chooses one by a name or URL.
+* `steps`: how a request gets its turn.
+* `sessions`: what each wire protocol implements.
+* `relay`: stands between the clients and the servers.
+* `sqlite/`, `postgres/`, `mysql/`, `redis/`: the databases.
+"""

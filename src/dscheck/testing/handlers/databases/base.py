@@ -1,0 +1,138 @@
+"""A database whose data a test can save, read and restore."""
+
+from __future__ import annotations
+
+import atexit
+from abc import ABC, abstractmethod
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass, field
+from typing import ClassVar, Self
+from urllib.parse import unquote, urlsplit
+
+from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
+
+
+@dataclass(frozen=True)
+class Table:
+    """Rows in no particular order. Values are plain data: None, numbers, text, bytes, lists, sets, dicts."""
+
+    name: str
+    rows: Sequence[Mapping[str, object]]
+    ids: Mapping[str, str] = field(default_factory=dict)
+    """The columns with generated ids that `Store.skip_ids` cannot change, each with the table that generates
+    them. That includes the columns that refer to such ids."""
+    name_column: str = ""
+    """If set, reports name a row by its value in this column, as they name a key of Redis."""
+
+
+class Store(ABC):
+    """The data of one database, which belongs to dscheck. Its methods are called by one thread at a time.
+
+    Args:
+        server_url: The user's running server, or "" for a private one.
+    """
+
+    name: ClassVar[str]
+    follows_virtual_time: ClassVar[bool] = False
+    """Whether `pass_time` has an effect."""
+
+    def __init__(self, server_url: str = "") -> None:
+        self.server_url = server_url
+        self.path = ""
+        """The file, if the database is one."""
+
+    @abstractmethod
+    def open(self, cleanup: ExitStack) -> str:
+        """Create the empty database, and return the URL for clients. Closing `cleanup` removes it."""
+
+    @abstractmethod
+    def save(self) -> None:
+        """Remember the schema, the data and the next generated ids."""
+
+    @abstractmethod
+    def restore(self) -> None:
+        """Roll back the clients' transactions, and return to what was saved. Connections stay usable."""
+
+    @abstractmethod
+    def read(self) -> list[Table]:
+        """Return all committed data. It never waits for a client's lock, but raises DscheckError."""
+
+    def skip_ids(self) -> None:  # noqa: B027 - optional
+        """Advance each generator of ids by a different amount, to show which values are generated ids."""
+
+    def pass_time(self, seconds: float) -> None:  # noqa: B027 - optional
+        """Let data expire as if this time had passed."""
+
+
+class Database:
+    """A database for `@interleavings`. It is created on first use, and removed when the process ends."""
+
+    def __init__(self, store: Store) -> None:
+        self._store = store
+        self._url = ""
+        self._cleanup = ExitStack()
+
+    @property
+    def url(self) -> str:
+        """The URL that the code under test must connect to."""
+        open_store(self)
+        return self._url
+
+    @property
+    def path(self) -> str:
+        """The file of an SQLite database."""
+        if not (path := open_store(self).path):
+            raise AttributeError(f"{self!r} has no path: connect to its url")
+        return path
+
+    @property
+    def host(self) -> str:
+        """The host in `url`."""
+        return urlsplit(self.url).hostname or ""
+
+    @property
+    def port(self) -> int:
+        """The port in `url`."""
+        return urlsplit(self.url).port or 0
+
+    @property
+    def user(self) -> str:
+        """The user in `url`."""
+        return unquote(urlsplit(self.url).username or "")
+
+    @property
+    def password(self) -> str:
+        """The password in `url`. It is never that of your own server."""
+        return unquote(urlsplit(self.url).password or "")
+
+    @property
+    def name(self) -> str:
+        """The name of the database in `url`."""
+        return open_store(self).path or unquote(urlsplit(self.url).path[1:])
+
+    def close(self) -> None:
+        """Remove the database now, and stop its server if that is private. So does the end of `with`."""
+        atexit.unregister(self.close)
+        self._url = ""
+        with leave_scheduler():
+            self._cleanup.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __repr__(self) -> str:
+        return f'database("{self._store.name}")'
+
+
+def open_store(database: Database) -> Store:
+    """Return the store of a database, which is opened if this is its first use."""
+    if not database._url:
+        with leave_scheduler(), ExitStack() as cleanup:
+            database._url = database._store.open(cleanup)
+            database._cleanup = cleanup.pop_all()
+        atexit.register(database.close)
+    return database._store

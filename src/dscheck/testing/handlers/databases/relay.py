@@ -1,0 +1,258 @@
+"""Stands between the clients and the servers, on loopback, so that no driver needs a patch.
+
+One thread serves all connections. It passes each request on at once, unless the running test takes it as a
+step. The test's threads call `pump` too, so that all that a handler has sent is seen before another runs.
+"""
+
+from __future__ import annotations
+
+import gc
+import selectors
+import socket
+from _thread import RLock, start_new_thread
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from functools import cache, partial
+from math import inf
+from time import monotonic
+from traceback import print_exception
+from typing import Final, Protocol
+
+from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
+from dscheck.testing.handlers.databases.base import Store
+from dscheck.testing.handlers.databases.sessions import Request, Session
+
+HOST: Final = "127.0.0.1"
+_READ_SIZE: Final = 1 << 16
+_POLL_SECONDS: Final = 0.01
+"""Outside of a test, blocked requests are polled at this interval."""
+
+
+class Controller(Protocol):
+    """The running test."""
+
+    def claim(self, link: Link) -> bool:
+        """Return whether the test serves the link's request, which is a step or is blocked."""
+
+    def fail(self, error: BaseException) -> None: ...
+
+
+class Link:
+    """A client's connection. Its methods need the relay's lock, except for `abort`."""
+
+    def __init__(
+        self, relay: Relay, store: Store, client: socket.socket, port: int, session: Session
+    ) -> None:
+        self.store, self.session = store, session
+        self.ports = port, client.getsockname()[1]
+        """The client's port and the relay's."""
+        self.request: Request | None = None
+        self.is_sent = False
+        self.is_claimed = False
+        """Whether a thread of the test is serving `request`."""
+        self.is_closed = False
+        self._relay, self._client = relay, client
+        self._output = bytearray()
+        self._has_input_ended = False
+        self._sent_at = inf
+        client.setblocking(False)
+        client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        relay.selector.register(client, selectors.EVENT_READ, self._transfer)
+
+    def advance(self) -> None:
+        """Serve requests until one is blocked or belongs to the test. If none is left, send the replies."""
+        controller = self._relay.controller
+        with self._close_on_error():
+            while not self.is_claimed and (request := self.take_request()):
+                if request.is_step and controller and controller.claim(self):
+                    return
+                if self.poll():
+                    continue
+                if controller and controller.claim(self):
+                    return
+                if request.timeout is None or monotonic() < self._sent_at + request.timeout:
+                    return
+                self.expire()
+            if not self.is_claimed and not self.is_closed:
+                self._output += self.session.take_output()
+                self._flush()
+                if self._has_input_ended:
+                    self.close()
+
+    def take_request(self) -> Request | None:
+        if not self.request and not self.is_closed:
+            with self._close_on_error():
+                self.request, self.is_sent = self.session.take_request(), False
+        return self.request
+
+    def poll(self) -> bool:
+        """Send the request unless that was done, and return whether it has ended, and is not blocked."""
+        with self._close_on_error():
+            if self.request and not self.is_sent:
+                self.is_sent, self._sent_at = True, monotonic()
+                self.request.send()
+            if self.request and self.request.poll():
+                self.request = None
+                self._relay.has_news = True
+            elif self.request and self._has_input_ended:
+                self.close()
+        return self.request is None
+
+    def expire(self) -> None:
+        with self._close_on_error():
+            if self.request:
+                self.request.expire()
+        self.request = None
+
+    def abort(self) -> None:
+        with self._relay.lock(), self._close_on_error():
+            if self.request:
+                self.close()
+            elif not self.is_closed:
+                self.session.abort()
+
+    def close(self) -> None:
+        if self.is_closed:
+            return
+        self.is_closed, self.request = True, None
+        self._relay.links.remove(self)
+        if not self._has_input_ended:
+            self._relay.selector.unregister(self._client)
+        with self._client, suppress(OSError, EOFError):  # the server may have closed its end
+            self.session.close()
+
+    def _transfer(self) -> None:
+        """Read and write what the client's socket allows."""
+        try:
+            self._flush()
+            while data := self._client.recv(_READ_SIZE):
+                self.session.receive(data)
+                if len(data) < _READ_SIZE:
+                    break
+        except BlockingIOError:
+            data = None
+        except OSError:
+            data = b""
+        if data == b"":
+            self._has_input_ended = True
+            self._relay.selector.unregister(self._client)
+        self.advance()
+
+    def _flush(self) -> None:
+        if not self._output or self._has_input_ended:
+            return
+        with suppress(BlockingIOError):
+            del self._output[: self._client.send(self._output)]
+        events = selectors.EVENT_READ | (selectors.EVENT_WRITE if self._output else 0)
+        self._relay.selector.modify(self._client, events, self._transfer)
+
+    @contextmanager
+    def _close_on_error(self) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:
+            if not isinstance(error, OSError | EOFError):
+                self._relay.report(error)
+            if not self.is_closed:
+                with suppress(OSError, EOFError):  # either end may be gone
+                    self._client.send(self._output + self.session.take_output())
+            self.close()
+
+
+class Relay:
+    def __init__(self) -> None:
+        self.selector = selectors.DefaultSelector()
+        self.links: list[Link] = []
+        self.ports: set[int] = set()
+        self.controller: Controller | None = None
+        self.has_news = False
+        """Whether a request has ended since the subscribers last got their messages."""
+        self._lock = RLock()
+        self._is_serving = False
+
+    @contextmanager
+    def lock(self) -> Iterator[None]:
+        """Get exclusive use of the links, the sessions and the stores, with real clocks and locks.
+
+        The garbage collector is off meanwhile: a finalizer that sent a request would never get its reply.
+        """
+        with self._lock, leave_scheduler():
+            was_enabled = gc.isenabled()
+            gc.disable()
+            try:
+                yield
+            finally:
+                if was_enabled:
+                    gc.enable()
+
+    def listen(self, store: Store, create_session: Callable[[], Session], cleanup: ExitStack) -> int:
+        """Accept the clients of a store until `cleanup` is closed, and return the port."""
+        listener = cleanup.enter_context(socket.create_server((HOST, 0)))
+        port: int = listener.getsockname()[1]
+        with self.lock():
+            accept = partial(self._accept, listener, store, create_session)
+            self.selector.register(listener, selectors.EVENT_READ, accept)
+            self.ports.add(port)
+            if not self._is_serving:
+                self._is_serving = True
+                start_new_thread(self._serve, ())
+        cleanup.callback(self._stop_listening, listener, store)
+        return port
+
+    def abort_sessions(self, store: Store) -> None:
+        """Roll back the transactions of a store's clients, and release their locks."""
+        with self.lock():
+            self.pump()
+            for link in [link for link in self.links if link.store is store]:
+                link.abort()
+
+    def pump(self) -> None:
+        """Handle all that the clients have sent so far. It needs the lock."""
+        for link in [link for link in self.links if link.request and not link.is_claimed]:
+            link.advance()
+        while self.ports and (events := self.selector.select(0)):
+            events[0][0].data()  # it may close other sockets, so the other events are requested again
+        if self.has_news:
+            self.has_news = False
+            for link in [link for link in self.links if link.session.is_subscribed]:
+                link.advance()
+
+    def report(self, error: Exception) -> None:
+        if self.controller:
+            self.controller.fail(error)
+        else:
+            print_exception(error)
+
+    def _serve(self) -> None:
+        is_polling = False
+        while True:
+            self.selector.select(_POLL_SECONDS if is_polling else None)
+            with self.lock():
+                try:
+                    self.pump()
+                except Exception as error:  # without this thread, every client would hang
+                    self.report(error)
+                is_polling = any(link.request and not link.is_claimed for link in self.links)
+
+    def _accept(self, listener: socket.socket, store: Store, create_session: Callable[[], Session]) -> None:
+        client, (_, port) = listener.accept()
+        try:
+            link = Link(self, store, client, port, create_session())
+        except Exception as error:
+            self.report(error)
+            client.close()
+        else:
+            self.links.append(link)
+            link.advance()
+
+    def _stop_listening(self, listener: socket.socket, store: Store) -> None:
+        with self.lock():
+            self.selector.unregister(listener)
+            self.ports.remove(listener.getsockname()[1])
+            for link in [link for link in self.links if link.store is store]:
+                link.close()
+
+
+@cache
+def get_relay() -> Relay:
+    return Relay()

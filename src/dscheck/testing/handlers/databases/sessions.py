@@ -1,0 +1,76 @@
+"""What the relay needs of a wire protocol. It makes these calls from one thread at a time:
+
+    session.receive(data)                       # from the client
+    while request := session.take_request():
+        ...                                     # if `request.is_step`, other handlers may run first
+        request.send()
+        while not request.poll():
+            ...                                 # other handlers run, or `request.expire()`
+    client.send(session.take_output())
+
+If a call raises OSError or EOFError, the client gets the remaining output and is disconnected. A
+DscheckError does the same, and also fails the running test.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+
+
+class Request(ABC):
+    """The smallest part of a client's input before which another client's request could take effect."""
+
+    is_step: bool = False
+    """False if its order among the requests of others cannot matter, as for a login, a ping or `BEGIN`."""
+    text: str = ""
+    """The statement with its parameters, for the report."""
+    result: str = ""
+    """Its rows, count or error, for the report. It is read once `poll` has returned True."""
+    timeout: float | None = None
+    """The seconds for which it may be blocked. It is read once `poll` has returned False."""
+
+    @abstractmethod
+    def send(self) -> None:
+        """Pass the request to the server."""
+
+    @abstractmethod
+    def poll(self) -> bool:
+        """Wait until the request is complete (True), or the server says that it is blocked (False).
+
+        False means that only another request or the timeout can end the wait. So in a deadlock, this waits
+        until the server has chosen its victim. Once it has returned True, it is not called again.
+        """
+
+    def expire(self) -> None:
+        """Complete a blocked request at once, as the server would after `timeout`."""
+        raise NotImplementedError
+
+
+class Session(ABC):
+    """The connection to the server on behalf of one client."""
+
+    is_subscribed: bool = False
+    """Whether the server may send messages without a request. `take_output` is then called more often."""
+
+    @abstractmethod
+    def receive(self, data: bytes) -> None:
+        """Store bytes from the client, which may end in the middle of a message."""
+
+    @abstractmethod
+    def take_request(self) -> Request | None:
+        """Return the next whole request, if any. The previous one is complete."""
+
+    @abstractmethod
+    def take_output(self) -> bytes:
+        """Return the new bytes for the client: a greeting, replies, and all that was published so far.
+
+        It is called only between requests.
+        """
+
+    @abstractmethod
+    def abort(self) -> None:
+        """Between requests, roll back and release the session's locks. It is fast if there are none."""
+
+    @abstractmethod
+    def close(self) -> None:
+        """End the session, even during a blocked request. Return once the server has released its locks."""

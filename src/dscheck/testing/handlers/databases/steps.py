@@ -1,0 +1,62 @@
+"""How a request to a database gets its turn in the schedule.
+
+step = begin_step(connection, "UPDATE stock SET items = 4")    # other handlers may run first
+...                                                            # send it
+step.wait(has_reply, timeout)                                  # only if it is blocked
+step.end("1 row")
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+from threading import get_ident
+from typing import Protocol
+
+from dscheck.common.errors import ControlFlow
+from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
+from dscheck.testing.handlers.databases.base import Store
+
+
+class Crashed(ControlFlow):
+    """The handler has crashed, so none of its further requests may reach a database."""
+
+
+class ReplyLost(ControlFlow):
+    """The request has taken effect, but the client must get an error."""
+
+
+class Connection(Protocol):
+    store: Store
+
+    def abort(self) -> None:
+        """Roll back, and release all locks, but stay usable. Any thread may call it, even after closing."""
+
+
+class Step(ABC):
+    """A request whose turn has come. Its methods raise `Abandoned` if the run is over."""
+
+    @abstractmethod
+    def wait(self, is_ready: Callable[[], bool], timeout: float | None) -> bool:
+        """Let others run until `is_ready()`, which any thread may call. Return False after the timeout.
+
+        The timeout is in virtual seconds, and expires only if nothing else can run.
+        """
+
+    @abstractmethod
+    def end(self, result: str) -> None:
+        """Record the result for the report. Raises Crashed or ReplyLost if the schedule says so."""
+
+
+class StepScheduler(ABC):
+    @abstractmethod
+    def begin_step(self, thread: ScheduledThread, connection: Connection, text: str) -> Step:
+        """Return when it is the request's turn, or raise Crashed. `text` is the request for the report."""
+
+
+def begin_step(connection: Connection, text: str) -> Step | None:
+    """Wait for the turn of the calling thread's request. Return None if no test schedules that thread."""
+    thread = ScheduledThread.running.get(get_ident())
+    if thread and isinstance(thread.scheduler, StepScheduler):
+        return thread.scheduler.begin_step(thread, connection, text)
+    return None
