@@ -1,0 +1,172 @@
+"""Runs the statements of one connection as steps."""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from enum import Enum, auto
+from functools import partial
+from threading import get_ident
+from typing import TYPE_CHECKING, Any, Final
+from weakref import WeakSet
+
+from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
+from dscheck.testing.handlers.databases.base import Store
+from dscheck.testing.handlers.databases.sqlite.locks import is_busy, wait_for_lock
+from dscheck.testing.handlers.databases.sqlite.statements import Kind, classify
+from dscheck.testing.handlers.databases.steps import ReplyLost, Step, StepScheduler, begin_step
+
+if TYPE_CHECKING:
+    from dscheck.testing.handlers.databases.sqlite.store import SqliteStore
+
+
+class Caller(Enum):
+    """On whose behalf dscheck is calling SQLite."""
+
+    USER = auto()
+    DSCHECK = auto()
+
+
+current_caller: Final[ContextVar[Caller | None]] = ContextVar("current_caller", default=None)
+
+
+@contextmanager
+def call_as(caller: Caller) -> Iterator[None]:
+    token = current_caller.set(caller)
+    try:
+        yield
+    finally:
+        current_caller.reset(token)
+
+
+def takes_steps() -> bool:
+    """Return whether a test schedules this thread. What an SQL function runs is part of its caller's step."""
+    thread = ScheduledThread.running.get(get_ident())
+    return thread is not None and isinstance(thread.scheduler, StepScheduler) and not current_caller.get()
+
+
+class Client:
+    """What dscheck knows of a connection. Any thread can use that, so `check_same_thread` is checked here."""
+
+    def __init__(self, store: SqliteStore, connection: sqlite3.Connection, check_same_thread: bool) -> None:
+        self.store: Store = store
+        self.cursors: WeakSet[sqlite3.Cursor] = WeakSet()
+        self._file, self._connection = store, connection
+        self._owner = get_ident() if check_same_thread else None
+
+    def check_thread(self) -> None:
+        if self._owner not in (None, get_ident()):
+            raise sqlite3.ProgrammingError(
+                "SQLite objects created in a thread can only be used in that same thread. The object was "
+                f"created in thread id {self._owner} and this is thread id {get_ident()}."
+            )
+
+    def run(self, kind: Kind, text: str, attempt: Callable[[], str | None]) -> Step | None:
+        """Run a statement in its turn, and return its step if it is one.
+
+        Args:
+            attempt: Executes it, and returns the result for the report. It is repeated after a lock wait.
+        """
+        if kind is Kind.BUSY_TIMEOUT:
+            attempt()
+            return None
+        if not self._is_step(kind):
+            try:
+                with self._without_waiting(), call_as(Caller.USER):
+                    attempt()
+                return None
+            except sqlite3.OperationalError as error:
+                if not is_busy(error):  # it can be, if it loads the schema; only a step can wait
+                    raise
+        if (step := begin_step(self, text)) is None:
+            with call_as(Caller.USER):
+                attempt()
+            return None
+        try:
+            result = self._repeat_while_busy(step, kind, attempt)
+        except Exception as error:
+            _end(step, f"error: {error}")
+            raise
+        _end(step, result or "")
+        return step
+
+    def has_lock(self) -> bool:
+        """Return whether a transaction or an unfinished query has begun to read or write the file."""
+        try:
+            # Python lacks `sqlite3_txn_state`. A checkpoint tests the same state, in any journal mode.
+            with self._without_waiting():
+                self._query("PRAGMA main.wal_checkpoint(PASSIVE)")
+        except sqlite3.Error as error:
+            return getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_LOCKED
+        return False
+
+    def abort(self) -> None:
+        for cursor in list(self.cursors):
+            with suppress(sqlite3.ProgrammingError):  # it is closed
+                sqlite3.Cursor.execute(cursor, "")  # ends its query, which may hold a lock
+        with suppress(sqlite3.ProgrammingError):
+            if self._connection.in_transaction:
+                self._query("ROLLBACK")
+                if getattr(self._connection, "autocommit", None) is False:
+                    self._query("BEGIN")
+
+    def reload_schema(self) -> None:
+        """Make SQLite notice a restored schema. `CREATE INDEX`, for one, trusts the cached schema."""
+        with suppress(sqlite3.ProgrammingError):  # the connection is closed
+            self._query("SELECT 1 FROM sqlite_master LIMIT 1")
+        self.abort()
+
+    def trace(self, callback: Callable[[str], object] | None, sql: str) -> None:
+        """Note a statement that SQLite runs outside of a step, and call the user's trace callback."""
+        if takes_steps() and classify(sql) in (Kind.ACCESS, Kind.RETURNING, Kind.END):
+            self._file.unscheduled_statement = sql
+        if callback and current_caller.get() is not Caller.DSCHECK:
+            callback(sql)
+
+    def _is_step(self, kind: Kind) -> bool:
+        if kind is Kind.END:
+            return self.has_lock() or not self._connection.in_transaction
+        return kind in (Kind.ACCESS, Kind.RETURNING)
+
+    def _repeat_while_busy(self, step: Step, kind: Kind, attempt: Callable[[], str | None]) -> str | None:
+        while True:
+            try:
+                with self._without_waiting(), call_as(Caller.USER):
+                    return attempt()
+            except sqlite3.OperationalError as error:
+                if not is_busy(error) or not self._wait(step, kind):
+                    raise
+
+    def _wait(self, step: Step, kind: Kind) -> bool:
+        [(milliseconds,)] = self._query("PRAGMA busy_timeout")
+        if not milliseconds:
+            return False
+        wait = partial(step.wait, timeout=milliseconds / 1_000)
+        return wait_for_lock(self.store.path, kind, wait, has_lock=self.has_lock(), is_alone=self._is_alone)
+
+    def _is_alone(self) -> bool:
+        return not any(client.has_lock() for client in list(self._file.clients) if client is not self)
+
+    @contextmanager
+    def _without_waiting(self) -> Iterator[None]:
+        [(milliseconds,)] = self._query("PRAGMA busy_timeout")
+        self._query("PRAGMA busy_timeout = 0")
+        try:
+            yield
+        finally:
+            self._query(f"PRAGMA busy_timeout = {milliseconds}")
+
+    def _query(self, sql: str) -> list[Any]:
+        with call_as(Caller.DSCHECK):
+            return sqlite3.Cursor(self._connection).execute(sql).fetchall()
+
+
+def _end(step: Step, result: str) -> None:
+    try:
+        step.end(result)
+    except ReplyLost:
+        error = sqlite3.OperationalError("disk I/O error (dscheck has dropped the reply)")
+        error.sqlite_errorcode, error.sqlite_errorname = sqlite3.SQLITE_IOERR, "SQLITE_IOERR"
+        raise error from None

@@ -1,0 +1,111 @@
+"""An SQLite database in a temporary file. With a URL, it begins as a copy of the user's file."""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager, suppress
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from weakref import WeakSet
+
+from dscheck.common.errors import DscheckError
+from dscheck.testing.handlers.databases.base import Store, Table
+from dscheck.testing.handlers.databases.sqlite.client import Client
+from dscheck.testing.handlers.databases.sqlite.connections import connect
+from dscheck.testing.handlers.databases.sqlite.interception import connect_directly, install, intercept
+from dscheck.testing.handlers.databases.sqlite.tables import TableReader
+
+
+class SqliteStore(Store):
+    name = "sqlite"
+
+    def __init__(self, server_url: str = "") -> None:
+        super().__init__(server_url)
+        self.clients: WeakSet[Client] = WeakSet()
+        self.unscheduled_statement = ""
+        """One that a test has run outside of a step since the last `restore`."""
+        self._reader = TableReader()
+        self._was_wal = False
+        install()  # not in `open`: `sqlite3.connect(db.path)` looks up the function before it opens the store
+
+    def open(self, cleanup: ExitStack) -> str:
+        folder = cleanup.enter_context(TemporaryDirectory(prefix="dscheck-sqlite-"))
+        self.path = str(Path(folder, "test.db").resolve())
+        self._saved = cleanup.enter_context(closing(connect_directly(":memory:")))
+        with self._connect("create") as connection:
+            if self.server_url:
+                _copy_original(self.server_url, connection)
+        cleanup.enter_context(intercept(self.path, partial(connect, self)))
+        cleanup.callback(self.clients.clear)
+        return f"sqlite:///{self.path}"
+
+    def save(self) -> None:
+        with self._connect("save") as connection:
+            connection.executescript("BEGIN IMMEDIATE; ROLLBACK")  # fails if a client has uncommitted writes
+            self._was_wal = connection.execute("PRAGMA journal_mode").fetchall() == [("wal",)]
+            _copy(connection, self._saved)
+        self._abort_clients()  # so that the first schedule starts as the others do
+
+    def restore(self) -> None:
+        self.unscheduled_statement = ""
+        self._abort_clients()
+        with self._connect("restore") as connection:
+            if not self._was_wal:
+                # This fails if a pool has kept a connection, whose set-up would not choose WAL mode again.
+                with suppress(sqlite3.OperationalError):
+                    connection.execute("PRAGMA journal_mode = DELETE").fetchall()
+            _copy(self._saved, connection)
+        for client in list(self.clients):
+            client.reload_schema()
+
+    def read(self) -> list[Table]:
+        if self.unscheduled_statement:
+            raise DscheckError(
+                f"dscheck could not schedule `{self.unscheduled_statement}`: get cursors from "
+                "connection.cursor() or connection.cursor(YourClass), and in a subclass, call "
+                "super().execute(...) instead of sqlite3.Cursor.execute(self, ...)"
+            )
+        with self._connect("read") as connection:
+            return self._reader.read(connection)
+
+    def _abort_clients(self) -> None:
+        for client in list(self.clients):
+            client.abort()
+
+    @contextmanager
+    def _connect(self, purpose: str) -> Iterator[sqlite3.Connection]:
+        """Connect only for the block, because an open connection keeps the clients from leaving WAL mode."""
+        try:
+            with closing(connect_directly(self.path)) as connection:
+                connection.execute("PRAGMA synchronous = OFF")
+                yield connection
+        except sqlite3.Error as error:
+            message = f"dscheck cannot {purpose} the SQLite database: {error}"
+            if "is locked" in str(error):
+                message += (
+                    ". A connection has uncommitted writes or an exclusive lock: commit or close it. "
+                    "With pytest-django, use django_db(transaction=True)"
+                )
+            raise DscheckError(message) from None
+
+
+def _copy_original(url: str, target: sqlite3.Connection) -> None:
+    path = Path(url.partition(":///")[2].partition("?")[0])
+    try:
+        with closing(connect_directly(f"{path.resolve().as_uri()}?mode=ro")) as original:
+            _copy(original, target)
+    except sqlite3.Error as error:
+        raise DscheckError(
+            f"dscheck cannot copy the SQLite database '{path}': {error}. Give sqlite:///PATH of an existing "
+            'file, or use database("sqlite") for an empty one'
+        ) from None
+
+
+def _copy(source: sqlite3.Connection, target: sqlite3.Connection) -> None:
+    def refuse_to_wait(status: int, *_: int) -> None:
+        if status in (sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED):
+            raise sqlite3.OperationalError("database is locked")
+
+    source.backup(target, progress=refuse_to_wait)
