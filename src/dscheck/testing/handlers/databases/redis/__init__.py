@@ -1,0 +1,9 @@
+"""Redis and Valkey. Each command is a step, and so is a whole script or transaction.
+
+* `protocol`: reads and writes RESP 2 and 3.
+* `commands`: which commands are steps or can block, and their text in reports.
+* `keys`: saves, reads and ages the data.
+* `guard`: confines clients to one database of a user's server.
+* `session`: serves one client.
+* `store`: starts or connects to the server.
+"""

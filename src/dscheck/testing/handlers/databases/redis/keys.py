@@ -1,0 +1,120 @@
+"""Saves, reads and ages the keys of some numbered databases. Each is one script, to save round trips."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from typing import Any, Final
+
+from dscheck.testing.handlers.databases.base import Table
+from dscheck.testing.handlers.databases.redis.protocol import Connection, encode
+
+_FOR_EACH_KEY: Final = """
+local rows, argument = {}, tonumber(ARGV[1])
+for index = 2, #ARGV do
+    local number = tonumber(ARGV[index])
+    redis.call('SELECT', number)
+    for _, key in ipairs(redis.call('KEYS', '*')) do
+        local ttl = redis.call('PTTL', key)
+        %s
+    end
+end
+return cjson.encode(rows)
+"""
+_DUMP: Final = "if ttl ~= 0 then table.insert(rows, {number, key, ttl, redis.call('DUMP', key)}) end"
+_READ: Final = """
+local kind, value = redis.call('TYPE', key).ok
+if kind == 'string' then value = redis.call('GET', key)
+elseif kind == 'list' then value = redis.call('LRANGE', key, 0, -1)
+elseif kind == 'set' then value = redis.call('SMEMBERS', key)
+elseif kind == 'hash' then value = redis.call('HGETALL', key)
+elseif kind == 'zset' then value = redis.call('ZRANGE', key, 0, -1, 'WITHSCORES')
+elseif kind == 'stream' then value = redis.call('XINFO', 'STREAM', key, 'FULL', 'COUNT', 0)
+elseif kind == 'ReJSON-RL' then value = redis.call('JSON.GET', key)
+else value = redis.call('DUMP', key) end
+table.insert(rows, {number, key, ttl >= 0, kind, value})
+"""
+_EXPIRE: Final = "if ttl >= 0 and ttl <= argument then redis.call('DEL', key) end"
+_SHORTEN: Final = "if ttl >= 0 then redis.call('PEXPIRE', key, string.format('%d', ttl - argument)) end"
+_FIRST_TIMESTAMP: Final = 10**12
+"""A stream's ids from here on are taken for the times that the server generates."""
+
+
+class Keys:
+    def __init__(self, admin: Connection, numbers: Sequence[int]) -> None:
+        self._admin, self._numbers = admin, numbers
+
+    def dump(self) -> list[bytes]:
+        """Return the commands that create all keys, with their present times to live."""
+        commands, selected = [], None
+        for number, key, ttl, value in self._run(_DUMP):
+            if number != selected:
+                commands.append(encode(["SELECT", selected := number]))
+            commands.append(encode(["RESTORE", key, max(int(ttl), 0), value]))
+        return commands
+
+    def read(self) -> Table:
+        rows = []
+        for number, key, expires, kind, value in self._run(_READ):
+            name = _decode(key if number == self._numbers[0] else f"{key} (database {number})")
+            rows.append({"key": name, "value": _convert(kind, value), "expires": expires})
+        return Table("keys", rows, name_column="key")
+
+    def expire(self, milliseconds: int) -> None:
+        """Delete the keys that expire within this time."""
+        self._run(_EXPIRE, milliseconds)
+
+    def shorten_ttls(self, milliseconds: int) -> None:
+        self._run(_SHORTEN, milliseconds)
+
+    def _run(self, body: str, argument: int = 0) -> Any:
+        rows = self._admin.call("EVAL", _FOR_EACH_KEY % body, 0, argument, *self._numbers)
+        return json.loads(rows.decode(errors="surrogateescape"))
+
+
+def _convert(kind: str, value: Any) -> object:
+    match kind:
+        case "list":
+            return [*map(_decode, value)]
+        case "set":
+            return {*map(_decode, value)}
+        case "hash":
+            return _pair([*map(_decode, value)])
+        case "zset":
+            return {_decode(member): float(score) for member, score in _pair(value).items()}
+        case "stream":
+            return _convert_stream(_pair(value))
+    return _decode(value)
+
+
+def _convert_stream(stream: dict[str, Any]) -> object:
+    """Return the entries and the state of each group, with positions in place of generated ids."""
+    names = {
+        entry_id: entry_id if _parse_id(entry_id)[0] < _FIRST_TIMESTAMP else f"entry {position}"
+        for position, (entry_id, _) in enumerate(stream["entries"], 1)
+    }
+    result = {names[entry_id]: _convert("hash", fields) for entry_id, fields in stream["entries"]}
+    for group in map(_pair, stream["groups"]):
+        last_id = _parse_id(group["last-delivered-id"])
+        result[f"group {_decode(group['name'])!r}"] = {
+            "unread": sum(_parse_id(entry_id) > last_id for entry_id in names),
+            "pending": [[names.get(entry_id), _decode(owner)] for entry_id, owner, *_ in group["pending"]],
+        }
+    return result
+
+
+def _parse_id(entry_id: str) -> list[int]:
+    return [*map(int, entry_id.split("-"))]
+
+
+def _pair(items: list[Any]) -> dict[Any, Any]:
+    return dict(zip(items[::2], items[1::2], strict=True))
+
+
+def _decode(text: str) -> str | bytes:
+    """Return the original bytes of a value that is not UTF-8."""
+    try:
+        text.encode()
+    except UnicodeEncodeError:
+        return text.encode(errors="surrogateescape")
+    return text

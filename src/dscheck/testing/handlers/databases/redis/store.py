@@ -1,0 +1,124 @@
+"""A private Redis server, or one numbered database of a user's server."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack, closing, suppress
+from shutil import which
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.redaction import redact
+from dscheck.recording.systems.connecting import find_advice
+from dscheck.recording.systems.effects import NoEffect
+from dscheck.recording.systems.key_value.redis import Redis, Valkey
+from dscheck.recording.systems.key_value.redis_keys import RedisKeys
+from dscheck.recording.systems.programs import require_supported
+from dscheck.testing.handlers.databases.base import Store, Table
+from dscheck.testing.handlers.databases.redis.guard import Guard
+from dscheck.testing.handlers.databases.redis.keys import Keys
+from dscheck.testing.handlers.databases.redis.protocol import Connection, encode
+from dscheck.testing.handlers.databases.redis.session import RedisSession, Server
+from dscheck.testing.handlers.databases.relay import HOST, get_relay
+
+
+class RedisStore(Store):
+    name = "redis"
+    follows_virtual_time = True
+
+    def open(self, cleanup: ExitStack) -> str:
+        self._server = self._open_server(cleanup)
+        guard = self._server.guard
+        self._keys = Keys(self._server.admin, [guard.number] if guard else range(16))
+        self._saved: list[bytes] = []
+        self._pending_milliseconds = 0.0
+        port = get_relay().listen(self, self._create_session, cleanup)
+        if guard:
+            return f"redis://:{guard.password}@{HOST}:{port}/{guard.number}"
+        return f"redis://{HOST}:{port}/0"
+
+    def save(self) -> None:
+        for session in self._list_sessions():
+            session.save()
+        self._saved = self._keys.dump()
+        if not self._server.guard:
+            with suppress(DscheckError):  # Redis 6 has no functions
+                functions = self._server.admin.call("FUNCTION", "DUMP")
+                self._saved.append(encode(["FUNCTION", "RESTORE", functions, "FLUSH"]))
+
+    def restore(self) -> None:
+        get_relay().abort_sessions(self)
+        if guard := self._server.guard:
+            guard.require_own_keys()
+        self._server.admin.call_all([encode(["FLUSHDB" if guard else "FLUSHALL"]), *self._saved])
+        self._pending_milliseconds = 0.0
+
+    def read(self) -> list[Table]:
+        return [self._keys.read()]
+
+    def pass_time(self, seconds: float) -> None:
+        self._pending_milliseconds += 1000 * seconds
+        if not (milliseconds := round(self._pending_milliseconds)):
+            return
+        self._pending_milliseconds -= milliseconds
+        if self._server.guard:
+            self._server.guard.require_own_keys()
+        self._keys.expire(milliseconds)
+        watchers = [session for session in self._list_sessions() if session.has_intact_watch()]
+        self._keys.shorten_ttls(milliseconds)
+        for session in watchers:
+            session.renew_watch()
+
+    def _open_server(self, cleanup: ExitStack) -> Server:
+        url = self.server_url or _start_private_server(cleanup)
+        try:
+            self._endpoint, *others = RedisKeys(url, "").endpoints
+        except DscheckError as error:
+            raise error.with_traceback(None) from None  # pytest would print the URL as an argument
+        try:
+            admin = cleanup.enter_context(closing(self._connect()))
+            hello = admin.call("HELLO", 2)
+            info = dict(zip(hello[::2], hello[1::2], strict=True))
+            require_supported(f"Redis {info[b'version'].decode()}")
+            if others or info[b"mode"] != b"standalone" or info[b"role"] != b"master":
+                raise DscheckError("name one primary, and no cluster, sentinel or replica")
+            guard = Guard(admin, int(self._endpoint.database or 0)) if self.server_url else None
+        except DscheckError as error:
+            raise DscheckError(f"{redact(url, [url])}: {error}") from None
+        if guard:
+            cleanup.callback(guard.remove_own_keys)
+        return Server(admin, guard)
+
+    def _connect(self) -> Connection:
+        endpoint = self._endpoint
+        try:
+            connection = Connection(endpoint.connect())
+        except NoEffect as error:
+            raise DscheckError("; ".join(filter(None, [str(error), find_advice(str(error))]))) from None
+        try:
+            if endpoint.user or endpoint.password:
+                connection.call("AUTH", endpoint.user or "default", endpoint.password)
+            else:
+                connection.call("PING")
+        except DscheckError as error:
+            connection.close()
+            reason = str(error).replace(endpoint.password, "***") if endpoint.password else error
+            raise DscheckError(
+                f"{reason}; check the login in the URL, and {endpoint.transport_advice}"
+            ) from None
+        connection.socket.settimeout(None)
+        return connection
+
+    def _create_session(self) -> RedisSession:
+        connection = self._connect()
+        if self._server.guard:
+            connection.call("SELECT", self._server.guard.number)
+        return RedisSession(self._server, connection)
+
+    def _list_sessions(self) -> list[RedisSession]:
+        sessions = [link.session for link in get_relay().links if link.store is self]
+        return [session for session in sessions if isinstance(session, RedisSession)]
+
+
+def _start_private_server(cleanup: ExitStack) -> str:
+    launcher = Valkey if which("valkey-server") and not which("redis-server") else Redis
+    system = cleanup.enter_context(launcher.started(settings={"appendonly": "no", "save": ""}))
+    return f"redis://{HOST}:{system.ports[0]}"
