@@ -15,6 +15,8 @@ from dscheck.common.lexicon.words import word_set
 
 ID_WORDS: Final = word_set("id ident uuid uid guid token nonce seq serial")
 """A generated id. Overlapping calls may take theirs in any order, so it only matters which ids are equal."""
+REFERENCE_WORDS: Final = word_set("id pk rowid lastrowid ref parent")
+"""The last word in the name of a field that may hold the id of a row."""
 CONTENTION_WORDS: Final = word_set("waits waited contended contention contentions stalls")
 """A cumulative statistic of waiting."""
 RETRY_WORDS: Final = DURATION_WORDS | word_set("attempts retries delay backoff slept wait")

@@ -1,0 +1,224 @@
+"""Says how a run differs from a serial order."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Hashable, Iterator, Sequence, Set
+from dataclasses import dataclass
+from datetime import date, time, timedelta
+from typing import Final, NamedTuple
+from zlib import crc32
+
+from dscheck.testing.handlers.comparison.holes import (
+    Hole,
+    PossibleId,
+    Superset,
+    Template,
+    Time,
+    Variable,
+    name_key,
+    read_integer,
+)
+from dscheck.testing.handlers.comparison.matching import Matcher
+from dscheck.testing.handlers.comparison.outcomes import format_value
+from dscheck.testing.handlers.comparison.times import read_time
+from dscheck.testing.handlers.comparison.values import (
+    Bag,
+    Node,
+    Value,
+    abridge,
+    extend_field,
+    format_leaf,
+    format_tree,
+    is_entry,
+    iter_leaves,
+    mask_text,
+    pair_items,
+)
+
+_MAX_LINES: Final = 8
+_MAX_ENTRY_VALUE: Final = 60
+_MAX_CANDIDATES: Final = 30
+"""A row that differs is compared with so many others, to find the nearest."""
+
+
+@dataclass(frozen=True)
+class Difference:
+    lines: list[str]
+    """What this run gave, and what the nearest serial order gives."""
+    entry: str
+    """The line for `accept=`. It has no generated values, and no numbers of handlers."""
+
+
+class Part(NamedTuple):
+    """A result or a table of a run, with its pattern."""
+
+    label: str
+    field: str
+    pattern: Value
+    value: Value
+
+
+class Mismatch(NamedTuple):
+    line: str
+    entry: str
+
+
+def summarize(mismatches: Sequence[Mismatch]) -> Difference:
+    counts = Counter(mismatch.entry for mismatch in mismatches)
+    entries = [entry if count == 1 else f"{entry} ({count} times)" for entry, count in counts.items()]
+    return Difference(_limit([mismatch.line for mismatch in mismatches]), "; ".join(sorted(entries)))
+
+
+@dataclass(frozen=True)
+class Explainer:
+    """Finds the places where one part does not match its pattern."""
+
+    part: Part
+    matcher: Matcher
+    generated_fields: Set[str]
+
+    def list_mismatches(self) -> list[Mismatch]:
+        return list(self._compare(self.part.pattern, self.part.value, self.part.field, ""))
+
+    def _compare(self, pattern: Value, value: Value, field: str, row: str) -> Iterator[Mismatch]:
+        if self.matcher.match(pattern, value) is not None:
+            return
+        if is_entry(pattern) and is_entry(value):
+            key, item = value.items
+            name = name_key(pattern.items[0])
+            row = row if name == key else f" at {format_value(key)}"
+            yield from self._compare(pattern.items[1], item, extend_field(field, name), row)
+        elif isinstance(pattern, Node) and isinstance(value, Node) and (pairs := pair_items(pattern, value)):
+            if field == self.part.label:
+                row = f" in {abridge(format_tree(value), 50)}" if len(pairs) > 1 else ""
+            for step, expected, item in pairs:
+                yield from self._compare(expected, item, extend_field(field, step), row)
+        elif isinstance(pattern, Bag | Superset) and isinstance(value, Bag):
+            members = pattern.members if isinstance(pattern, Superset) else pattern
+            yield from self._compare_bags(members, value, field, row)
+        else:
+            yield self._describe_change(pattern, value, field, row)
+
+    def _compare_bags(self, pattern: Bag, value: Bag, field: str, row: str) -> Iterator[Mismatch]:
+        missing, extra = self.matcher.list_unmatched(pattern, value)
+        for expected in missing:
+            partners = [member for member in extra if self._are_comparable(expected, member)]
+            changes = {
+                item: list(self._compare(expected, item, field, row)) for item in partners[:_MAX_CANDIDATES]
+            }
+            if changes:
+                nearest = _find_nearest(expected, changes)
+                extra.remove(nearest)
+                yield from changes[nearest]
+            else:
+                yield self._describe_member("lacks", expected, field, "has it")
+        for member in extra:
+            yield self._describe_member("has an extra", member, field, "does not")
+
+    def _are_comparable(self, pattern: Value, value: Value) -> bool:
+        if is_entry(pattern) and is_entry(value):
+            return self.matcher.match(pattern.items[0], value.items[0]) is not None
+        return isinstance(pattern, Node) and isinstance(value, Node)
+
+    def _describe_change(self, pattern: Value, value: Value, field: str, row: str) -> Mismatch:
+        subject = f"{field.removesuffix('()')} returns" if field.endswith("()") else f"{field} is"
+        place = f"{self.part.label} returns" if field.endswith("()") else f"{self._locate(field)} is"
+        line = f"{place} {format_value(value)}{row}; the nearest serial order gives {format_value(pattern)}"
+        actual, expected = self._format_stable(value, field), self._format_stable(pattern, field)
+        if isinstance(pattern, Time) and (seconds := read_time(value, self.matcher.run.start)):
+            is_earlier = seconds <= self.matcher.run.start + pattern.min_offset
+            return Mismatch(line, f"{subject} {'an earlier' if is_earlier else 'a later'} time")
+        if actual == expected:
+            return Mismatch(line, f"{field} differs")
+        return Mismatch(line, f"{subject} {actual} instead of {expected}")
+
+    def _describe_member(self, verb: str, member: Value, field: str, contrast: str) -> Mismatch:
+        noun = "key" if is_entry(member) else "row" if field == self.part.label else "member"
+        line = (
+            f"{self._locate(field)} {verb} {noun} {format_value(member)}; the nearest serial order {contrast}"
+        )
+        return Mismatch(
+            line, f"{field or self.part.label} {verb} {noun} {self._format_stable(member, field)}"
+        )
+
+    def _locate(self, field: str) -> str:
+        if self.part.field.endswith("()"):
+            return f"{self.part.label}'s result{field.removeprefix(self.part.field)}"
+        return field or self.part.label
+
+    def _format_stable(self, value: Value, field: str) -> str:
+        """Return text that is the same in every run. If it is long, a checksum stands for its end."""
+        text = self._mask(value, field)
+        if len(text) <= _MAX_ENTRY_VALUE:
+            return text
+        return f"{abridge(text, _MAX_ENTRY_VALUE)}#{crc32(text.encode(errors='replace')):08x}"
+
+    def _mask(self, value: Value, field: str) -> str:
+        if is_entry(value):
+            name = name_key(value.items[0])
+            return f"{name}: {self._mask(value.items[1], extend_field(field, name))}"
+        if isinstance(value, Bag):
+            return "{" + ", ".join(sorted(self._mask(member, field) for member in value.list_members())) + "}"
+        if isinstance(value, Node):
+            steps = pair_items(value, value) or []
+            items = tuple(self._mask(item, extend_field(field, step)) for step, item, _ in steps)
+            return format_tree(value._replace(items=items), str)
+        if isinstance(value, Template):
+            return repr(name_key(value))
+        return self._mask_leaf(value.example if isinstance(value, PossibleId) else value, field)
+
+    def _mask_leaf(self, leaf: Value, field: str) -> str:
+        if isinstance(leaf, Hole | bytes | date | time | timedelta) or read_time(
+            leaf, self.matcher.run.start
+        ):
+            return "*"
+        is_generated = strip_indices(field) in self.generated_fields
+        if isinstance(leaf, str) and read_integer(leaf) is None:
+            return "*" if is_generated and leaf not in self.matcher.constants else repr(mask_text(leaf))
+        return "*" if is_generated and isinstance(leaf, int | float | str) else str(leaf)
+
+
+def _find_nearest(pattern: Value, changes: dict[Value, list[Mismatch]]) -> Value:
+    """Return the member with the fewest mismatches, among those with the same first cell if there are any."""
+
+    def rank(member: Value) -> tuple[bool, int, list[str]]:
+        assert isinstance(pattern, Node)
+        assert isinstance(member, Node)
+        entries = [mismatch.entry for mismatch in changes[member]]
+        return member.items[:1] != pattern.items[:1], len(entries), entries
+
+    return min(changes, key=rank)
+
+
+def explain_conflict(parts: Sequence[Part], fields: Sequence[str]) -> Difference:
+    """Describe a run that matches, except for which of the generated values in these fields are equal."""
+    numbers: dict[Hashable, int] = {}
+
+    def show(leaf: Value) -> str:
+        if isinstance(leaf, Template):
+            return repr("".join(show(part) if isinstance(part, Hole) else str(part) for part in leaf.parts))
+        if isinstance(leaf, Variable) and leaf.field in fields:
+            return f"<value {numbers.setdefault((leaf.domain, leaf.name), len(numbers) + 1)}>"
+        return format_leaf(leaf)
+
+    names = " and ".join(sorted(set(map(strip_indices, fields))))
+    entry = f"the generated values in {names} are repeated or linked differently"
+    lines = [entry]
+    for label, field, pattern, value in parts:
+        if any(isinstance(leaf, Hole) and leaf.field in fields for _, leaf in iter_leaves(pattern)):
+            verb = "returns" if field.endswith("()") else "has"
+            lines.append(f"{label} {verb} {abridge(format_tree(value), 100)}")
+            lines.append(f"  the nearest serial order gives {abridge(format_tree(pattern, show), 100)}")
+    return Difference(_limit(lines), entry)
+
+
+def strip_indices(field: str) -> str:
+    return re.sub(r"\[\d+]", "[*]", field)
+
+
+def _limit(lines: list[str]) -> list[str]:
+    if len(lines) <= _MAX_LINES:
+        return lines
+    return [*lines[: _MAX_LINES - 1], f"and {len(lines) - _MAX_LINES + 1} more"]

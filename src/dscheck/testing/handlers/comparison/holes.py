@@ -1,0 +1,114 @@
+"""The leaves of a pattern that match more than one value."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Hashable
+from dataclasses import dataclass
+from decimal import Decimal
+from typing import Final
+
+from dscheck.testing.handlers.comparison.outcomes import Outcome
+from dscheck.testing.handlers.comparison.times import read_time
+from dscheck.testing.handlers.comparison.values import Bag, Value, format_leaf, mask_text
+
+INTEGER_TEXT: Final = r"-?[0-9]{1,40}"
+_INTEGER: Final = re.compile(INTEGER_TEXT)
+
+
+@dataclass(frozen=True)
+class Hole:
+    field: str
+    example: Value
+    """The value in the base."""
+
+    def __str__(self) -> str:
+        return "*"
+
+
+@dataclass(frozen=True)
+class Wildcard(Hole):
+    """A duration, or a random value that may well repeat."""
+
+    is_typed: bool = False
+    """Whether it matches only values of the example's type."""
+
+
+@dataclass(frozen=True)
+class Variable(Hole):
+    """An id or a token. In one domain, variables match the same value exactly if they have the same name."""
+
+    domain: Hashable
+    name: Value
+    is_integer: bool
+
+
+@dataclass(frozen=True)
+class PossibleId(Hole):
+    """A number that equals a new id of these tables, which cannot skip ids. That may be a coincidence.
+
+    Either all such numbers in a field are ids of one table, or all are constants.
+    """
+
+    tables: tuple[str, ...]
+
+    def __str__(self) -> str:
+        return str(self.example)
+
+
+@dataclass(frozen=True)
+class Time(Hole):
+    """A constant time, or a reading of the clock plus an offset that is between these bounds."""
+
+    min_offset: float
+    max_offset: float
+
+    def matches(self, value: Value, run: Outcome) -> bool:
+        if value == self.example:
+            return True
+        seconds = read_time(value, run.start)
+        return seconds is not None and run.start + self.min_offset < seconds < run.end + self.max_offset
+
+    def __str__(self) -> str:
+        return str(self.example)
+
+
+@dataclass(frozen=True)
+class Template(Hole):
+    """Text with holes, each of which is a group of the regular expression."""
+
+    parts: tuple[Value, ...]
+    regex: re.Pattern[str]
+
+    def __str__(self) -> str:
+        return repr("".join(map(str, self.parts)))
+
+
+@dataclass(frozen=True)
+class Superset(Hole):
+    """A bag whose size is random. It has at least these members."""
+
+    members: Bag
+
+
+def read_integer(value: Value) -> int | None:
+    if isinstance(value, int):
+        return value
+    if isinstance(value, str | Decimal) and _INTEGER.fullmatch(str(value)):
+        return int(value)
+    return None
+
+
+def normalize_token(value: Value) -> Value:
+    """Return the same for both spellings of a UUID."""
+    is_uuid = isinstance(value, str) and len(value) == 36 and value.count("-") == 4
+    return str(value).replace("-", "") if is_uuid else value
+
+
+def name_key(key: Value) -> str:
+    """Return the name that a key, or its pattern, has in a field."""
+    if isinstance(key, Template):
+        return "".join("*" if isinstance(part, Hole) else mask_text(str(part)) for part in key.parts)
+    if isinstance(key, Hole | tuple | bytes):
+        return "*"
+    return mask_text(key if isinstance(key, str) else format_leaf(key))

@@ -1,0 +1,192 @@
+"""The outcomes of the serial orders, with which each concurrent run is compared."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence, Set
+from typing import Final
+
+from dscheck.testing.handlers.comparison.constraints import Constraint, find_conflict, solve
+from dscheck.testing.handlers.comparison.differences import (
+    Difference,
+    Explainer,
+    Part,
+    explain_conflict,
+    strip_indices,
+    summarize,
+)
+from dscheck.testing.handlers.comparison.holes import Hole, PossibleId, Superset, Time, Variable, Wildcard
+from dscheck.testing.handlers.comparison.matching import Matcher
+from dscheck.testing.handlers.comparison.outcomes import Outcome
+from dscheck.testing.handlers.comparison.patterns import PatternBuilder
+from dscheck.testing.handlers.comparison.tables import TableReader, name_tables
+from dscheck.testing.handlers.comparison.values import EMPTY, Bag, Value, build_bag, iter_leaves, list_words
+
+__all__ = ["Difference", "SerialOutcomes"]
+
+_MAX_LISTED: Final = 8
+
+
+class SerialOutcomes:
+    """What the serial orders give.
+
+    Args:
+        ignore: Patterns of `fnmatch` for the tables, the "table.column" and the keys that are not compared.
+    """
+
+    def __init__(self, ignore: Sequence[str] = ()) -> None:
+        self._reader = TableReader(ignore)
+        self._orders: list[_Order] = []
+        self._has_guessed_ids = False
+        self._undecided_runs = 0
+
+    def add(self, base: Outcome, probe: Outcome) -> None:
+        """Add two runs of one serial order, unless they show nothing new."""
+        base_tables, probe_tables = self._reader.read(base.tables), self._reader.read(probe.tables)
+        if any(old.accepts(base, base_tables) and old.accepts(probe, probe_tables) for old in self._orders):
+            return
+        order = _Order(base, probe, self._reader)
+        if order.accepts(base, base_tables) is False:
+            order = _Order(base, probe, self._reader, _find_unstable(order.builder.holes))
+        self._orders.append(order)
+
+    def compare(self, outcome: Outcome) -> Difference | None:
+        """Return how a run differs from the nearest serial order, or None if it matches one."""
+        tables = self._reader.read(outcome.tables)
+        is_undecided = False
+        for guesses_ids in False, True:
+            for order in self._orders:
+                if verdict := order.accepts(outcome, tables, guesses_ids=guesses_ids):
+                    self._has_guessed_ids |= guesses_ids
+                    return None
+                is_undecided |= verdict is None
+            if not self._collect_fields(PossibleId):
+                break
+        if is_undecided:
+            self._undecided_runs += 1
+            return None
+        generated = self._collect_fields(Variable, Wildcard)
+        explanations = [order.explain(outcome, tables, generated) for order in self._orders]
+        _, difference = min(explanations, key=lambda pair: (pair[0], pair[1].entry))
+        return difference
+
+    def list_liberties(self) -> list[str]:
+        """Return a sentence for each way in which the comparisons so far were not exact."""
+        guessed = self._collect_fields(PossibleId) if self._has_guessed_ids else set()
+        opaque = {strip_indices(field) for order in self._orders for field in order.builder.opaque_fields}
+        groups = {
+            "Compared up to renaming": self._collect_fields(Variable) | guessed,
+            "Compared as times": self._collect_fields(Time),
+            "Compared only by class": opaque,
+            "Not compared, since serial runs vary": self._collect_fields(Wildcard, Superset),
+            "Ignored": self._reader.used,
+            "Entries of ignore= that matched nothing": set(self._reader.ignore) - self._reader.used,
+        }
+        sentences = [f"{title}: {_join(names)}." for title, names in groups.items() if names]
+        if self._undecided_runs:
+            sentences.append(
+                f"In {self._undecided_runs} of the runs, too many rows were alike to check how their "
+                "generated values are linked."
+            )
+        return sentences
+
+    def _collect_fields(self, *kinds: type[Hole]) -> set[str]:
+        holes = (hole for order in self._orders for hole in order.builder.holes)
+        return set(map(strip_indices, {hole.field for hole in holes if isinstance(hole, kinds)}))
+
+
+class _Order:
+    """The patterns of one serial order. A row that it leaves unchanged gets one only if a run lacks it."""
+
+    def __init__(
+        self, base: Outcome, probe: Outcome, reader: TableReader, unstable: Set[Value] = frozenset()
+    ) -> None:
+        self.builder = PatternBuilder(base, probe, unstable)
+        self._results = {
+            label: self.builder.build(result, probe.results.get(label, result), _name_result(label))
+            for label, result in base.results.items()
+        }
+        self._constants = _collect_words(self._results.values())
+        self._keyed = {name for name, table in name_tables(base.tables).items() if table.name_column}
+        self._unchanged: dict[str, Bag] = {}
+        self._changed: dict[str, Value] = {}
+        initial, probed = reader.read(base.initial), reader.read(probe.tables)
+        for name, rows in reader.read(base.tables).items():
+            self._add_table(name, initial.get(name, EMPTY), rows, probed.get(name, EMPTY))
+
+    def _add_table(self, name: str, initial: Bag, base: Bag, probe: Bag) -> None:
+        unchanged = base if base == initial == probe else Bag(initial.counts & base.counts & probe.counts)
+        first, second = build_bag(base.subtract(unchanged)), build_bag(probe.subtract(unchanged))
+        self._unchanged[name] = unchanged
+        self._changed[name] = self.builder.build(first, second, self._name_table(name))
+        self._constants |= _collect_words([self._changed[name], *initial.subtract(base)])
+
+    def accepts(self, run: Outcome, tables: Mapping[str, Bag], *, guesses_ids: bool = False) -> bool | None:
+        """Return whether the run matches, or None if the search for a renaming reaches its limit."""
+        constraints = _match(self._iter_parts(run, tables), Matcher(run, self._constants, guesses_ids))
+        return False if constraints is None else solve(constraints)
+
+    def explain(self, run: Outcome, tables: Mapping[str, Bag], generated: Set[str]) -> tuple[int, Difference]:
+        """Return the number of mismatches of a run that is not accepted, and their description."""
+        parts, matcher = list(self._iter_parts(run, tables)), Matcher(run, self._constants)
+        if (constraints := _match(parts, matcher)) is not None:
+            return 0, explain_conflict(parts, find_conflict(constraints))
+        mismatches = [
+            item for part in parts for item in Explainer(part, matcher, generated).list_mismatches()
+        ]
+        return len(mismatches), summarize(mismatches)
+
+    def _iter_parts(self, run: Outcome, tables: Mapping[str, Bag]) -> Iterable[Part]:
+        for label, pattern in self._results.items():
+            if label in run.results:
+                yield Part(label, _name_result(label), pattern, run.results[label])
+        for name in sorted({*self._changed, *tables}):
+            rows, unchanged = tables.get(name, EMPTY), self._unchanged.get(name, EMPTY)
+            pattern, field = self._changed.get(name, EMPTY), self._name_table(name)
+            if rows is unchanged and pattern == EMPTY:
+                continue
+            # The body of the test may have stored a rounded time, which the base and the probe share.
+            if missing := [self.builder.build(row, row, field) for row in unchanged.subtract(rows)]:
+                pattern = _extend(pattern, missing)
+            yield Part(name, field, pattern, build_bag(rows.subtract(unchanged)))
+
+    def _name_table(self, name: str) -> str:
+        """Return the field of a table. That of a row with a name begins with this name alone."""
+        return "" if name in self._keyed else name
+
+
+def _name_result(label: str) -> str:
+    return re.sub(r" \d+$", "", label) + "()"
+
+
+def _match(parts: Iterable[Part], matcher: Matcher) -> list[Constraint] | None:
+    return matcher.match_all((part.pattern, part.value) for part in parts)
+
+
+def _extend(pattern: Value, rows: list[Value]) -> Value:
+    if isinstance(pattern, Superset):
+        return Superset(pattern.field, pattern.example, build_bag([*pattern.members.list_members(), *rows]))
+    assert isinstance(pattern, Bag)
+    return build_bag([*pattern.list_members(), *rows])
+
+
+def _collect_words(values: Iterable[Value]) -> set[Value]:
+    return {word for value in values for _, leaf in iter_leaves(value) for word in list_words(leaf)}
+
+
+def _find_unstable(holes: Iterable[Hole]) -> set[Value]:
+    """Return the names of variables that repeat in only one of the base and the probe, and so by chance."""
+    variables = {(hole.domain, hole.name, str(hole.example)) for hole in holes if isinstance(hole, Variable)}
+    names = Counter((domain, name) for domain, name, _ in variables)
+    examples = Counter((domain, example) for domain, _, example in variables)
+    return {
+        name
+        for domain, name, example in variables
+        if names[domain, name] > 1 or examples[domain, example] > 1
+    }
+
+
+def _join(names: Set[str]) -> str:
+    listed = ", ".join(sorted(names)[:_MAX_LISTED])
+    return listed if len(names) <= _MAX_LISTED else f"{listed} and {len(names) - _MAX_LISTED} more"
