@@ -1,6 +1,7 @@
 """Property-based testing of concurrent Python code, models and histories.
 
 * `concurrency/`: finds races in a Python object, with `@linearizable` and its siblings.
+* `handlers/`: finds races between request handlers, also at a real database, with `@interleavings`.
 * `model_based/`: tests an implementation against a model.
 * `conformance`: `conforms`, its entry point under Hypothesis.
 * `model_runs`: `runs`, a strategy for behaviours of a model.
@@ -28,19 +29,26 @@ if TYPE_CHECKING:
     from dscheck.testing.concurrency.options import Options
     from dscheck.testing.concurrency.search.programs import Gives, Raises
     from dscheck.testing.conformance import conforms
+    from dscheck.testing.handlers.databases.base import Database
+    from dscheck.testing.handlers.databases.lookup import database
+    from dscheck.testing.handlers.decorator import concurrently, interleavings
     from dscheck.testing.model_runs import runs
     from dscheck.testing.strategies.histories import anomalies, histories
 
 __all__ = [
     "LAST",
+    "Database",
     "Gives",
     "Keywords",
     "Options",
     "Raises",
     "anomalies",
+    "concurrently",
     "conforms",
+    "database",
     "example",
     "histories",
+    "interleavings",
     "linearizable",
     "runs",
     "sequentially_consistent",
@@ -55,6 +63,9 @@ _import_export, __dir__ = export_lazily(
         "concurrency.search.programs": ["Gives", "Raises"],
         "concurrency.options": ["Options"],
         "conformance": ["conforms"],
+        "handlers.databases.base": ["Database"],
+        "handlers.databases.lookup": ["database"],
+        "handlers.decorator": ["concurrently", "interleavings"],
         "model_runs": ["runs"],
         "strategies.histories": ["anomalies", "histories"],
     },

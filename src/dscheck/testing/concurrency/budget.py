@@ -73,6 +73,7 @@ class RunTooLong(DscheckError):  # noqa: N818 - it names a finding
     """One run has taken so long that the test cannot go on. That is no evidence of a violation."""
 
     def __init__(self, location: CodeLocation, seconds: float, *, has_waited: bool = False) -> None:
+        self.location, self.has_waited = location, has_waited
         if has_waited:
             problem = (
                 f"one run waited for {seconds:.1f} s in {location} for something that dscheck cannot "

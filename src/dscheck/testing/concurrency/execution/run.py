@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import asyncio
 import gc
-import inspect
 import random
 import sys
 from collections import Counter
@@ -43,6 +42,7 @@ from dscheck.testing.concurrency.scheduling.actors import client_actor, current_
 from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs, Reading, Site, current_inputs
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.schedules import Choices
+from dscheck.testing.concurrency.scheduling.stack_frames import iter_task_frames
 from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop, replace_running_loop
 from dscheck.testing.concurrency.scheduling.threads import (
     Abandoned,
@@ -333,7 +333,7 @@ class ProgramRun:
     def _cancel(self, number: int) -> None:
         task = self._calling_tasks[number]
         if self.scheduler.lines is not None:
-            frames = [frame for frame in _iter_frames(task) if self._subject.scope.get_points(frame)]
+            frames = [frame for frame in iter_task_frames(task) if self._subject.scope.get_points(frame)]
             if frames:
                 file, line = frames[-1].f_code.co_filename, frames[-1].f_lineno
                 self.scheduler.lines.append(
@@ -344,23 +344,3 @@ class ProgramRun:
 
 def _run_coroutine(coroutine: Any) -> None:
     next(coroutine.__await__(), None)
-
-
-def _iter_frames(task: asyncio.Task[Any]) -> Iterator[Any]:
-    """Yield the frames of a waiting task, outermost first."""
-    awaited: Any = task.get_coro()
-    while awaited is not None:
-        if inspect.iscoroutine(awaited) or inspect.isasyncgen(awaited):
-            prefix = "cr" if inspect.iscoroutine(awaited) else "ag"
-            yield getattr(awaited, f"{prefix}_frame")
-            awaited = getattr(awaited, f"{prefix}_await")
-        else:  # the awaitables of `anext` and `__await__` have no attribute for what they run
-            inner = () if asyncio.isfuture(awaited) else gc.get_referents(awaited)
-            awaited = next(
-                (
-                    referent
-                    for referent in inner
-                    if inspect.iscoroutine(referent) or inspect.isasyncgen(referent)
-                ),
-                None,
-            )

@@ -21,7 +21,7 @@ from typing import Any, Final
 
 from dscheck.testing.concurrency.scheduling.actors import current_actor
 from dscheck.testing.concurrency.scheduling.patched_locks import bind_semaphore
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, run_traced
+from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 
 _SCHEDULED: Final = "_dscheck_thread"
 """The attribute of a `Thread` that holds the scheduled thread which runs in its place."""
@@ -70,7 +70,7 @@ def _run(thread: Thread) -> None:
     del _STARTING[thread]
     current_actor.set(scheduled.actor)
     try:
-        run_traced(scheduled.trace_call, thread.run)
+        scheduled.scheduler.run_code(scheduled, thread.run)
     except SystemExit:
         pass
     except Exception as error:

@@ -47,12 +47,17 @@ def _sleep(thread: ScheduledThread, seconds: float) -> None:
     thread.wait(never, seconds, is_sleep=True)
 
 
-def _read_seconds(origin: int, thread: ScheduledThread) -> float:
-    return origin + thread.scheduler.clock.read()
+def _read_elapsed(name: str, origin: int, thread: ScheduledThread) -> float:
+    clock = thread.scheduler.clock
+    return clock.read_wall(origin) if name == "time" else clock.read()
 
 
-def _read_nanoseconds(origin: int, thread: ScheduledThread) -> int:
-    return origin * 10**9 + round(thread.scheduler.clock.read() * 1e9)
+def _read_seconds(name: str, origin: int, thread: ScheduledThread) -> float:
+    return origin + _read_elapsed(name, origin, thread)
+
+
+def _read_nanoseconds(name: str, origin: int, thread: ScheduledThread) -> int:
+    return origin * 10**9 + round(_read_elapsed(name, origin, thread) * 1e9)
 
 
 def _generate_bytes(_: ScheduledThread, size: int) -> bytes:
@@ -88,8 +93,8 @@ def build_function_patches() -> Iterator[tuple[Any, Any]]:
     origins = {"time": ceil(time.time()), "monotonic": MONOTONIC_ORIGIN, "perf_counter": MONOTONIC_ORIGIN}
     for name, origin in origins.items():
         seconds, nanoseconds = getattr(time, name), getattr(time, f"{name}_ns")
-        yield seconds, _Replacement(seconds, partial(_read_seconds, origin))
-        yield nanoseconds, _Replacement(nanoseconds, partial(_read_nanoseconds, origin))
+        yield seconds, _Replacement(seconds, partial(_read_seconds, name, origin))
+        yield nanoseconds, _Replacement(nanoseconds, partial(_read_nanoseconds, name, origin))
 
 
 def _now(cls: type[datetime], tz: tzinfo | None = None) -> datetime:

@@ -10,7 +10,7 @@ This schedule takes option 1 at choice 1, and can be extended at any later choic
 
 Most concurrency bugs need few preemptions (Musuvathi and Qadeer, "Iterative context bounding for systematic
 testing of multithreaded programs", PLDI 2007, section 2; Emmi, Qadeer and Rakamaric, "Delay-bounded
-scheduling", POPL 2011), and such schedules are the easiest to understand. Here, every deviation counts as a
+scheduling", POPL 2011), and such schedules are the easiest to understand. In `Choices`, each deviation is a
 preemption. Deeper schedules are sampled with PCT (Burckhardt, Kothari, Musuvathi and Nagarakatte, "A
 randomized scheduler with probabilistic guarantees of finding bugs", 2010).
 """
@@ -20,12 +20,14 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
+from math import inf
 from random import Random
 from types import FrameType
 from typing import Final, TypeVar
 
 from dscheck.testing.concurrency.objects.operations import CallRecord
-from dscheck.testing.concurrency.scheduling.actors import EVENT, SLEEPER, Actor
+from dscheck.testing.concurrency.scheduling.actors import EVENT, FACTORY, SLEEPER, Actor
 from dscheck.testing.concurrency.scheduling.scheduling_points import SchedulingPoints
 
 Schedule = tuple[tuple[int, int], ...]
@@ -54,6 +56,8 @@ class Choices:
         self.schedule = schedule
         self.option_counts: list[int] = []
         self.operations: Sequence[CallRecord] = ()
+        self.current = FACTORY
+        """The actor that ran last. The scheduler sets it before a choice among actors."""
         self._deviations = dict(schedule)
 
     def start(self, instance: object, operations: Sequence[CallRecord]) -> None:
@@ -83,6 +87,30 @@ class Choices:
         for index in range(start, len(self.option_counts)):
             for option in range(1, self.option_counts[index]):
                 yield (*self.schedule, (index, option))
+
+    def vary_schedule(self) -> Iterator[Schedule]:
+        """After the run, yield the schedules that add a deviation which does not count as a preemption."""
+        return iter(())
+
+
+class PreemptionChoices(Choices):
+    """Counts preemptions as CHESS does: once an actor has blocked or ended, any other may follow for free."""
+
+    def __init__(self, schedule: Schedule = ()) -> None:
+        super().__init__(schedule)
+        self._free: set[tuple[int, int]] = set()
+
+    def pick(self, options: int, actors: Sequence[Actor] = ()) -> int:
+        if self.current not in actors:
+            free = (option for option, actor in enumerate(actors) if actor not in (SLEEPER, EVENT))
+            self._free.update((len(self.option_counts), option) for option in free)
+        return super().pick(options)
+
+    def extend_schedule(self) -> Iterator[Schedule]:
+        return (schedule for schedule in super().extend_schedule() if schedule[-1] not in self._free)
+
+    def vary_schedule(self) -> Iterator[Schedule]:
+        return (schedule for schedule in super().extend_schedule() if schedule[-1] in self._free)
 
 
 class GuidedChoices(Choices, ABC):
@@ -127,9 +155,17 @@ class PriorityChoices(GuidedChoices):
 
 
 def explore_schedules(
-    run: Callable[[Choices], _Run], max_runs: int, *, max_single: int = 0, deep_runs: int = 0, seed: str = ""
+    run: Callable[[Choices], _Run],
+    max_runs: int,
+    *,
+    max_single: int = 0,
+    deep_runs: int = 0,
+    seed: str = "",
+    bound: int = PREEMPTION_BOUND,
+    create: Callable[[Schedule], Choices] = Choices,
+    on_complete: Callable[[float], None] = lambda preemptions: None,
 ) -> Iterator[_Run]:
-    """Run the schedules with 0, 1 and 2 preemptions, in that order, then some by PCT. Yield each result.
+    """Run the schedules with 0 to `bound` preemptions, in that order, then some by PCT. Yield each result.
 
     Args:
         run: Runs one schedule.
@@ -138,22 +174,30 @@ def explore_schedules(
         deep_runs: The most further runs with PCT. There are no more of them than the last level of the
             bounded search has schedules, so a test that has run out of schedules gets none.
         seed: Shuffles the schedules where not all may be run, so that the sample is spread but repeatable.
+        create: Returns the choices for a schedule of the bounded search.
+        on_complete: Gets each number of preemptions whose schedules have all run, and `inf` if none is left.
     """
     frontier: list[Schedule] = [()]
     most_choices = 0
-    for preemptions in range(PREEMPTION_BOUND + 1):
+    for preemptions in range(bound + 1):
         limit = max(max_runs, max_single if preemptions == 1 else 0)
         if preemptions > 1 or len(frontier) > max_runs:
             Random(seed).shuffle(frontier)
         finished: list[Choices] = []
-        for schedule in frontier[:limit]:
-            finished.append(Choices(schedule))
+        for schedule in islice(frontier, limit):
+            finished.append(create(schedule))
             yield run(finished[-1])
+            frontier += finished[-1].vary_schedule()
+        if len(finished) == len(frontier):
+            on_complete(preemptions)
         max_runs -= len(finished)
         most_choices = max([most_choices, *(len(choices.option_counts) for choices in finished)])
-        if max_runs <= 0 or preemptions == PREEMPTION_BOUND:
+        if max_runs <= 0 or preemptions == bound:
             break
         frontier = [schedule for choices in finished for schedule in choices.extend_schedule()]
+        if not frontier:
+            on_complete(inf)
+            break
     random = Random(seed)
     for _ in range(min(deep_runs, len(frontier))):
         yield run(PriorityChoices(random, most_choices))

@@ -8,15 +8,19 @@ heapq              nsmallest                the innermost frame; the standard li
 
 from __future__ import annotations
 
+import asyncio
+import gc
+import inspect
 import sys
+from collections.abc import Iterator
 from types import FrameType
-from typing import Final
+from typing import Any, Final
 
 from dscheck.testing.concurrency.budget import CodeLocation
 from dscheck.testing.concurrency.objects.introspection import TEST_TOOLS
 from dscheck.testing.concurrency.objects.module_state import ModuleState
 
-_NOT_UNDER_TEST: Final = TEST_TOOLS | sys.stdlib_module_names
+NOT_UNDER_TEST: Final = TEST_TOOLS | sys.stdlib_module_names
 _RUN_PACKAGE: Final = "dscheck.testing.concurrency.execution."
 """The frames of the code under test are those that this package has called, directly or not."""
 _SCHEDULER_MODULES: Final = (_RUN_PACKAGE, "dscheck.testing.concurrency.scheduling.", ModuleState.__module__)
@@ -32,7 +36,7 @@ def find_location(innermost: FrameType | None) -> CodeLocation:
     """
     frames, frame = [], innermost
     while frame is not None and not str(frame.f_globals.get("__name__")).startswith(_RUN_PACKAGE):
-        if get_package(frame) not in _NOT_UNDER_TEST:
+        if get_package(frame) not in NOT_UNDER_TEST:
             frames.append(frame)
         frame = frame.f_back
     if not frames and innermost and get_package(innermost) != "dscheck" and is_interruptible(innermost):
@@ -61,3 +65,23 @@ def is_interruptible(innermost: FrameType | None) -> bool:
 
 def get_package(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__")).partition(".")[0]
+
+
+def iter_task_frames(task: asyncio.Task[Any]) -> Iterator[Any]:
+    """Yield the frames of a waiting task, outermost first."""
+    awaited: Any = task.get_coro()
+    while awaited is not None:
+        if inspect.iscoroutine(awaited) or inspect.isasyncgen(awaited):
+            prefix = "cr" if inspect.iscoroutine(awaited) else "ag"
+            yield getattr(awaited, f"{prefix}_frame")
+            awaited = getattr(awaited, f"{prefix}_await")
+        else:  # the awaitables of `anext` and `__await__` have no attribute for what they run
+            inner = () if asyncio.isfuture(awaited) else gc.get_referents(awaited)
+            awaited = next(
+                (
+                    referent
+                    for referent in inner
+                    if inspect.iscoroutine(referent) or inspect.isasyncgen(referent)
+                ),
+                None,
+            )

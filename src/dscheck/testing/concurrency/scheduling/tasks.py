@@ -81,6 +81,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         """The ids of the ready handles that end a `sleep(0)`. Later handles may overtake these."""
         self._starts: set[int] = set()
         """The ids of the ready handles that start a client, which may run at any time."""
+        self._last_actor = FACTORY
 
     def time(self) -> float:
         return MONOTONIC_ORIGIN + self.scheduler.clock.read()
@@ -189,7 +190,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         return [] if self._is_spinning() else steps
 
     def list_wake_ups(self, task: asyncio.Task[Any]) -> list[asyncio.Handle]:
-        return [handle for handle in self._ready if _get_task(handle) is task]
+        return [handle for handle in self._ready if get_task(handle) is task]
 
     def has_ready_handles(self) -> bool:
         return any(not self._is_parked(handle) for handle in self._ready)
@@ -199,12 +200,12 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         return [(_get_wake_time(timer), _is_client_timeout(timer)) for timer in self._iter_timers()]
 
     def _is_parked(self, handle: asyncio.Handle) -> bool:
-        return bool(self.parked_tasks) and any(_get_task(handle) is task for task in self.parked_tasks)
+        return bool(self.parked_tasks) and any(get_task(handle) is task for task in self.parked_tasks)
 
     def _iter_timers(self) -> Iterator[asyncio.TimerHandle]:
         parked = self.scheduler.parked_actors
         for timer in self._timers:
-            if not timer.cancelled() and not (_get_actor(timer) in parked and _is_client_timeout(timer)):
+            if not timer.cancelled() and not (get_actor(timer) in parked and _is_client_timeout(timer)):
                 yield timer
 
     def _run_once(self, is_done: Callable[[], bool] = never) -> None:
@@ -231,7 +232,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
             raise Abandoned
         handles = self._list_eligible()
         steps: list[Action] = [partial(self.run_handle, handle) for handle in handles]
-        actors = list(map(_get_actor, handles))
+        actors = list(map(get_actor, handles))
         timer = self._get_next_timer()
         if not steps:
             steps = [partial(self._wait, thread, timer, is_done)]
@@ -247,6 +248,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
             steps.append(partial(self._expire_early, timer))
         if self._ready or timer or has_threads:
             steps += self.list_cancellations()
+        scheduler.choices.current = self._last_actor
         is_choice = len(steps) > 1 and not scheduler.is_sequential
         steps[scheduler.choices.pick(len(steps), actors[: len(steps)]) if is_choice else 0]()
 
@@ -290,12 +292,12 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         self.scheduler.wait(thread, has_work, wake_time, is_sleep=timer is not None and _is_sleep(timer))
         if timer and not has_work():
             if _is_client_timeout(timer):
-                self.scheduler.on_timeout(_get_actor(timer), False)
+                self.scheduler.on_timeout(get_actor(timer), False)
             self._enqueue(timer)
 
     def _expire_early(self, timer: asyncio.TimerHandle) -> None:
         """Let a client's timeout expire although callbacks are ready."""
-        self.scheduler.on_timeout(_get_actor(timer), True)
+        self.scheduler.on_timeout(get_actor(timer), True)
         self._expire(timer)
 
     def _expire(self, timer: asyncio.TimerHandle) -> None:
@@ -318,6 +320,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         self._ready.remove(handle)
         self._yielded.discard(id(handle))
         self._starts.discard(id(handle))
+        self._last_actor = get_actor(handle)
         scheduler, thread = self.scheduler, ScheduledThread.running[get_ident()]
         scheduler.clock.idle_steps += 1
         # Tracing is slow. It is needed if another thread may preempt the callback, if the executed `lines`
@@ -353,14 +356,16 @@ def replace_running_loop(loop: asyncio.AbstractEventLoop | None) -> Iterator[Non
 
 def create_event_loop(create_real: Callable[[], asyncio.AbstractEventLoop]) -> asyncio.AbstractEventLoop:
     thread = ScheduledThread.running.get(get_ident())
-    return ScheduledLoop(thread.scheduler) if thread else create_real()
+    if thread is None:
+        return create_real()
+    return create() if (create := thread.scheduler.create_loop) else ScheduledLoop(thread.scheduler)
 
 
-def _get_task(handle: Any) -> object:
+def get_task(handle: Any) -> object:
     return getattr(handle._callback, "__self__", None)
 
 
-def _get_actor(handle: Any) -> Actor:
+def get_actor(handle: Any) -> Actor:
     """Return the actor that scheduled a callback."""
     actor: Actor = handle._context.get(current_actor, FACTORY)
     return actor
@@ -369,7 +374,7 @@ def _get_actor(handle: Any) -> Actor:
 def _is_client_timeout(timer: Any) -> bool:
     name = getattr(timer._callback, "__name__", "").lower()
     is_timeout = not _is_asyncio_sleep(timer) and any(word in name for word in _TIMEOUT_WORDS)
-    return is_timeout and _get_actor(timer).role is Role.CLIENT
+    return is_timeout and get_actor(timer).role is Role.CLIENT
 
 
 def _is_from_asyncio(callback: Any) -> bool:
@@ -404,4 +409,4 @@ def _is_sleep(timer: Any) -> bool:
     if _is_asyncio_sleep(timer):
         return True
     name = getattr(timer._callback, "__qualname__", "timeout").lower()
-    return _get_actor(timer) == FACTORY and not any(word in name for word in _TIMEOUT_WORDS)
+    return get_actor(timer) == FACTORY and not any(word in name for word in _TIMEOUT_WORDS)

@@ -19,6 +19,7 @@ import inspect
 import queue
 import sys
 from _thread import allocate_lock
+from asyncio import AbstractEventLoop
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures.thread import _worker
@@ -79,6 +80,9 @@ class ThreadScheduler:
         describe_state: Lets long calls recognise a loop that spins.
         limit: The nominal seconds after which the run is stopped.
     """
+
+    create_loop: Callable[[], AbstractEventLoop] | None = None
+    """If set, it creates the event loops that the code under test asks for."""
 
     def __init__(
         self, scope: TraceScope, clock: VirtualClock, describe_state: DescribeState, limit: float
@@ -155,6 +159,10 @@ class ThreadScheduler:
     def _end_long_calls(self) -> None:
         for thread in self.threads:
             thread.recent_steps, thread.long_call = 0, None
+
+    def run_code(self, thread: ScheduledThread, function: Action) -> object:
+        """Call code under test in the calling thread, with scheduling points."""
+        return run_traced(thread.trace_call, function)
 
     def fail(self, error: BaseException) -> None:
         """End the run with an exception, which the test's thread raises."""
@@ -236,10 +244,11 @@ class ThreadScheduler:
             runnable = [self.main]
         if not runnable or self.clock.is_exhausted:
             self.is_over, runnable = True, [self.main]
-        picked = 0
-        if len(runnable) > 1:
-            picked = self.choices.pick(len(runnable), list(map(_identify_option, runnable)))
-        self._switch(thread, runnable[picked])
+        self._switch(thread, self._choose(thread, runnable) if len(runnable) > 1 else runnable[0])
+
+    def _choose(self, current: ScheduledThread, runnable: Sequence[ScheduledThread]) -> ScheduledThread:
+        self.choices.current = current.actor
+        return runnable[self.choices.pick(len(runnable), list(map(_identify_option, runnable)))]
 
     def _switch(self, thread: ScheduledThread, chosen: ScheduledThread) -> None:
         """Run `chosen` in place of `thread`, the caller. If `chosen` waits for a timer, that expires."""

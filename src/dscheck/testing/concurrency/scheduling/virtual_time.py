@@ -65,6 +65,11 @@ class VirtualClock:
             self.background_sites.add(site)
         return self.now * _STRETCH if site in self.stretched_sites else self.now
 
+    def read_wall(self, origin: int) -> float:
+        """Return the seconds since `origin` on the wall clock, which shows `origin` when a run starts."""
+        del origin
+        return self.read()
+
     def note_progress(self) -> None:
         self.idle_timers = self.idle_steps = 0
 

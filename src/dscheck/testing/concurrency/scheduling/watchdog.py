@@ -103,27 +103,27 @@ class _Watchdog:
             if thread == self._test_thread and self.can_signal and _SIGNAL:
                 signal.pthread_kill(thread, _SIGNAL)
             elif is_waiting and frame and frame.f_trace and frame.f_trace_opcodes:
-                # The thread may be waiting in `with lock:`. Since Python 3.14, `_raise_in` would take effect
+                # The thread may be waiting in `with lock:`. Since Python 3.14, `raise_in` would take effect
                 # after it has got the lock but before the block begins, and the lock would stay held.
                 frame.f_trace = _abandon_at_next_instruction
             elif is_interruptible(sys._current_frames().get(thread)):
-                _raise_in(thread)
+                raise_in(thread, Abandoned)
 
 
 def _abandon_at_next_instruction(*_: object) -> NoReturn:
     raise Abandoned
 
 
-def _raise_in(thread: int) -> None:
-    """Raise Abandoned in another thread, as soon as it runs Python code again.
+def raise_in(thread: int, error: type[BaseException]) -> None:
+    """Raise an exception in another thread, as soon as it runs Python code again.
 
     A thread that is blocked in C may never do so. The interpreter's flag for a pending exception then stays
     set, and in Python 3.11 that makes traced code hang. Delivering such an exception to any thread clears the
     flag. So this thread sends one to itself too, and ignores it.
     """
-    with suppress(Abandoned):
+    with suppress(error):
         for ident in (thread, get_ident()):
-            ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(ident), ctypes.py_object(Abandoned))
+            ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(ident), ctypes.py_object(error))
 
 
 def _abandon(_: int, frame: FrameType | None) -> None:

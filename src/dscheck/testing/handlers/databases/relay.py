@@ -34,6 +34,8 @@ class Controller(Protocol):
     def claim(self, link: Link) -> bool:
         """Return whether the test serves the link's request, which is a step or is blocked."""
 
+    def note_use(self, link: Link) -> None: ...
+
     def fail(self, error: BaseException) -> None: ...
 
 
@@ -46,6 +48,8 @@ class Link:
         self.store, self.session = store, session
         self.ports = port, client.getsockname()[1]
         """The client's port and the relay's."""
+        self.is_async = False
+        """Whether the client waits for replies in a scheduled event loop."""
         self.request: Request | None = None
         self.is_sent = False
         self.is_claimed = False
@@ -83,6 +87,8 @@ class Link:
         if not self.request and not self.is_closed:
             with self._close_on_error():
                 self.request, self.is_sent = self.session.take_request(), False
+            if self.request and self._relay.controller:
+                self._relay.controller.note_use(self)
         return self.request
 
     def poll(self) -> bool:
@@ -90,10 +96,11 @@ class Link:
         with self._close_on_error():
             if self.request and not self.is_sent:
                 self.is_sent, self._sent_at = True, monotonic()
+                self._relay.changes += 1
                 self.request.send()
             if self.request and self.request.poll():
                 self.request = None
-                self._relay.has_news = True
+                self._relay.changes += 1
             elif self.request and self._has_input_ended:
                 self.close()
         return self.request is None
@@ -103,12 +110,14 @@ class Link:
             if self.request:
                 self.request.expire()
         self.request = None
+        self._relay.changes += 1
 
     def abort(self) -> None:
         with self._relay.lock(), self._close_on_error():
             if self.request:
                 self.close()
             elif not self.is_closed:
+                self._relay.changes += 1
                 self.session.abort()
 
     def close(self) -> None:
@@ -116,6 +125,7 @@ class Link:
             return
         self.is_closed, self.request = True, None
         self._relay.links.remove(self)
+        self._relay.changes += 1
         if not self._has_input_ended:
             self._relay.selector.unregister(self._client)
         with self._client, suppress(OSError, EOFError):  # the server may have closed its end
@@ -165,8 +175,9 @@ class Relay:
         self.links: list[Link] = []
         self.ports: set[int] = set()
         self.controller: Controller | None = None
-        self.has_news = False
-        """Whether a request has ended since the subscribers last got their messages."""
+        self.changes = 0
+        """Counts the events after which a blocked request may go on, or a subscriber may have a message."""
+        self._published_changes = 0
         self._lock = RLock()
         self._is_serving = False
 
@@ -177,13 +188,19 @@ class Relay:
         The garbage collector is off meanwhile: a finalizer that sent a request would never get its reply.
         """
         with self._lock, leave_scheduler():
-            was_enabled = gc.isenabled()
-            gc.disable()
+            was_enabled = self.disable_collector()
             try:
                 yield
             finally:
                 if was_enabled:
                     gc.enable()
+
+    def disable_collector(self) -> bool:
+        """Turn the garbage collector off, and return whether it was on."""
+        with self._lock:
+            was_enabled = gc.isenabled()
+            gc.disable()
+        return was_enabled
 
     def listen(self, store: Store, create_session: Callable[[], Session], cleanup: ExitStack) -> int:
         """Accept the clients of a store until `cleanup` is closed, and return the port."""
@@ -212,8 +229,8 @@ class Relay:
             link.advance()
         while self.ports and (events := self.selector.select(0)):
             events[0][0].data()  # it may close other sockets, so the other events are requested again
-        if self.has_news:
-            self.has_news = False
+        if self._published_changes != self.changes:
+            self._published_changes = self.changes
             for link in [link for link in self.links if link.session.is_subscribed]:
                 link.advance()
 

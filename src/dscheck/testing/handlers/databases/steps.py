@@ -47,6 +47,10 @@ class Step(ABC):
     def end(self, result: str) -> None:
         """Record the result for the report. Raises Crashed or ReplyLost if the schedule says so."""
 
+    @abstractmethod
+    def amend(self, result: str) -> None:
+        """Replace the recorded result, as more of its rows become known."""
+
 
 class StepScheduler(ABC):
     @abstractmethod

@@ -1,0 +1,115 @@
+"""What the schedules of a test have covered, and the summary of a pass."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from math import inf
+
+from dscheck.common.account import Account, Doubt, Exercise
+from dscheck.common.formatting import plural
+from dscheck.testing.handlers.databases.base import Store
+from dscheck.testing.handlers.execution.records import Fault, RunRecord
+from dscheck.testing.handlers.execution.run import Scenario
+from dscheck.testing.summaries import require_nonvacuous
+
+_CONNECT = "make the code connect to db.url (or db.path for SQLite), and not to the server itself"
+
+
+class Coverage:
+    def __init__(self, scenario: Scenario) -> None:
+        self.schedules = 0
+        self.complete_preemptions = -1.0
+        self.is_repeatable = True
+        self.accepted: Counter[str] = Counter()
+        self.warnings: dict[str, None] = {}
+        self._scenario = scenario
+        self._faults: Counter[Fault] = Counter()
+        self._requests: Counter[str] = Counter()
+        """By the label of each handler."""
+        self._used: set[Store | None] = set()
+        self._assumptions: set[str] = set()
+        self._has_overlap = False
+
+    def add(self, record: RunRecord) -> None:
+        self.schedules += 1
+        self._has_overlap |= record.has_overlap
+        self._assumptions |= record.assumptions
+        self._used.update(event.store for event in record.events)
+        self._requests.update({handler.label: handler.requests for handler in record.handlers.values()})
+        if record.fault:
+            self._faults[record.fault] += 1
+
+    def note_complete(self, preemptions: float) -> None:
+        self.complete_preemptions = preemptions
+
+    def summarize(self, comparison: Sequence[str]) -> str:
+        """Return the summary of a pass. Raises DscheckError if the test could not have failed."""
+        options = self._scenario.options
+        account = Account(
+            exercised=(Exercise("schedule", self.schedules),),
+            untested=tuple(self._list_doubts()),
+            warnings=tuple(self._list_warnings()),
+            allow_vacuous=options.allow_vacuous,
+            strict=options.strict,
+        )
+        require_nonvacuous(self._scenario.name, account)
+        rows = [
+            *(
+                ("faults", f"{plural(count, 'schedule')} with {fault}")
+                for fault, count in self._faults.items()
+            ),
+            *(("compared", text) for text in comparison),
+            *(
+                ("accepted", f"{entry} ({plural(count, 'schedule')})")
+                for entry, count in self.accepted.items()
+            ),
+            *(("assumed", text) for text in sorted(self._assumptions)),
+            *(
+                ("warning", text)
+                for text in (*account.warnings, *(doubt.reason for doubt in account.untested))
+            ),
+        ]
+        headline = f"{plural(self.schedules, 'schedule')} passed, {self._describe_completeness()}"
+        return "\n".join([headline, *(f"  {title:<9} {text}" for title, text in rows)])
+
+    def _describe_completeness(self) -> str:
+        if not self.is_repeatable or self.complete_preemptions < 0:
+            return "which are only a sample"
+        if self.complete_preemptions == inf:
+            return "complete for any number of preemptions"
+        return f"complete to {plural(int(self.complete_preemptions), 'preemption')}"
+
+    def _list_doubts(self) -> Iterator[Doubt]:
+        scenario = self._scenario
+        if not self._requests:
+            yield Doubt("the test never called concurrently()", "pass its handlers to that function")
+            return
+        if unused := [store.name for store in scenario.stores if store not in self._used]:
+            yield Doubt(f'no request of a handler reached database("{unused[0]}")', _CONNECT)
+        elif scenario.stores and (idle := [label for label, count in self._requests.items() if not count]):
+            yield Doubt(f"no request of {idle[0]} reached a database", _CONNECT)
+        elif not self._has_overlap and not (self._faults and len(self._requests) == 1):
+            yield Doubt("the handlers never overlapped", self._advise_on_overlap())
+        elif scenario.options.has_faults and not self._faults:
+            remedy = "only async handlers can be cancelled" if scenario.options.cancel else "raise schedules="
+            yield Doubt("no schedule had a fault", remedy)
+
+    def _advise_on_overlap(self) -> str:
+        if len(self._requests) == 1:
+            return "pass two or more to concurrently()"
+        if self.complete_preemptions < 1:
+            return "raise schedules="
+        if self._scenario.stores:
+            return "a blocking driver stops all tasks, so use plain functions or an async driver"
+        return "tasks switch only where they wait, so let test doubles `await asyncio.sleep(0)`"
+
+    def _list_warnings(self) -> Iterator[str]:
+        yield from self.warnings
+        if not self.is_repeatable:
+            yield "the same schedule took different steps; create caches, pools and threads in the test's body"
+        elif self.complete_preemptions < (wanted := self._scenario.options.preemptions or 1):
+            yield f"not all schedules with {plural(wanted, 'preemption')} were run; raise schedules="
+        for entry in self._scenario.options.accept:
+            if entry not in self.accepted:
+                yield f"no schedule had the accepted outcome {entry!r}"

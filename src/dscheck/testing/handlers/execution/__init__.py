@@ -1,0 +1,14 @@
+"""Runs the body of a test once.
+
+* `run`: sets up the scheduler, and calls the body.
+* `group`: starts the handlers of one call of `concurrently`, and retries them after a fault.
+* `records`: what a run leaves for the checks and the report.
+* `source_lines`: finds the user's line behind a request.
+
+With a database, no code is traced, and handlers switch only where they make a request or wait:
+
+* `requests`: the scheduler for that, which also injects the faults.
+* `relayed`: extends it to the requests that come through the relay.
+* `socket_loop`: the event loop for async drivers.
+* `clock`: virtual time beside a server's real clock.
+"""

@@ -1,0 +1,48 @@
+"""Virtual time beside a server that has a real clock.
+
+Sleeps and timeouts take no real time. But the wall clock cannot stand still as it does without a database:
+code compares it with the server's `now()`, and uses timestamps as versions. So it shows the real time, plus
+the time that was skipped.
+
+An SQL server does not notice skipped time, so a lease there would never expire. A failure is therefore
+confirmed by a run that really waits.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from time import sleep, time
+from typing import Final
+
+from dscheck.testing.concurrency.scheduling.virtual_time import HIGH_TIMER_LIMIT, VirtualClock
+from dscheck.testing.handlers.databases.base import Store
+from dscheck.testing.handlers.databases.relay import get_relay
+
+MAX_REAL_SECONDS: Final = 5.0
+"""A run really waits for at most this long, which is less than the watchdog allows."""
+
+
+class ServerClock(VirtualClock):
+    def __init__(self, stores: Sequence[Store], *, really_waits: bool) -> None:
+        super().__init__(HIGH_TIMER_LIMIT)
+        self.skipped = 0.0
+        self._stores, self._really_waits = stores, really_waits
+
+    def read(self) -> float:
+        return self.now
+
+    def read_wall(self, origin: int) -> float:
+        return time() - origin + self.skipped
+
+    def advance(self, wake_time: float, *, is_idle: bool = True) -> None:
+        start = self.now
+        super().advance(wake_time, is_idle=is_idle)
+        if not (seconds := self.now - start):
+            return
+        if self._really_waits and self.now <= MAX_REAL_SECONDS:
+            sleep(seconds)
+            return
+        self.skipped += seconds
+        with get_relay().lock():
+            for store in self._stores:
+                store.pass_time(seconds)

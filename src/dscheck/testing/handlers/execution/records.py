@@ -1,0 +1,82 @@
+"""What a run leaves for the checks and the report."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Any
+
+from dscheck.testing.concurrency.scheduling.actors import Actor
+from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
+from dscheck.testing.handlers.comparison.outcomes import Outcome
+from dscheck.testing.handlers.databases.base import Store
+
+
+class Fault(StrEnum):
+    CRASH = "a crash"
+    LOST_REPLY = "a lost reply"
+    CANCELLATION = "a cancellation"
+
+
+@dataclass(eq=False)
+class Handler:
+    function: Any
+    name: str
+    label: str
+    """The name, with a number if another handler has the same."""
+    actor: Actor
+    thread: ScheduledThread | None = None
+    task: asyncio.Task[None] | None = None
+    is_running: bool = False
+    has_ended: bool = False
+    result: object = None
+    error: BaseException | None = None
+    fault: Fault | None = None
+    is_retry: bool = False
+    requests: int = 0
+    """The number of its steps in this attempt."""
+
+    @property
+    def is_crashing(self) -> bool:
+        return self.fault is Fault.CRASH and not self.is_retry
+
+
+@dataclass
+class Event:
+    """A row of the report: a request, or a remark such as "crashes"."""
+
+    actor: Actor
+    text: str
+    location: str = ""
+    result: str = ""
+    store: Store | None = None
+    """The database, if this is a request."""
+
+
+@dataclass
+class RunRecord:
+    outcome: Outcome
+    handlers: dict[Actor, Handler] = field(default_factory=dict)
+    events: list[Event] = field(default_factory=list)
+    lines: list[ExecutedLine] | None = None
+    """The executed lines, if they were requested and there is no database."""
+    places: list[str] = field(default_factory=list)
+    """With a database, the source line of the latest request at each choice."""
+    error: BaseException | None = None
+    """The exception of the body, or else one of a thread or task that no code has retrieved."""
+    waiting: dict[str, str] = field(default_factory=dict)
+    """After a hang, the source line of each handler that has not ended, by its label."""
+    fault: Fault | None = None
+    has_overlap: bool = False
+    seconds: float = 0.0
+    """The virtual time at its end."""
+    skipped_seconds: float = 0.0
+    """The part of that time which has not passed for some database."""
+    assumptions: set[str] = field(default_factory=set)
+
+    def add_remark(self, actor: Actor, text: str) -> None:
+        self.events.append(Event(actor, text))
+        if self.lines is not None:
+            self.lines.append(ExecutedLine(actor, "", 0, mark=text))

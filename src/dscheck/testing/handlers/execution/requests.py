@@ -1,0 +1,260 @@
+"""The thread scheduler with one more kind of step: a request to a database.
+
+No code is traced. A request may come from a handler's own thread, or from one that works for it, such as an
+event loop or the worker of an executor. Such threads run as soon as they can, without a choice, so whatever
+they do follows from the last choice. It is attributed to the handler that was chosen, the *active* one.
+
+A reply may be late, too. That matters only to state in memory, as when a handler caches what it has read, so
+it is tried only as the single preemption of a schedule.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Callable, Sequence
+from math import inf
+from threading import get_ident
+from typing import Any, Final, NoReturn
+
+from dscheck.common.errors import DscheckError
+from dscheck.testing.concurrency.scheduling.actors import EVENT, FACTORY, Actor
+from dscheck.testing.concurrency.scheduling.schedules import Choices
+from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
+from dscheck.testing.concurrency.scheduling.stack_frames import NOT_UNDER_TEST, get_package
+from dscheck.testing.concurrency.scheduling.threads import (
+    Abandoned,
+    ScheduledThread,
+    ThreadScheduler,
+    never,
+)
+from dscheck.testing.concurrency.scheduling.watchdog import raise_in
+from dscheck.testing.handlers.databases.base import Store
+from dscheck.testing.handlers.databases.steps import Connection, Crashed, ReplyLost, Step, StepScheduler
+from dscheck.testing.handlers.execution.clock import ServerClock
+from dscheck.testing.handlers.execution.records import Event, Fault, RunRecord
+from dscheck.testing.handlers.execution.source_lines import list_frames, locate
+
+SPIN_SECONDS: Final = 0.001
+"""A handler that polls without sleeping is made to sleep this long now and then, so that others can run."""
+_SPIN_REPEATS: Final = 5
+"""It counts as polling once a request has had the same result this often, and no other handler has run."""
+_TIME_SLICE_REQUESTS: Final = 200
+_MAX_REQUESTS: Final = 20_000
+_MAX_REFUSALS: Final = 10
+"""A crashed handler gets connection errors. If it goes on after this many, it is interrupted."""
+
+
+def always() -> bool:
+    return True
+
+
+def can_run(thread: ScheduledThread) -> bool:
+    return thread.is_ready is None or thread.is_ready()
+
+
+class RequestScheduler(ThreadScheduler, StepScheduler):
+    """Lets the schedule order the requests to `stores`, and inject one of `faults`."""
+
+    clock: ServerClock
+
+    def __init__(
+        self,
+        scope: TraceScope,
+        clock: ServerClock,
+        record: RunRecord,
+        stores: Sequence[Store],
+        faults: Sequence[Fault],
+    ) -> None:
+        super().__init__(scope, clock, lambda variables: None, inf)
+        self.record = record
+        self.active = FACTORY
+        self.active_task: asyncio.Task[Any] | None = None
+        self.is_in_group = False
+        """Outside of `concurrently`, requests are neither held nor recorded."""
+        self.namespaces: dict[int, dict[str, Any]] = {}
+        """By id, the globals of the code that has made requests, and so may hold a lock during one."""
+        self._stores, self._faults = stores, faults
+        self._at_step: set[ScheduledThread] = set()
+        self._users: dict[Connection, Actor] = {}
+        self._slice: Counter[tuple[str, str]] = Counter()
+        """The requests since the last switch between handlers, by text and result."""
+        self._place = ""
+        self._has_preempted = False
+        self._refusals = 0
+
+    def begin_step(self, thread: ScheduledThread, connection: Connection, text: str) -> Step:
+        self.note_use(connection)
+        self._require_alive(thread)
+        event = Event(self.active, text, store=connection.store)
+        if self.is_in_group:
+            self._place = event.location = self._locate(thread)
+            self._wait_for_turn(thread)
+            if self._pick_fault([Fault.CRASH]):
+                self.record.events.append(Event(self.active, f"crashes before {text}", event.location))
+                raise Crashed
+            self.record.events.append(event)
+            if handler := self.record.handlers.get(self.active):
+                handler.requests += 1
+        return _Step(self, thread, event)
+
+    def end_step(self, thread: ScheduledThread, event: Event) -> None:
+        if not self.is_in_group:
+            return
+        self._slice[event.text, event.result] += 1
+        if fault := self._pick_fault([Fault.CRASH, Fault.LOST_REPLY]):
+            self.record.add_remark(self.active, "crashes" if fault is Fault.CRASH else "loses that reply")
+            raise Crashed if fault is Fault.CRASH else ReplyLost
+        if self._has_preempted:
+            return
+        self.wait_at_step(thread, always)
+        if self._has_preempted:
+            self.choices = Choices()
+
+    def wait_at_step(
+        self, thread: ScheduledThread, is_ready: Callable[[], bool], timeout: float | None = None
+    ) -> None:
+        self._at_step.add(thread)
+        try:
+            self.wait(thread, is_ready, inf if timeout is None else self.clock.now + timeout, is_sleep=False)
+        finally:
+            self._at_step.discard(thread)
+
+    def note_use(self, connection: Connection) -> None:
+        self._users[connection] = self.active
+        if connection.store not in self._stores:
+            self.fail(
+                DscheckError(
+                    f'the test uses a database("{connection.store.name}") that is not restored between its '
+                    "runs: pass that to @interleavings too"
+                )
+            )
+
+    def abort_connections(self, actor: Actor) -> None:
+        """Release the locks of a crashed handler. Its idle connections stay open, as they may be in a pool."""
+        for connection, user in list(self._users.items()):
+            if user == actor:
+                connection.abort()
+
+    def wait(
+        self, thread: ScheduledThread, is_ready: Callable[[], bool], wake_time: float, *, is_sleep: bool
+    ) -> None:
+        handler = self.record.handlers.get(self.active)
+        if is_ready is never and handler and handler.is_crashing and thread is handler.thread:
+            raise Crashed
+        thread.actor = self.active
+        super().wait(thread, is_ready, wake_time, is_sleep=is_sleep)
+
+    def finish(self, thread: ScheduledThread) -> None:
+        self.threads = [other for other in self.threads if not other.has_ended]
+        super().finish(thread)
+
+    def _wait_for_turn(self, thread: ScheduledThread) -> None:
+        if len(self.record.events) > _MAX_REQUESTS:
+            self.fail(
+                DscheckError(
+                    f"no verdict: one run was stopped after {_MAX_REQUESTS:,} requests, at {self._place}. "
+                    "If that loop is not endless, give it less to do"
+                )
+            )
+        if max(self._slice.values(), default=0) >= _SPIN_REPEATS or len(self._slice) >= _TIME_SLICE_REQUESTS:
+            self._slice.clear()
+            self.wait(thread, never, self.clock.now + SPIN_SECONDS, is_sleep=True)
+        else:
+            self.wait_at_step(thread, always)
+        self._require_alive(thread)
+
+    def _require_alive(self, thread: ScheduledThread) -> None:
+        if self.is_over:
+            self._refuse(thread, Abandoned)
+        if (handler := self.record.handlers.get(self.active)) and handler.is_crashing:
+            if handler.task and self._refusals >= _MAX_REFUSALS:
+                handler.task.cancel()
+            self._refuse(thread, Crashed)
+
+    def _refuse(self, thread: ScheduledThread, error: type[BaseException]) -> NoReturn:
+        self._refusals += 1
+        if self._refusals > _MAX_REFUSALS and thread.ident != get_ident():
+            self._refusals = 0
+            raise_in(thread.ident, error)
+        raise error
+
+    def _pick_fault(self, possible: Sequence[Fault]) -> Fault | None:
+        faults = [fault for fault in possible if fault in self._faults]
+        handler = self.record.handlers.get(self.active)
+        if not faults or self.record.fault or not handler or not handler.is_running:
+            return None
+        self.record.places.append(self._place)
+        if picked := self.choices.pick(1 + len(faults), [self.active, EVENT]):
+            handler.fault = self.record.fault = faults[picked - 1]
+            self._has_preempted = True
+        return handler.fault
+
+    def _locate(self, thread: ScheduledThread) -> str:
+        frames = list_frames(thread, None) + list_frames(None, self.active_task)
+        if (handler := self.record.handlers.get(self.active)) and handler.thread is not thread:
+            frames += list_frames(handler.thread, handler.task)
+        self.namespaces.update(
+            (id(frame.f_globals), frame.f_globals)
+            for frame in frames
+            if get_package(frame) not in NOT_UNDER_TEST
+        )
+        return locate(frames)
+
+    def _follows_last_choice(self, thread: ScheduledThread) -> bool:
+        is_other_handler = (
+            not thread.is_background and thread is not self.main and thread.actor != self.active
+        )
+        return thread not in self._at_step and not is_other_handler and can_run(thread)
+
+    def _list_runnable(self, current: ScheduledThread) -> list[ScheduledThread]:
+        """Return a thread that needs no choice, or else the options: round robin from the active handler."""
+        runnable = super()._list_runnable(current)
+        for thread in sorted(runnable, key=lambda thread: thread is current):
+            if self._follows_last_choice(thread):
+                thread.actor = self.active
+                return [thread]
+        ready = [thread for thread in self.threads if thread in runnable and can_run(thread)]
+        ready.sort(key=lambda thread: (thread.actor < self.active, thread.actor))
+        return ready + [thread for thread in runnable if thread not in ready]
+
+    def _choose(self, current: ScheduledThread, runnable: Sequence[ScheduledThread]) -> ScheduledThread:
+        if not self.is_in_group:
+            return runnable[0]
+        self.record.places.append(self._place)
+        current.actor = self.active
+        chosen, default = super()._choose(current, runnable), runnable[0]
+        if chosen is not default and (default.actor == self.active or not can_run(chosen)):
+            self._has_preempted = True
+        return chosen
+
+    def _switch(self, thread: ScheduledThread, chosen: ScheduledThread) -> None:
+        if chosen.actor != self.active:
+            self.active, self.active_task = chosen.actor, None
+            self._slice.clear()
+        elif not can_run(chosen):
+            self._slice.clear()
+        super()._switch(thread, chosen)
+
+
+class _Step(Step):
+    def __init__(self, scheduler: RequestScheduler, thread: ScheduledThread, event: Event) -> None:
+        self._scheduler, self._thread, self._event = scheduler, thread, event
+        self._has_waited = False
+
+    def wait(self, is_ready: Callable[[], bool], timeout: float | None) -> bool:
+        if not self._has_waited and not self._scheduler.is_in_group:
+            self._scheduler.record.events.append(self._event)  # it may explain a hang of the body
+        self._event.result, self._has_waited = "waits", True
+        self._scheduler.wait_at_step(self._thread, is_ready, timeout)
+        return is_ready()
+
+    def end(self, result: str) -> None:
+        if self._has_waited:
+            self._event = Event(self._event.actor, "the wait ends", self._event.location)
+            self._scheduler.record.events.append(self._event)
+        self._event.result = result
+        self._scheduler.end_step(self._thread, self._event)
+
+    def amend(self, result: str) -> None:
+        self._event.result = result

@@ -1,0 +1,283 @@
+"""Runs the body of a test once: under a schedule, or with its handlers in a serial order.
+
+After a hang, the scheduler unwinds the body and the handlers, as it does the clients of the race finder.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import random
+import sys
+import time
+from collections.abc import Callable, Hashable, Sequence
+from contextlib import ExitStack
+from contextvars import copy_context
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, ClassVar, Final
+from unittest import SkipTest
+
+from dscheck.common.errors import DscheckError
+from dscheck.testing.concurrency.scheduling.actors import FACTORY, Actor
+from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs, current_inputs
+from dscheck.testing.concurrency.scheduling.patching import Patcher
+from dscheck.testing.concurrency.scheduling.schedules import Choices
+from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
+from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop, replace_running_loop
+from dscheck.testing.concurrency.scheduling.threads import Abandoned, ThreadScheduler
+from dscheck.testing.concurrency.scheduling.virtual_time import HIGH_TIMER_LIMIT, VirtualClock
+from dscheck.testing.concurrency.search.fingerprints import Locks, take_fingerprint
+from dscheck.testing.handlers.comparison.outcomes import Outcome
+from dscheck.testing.handlers.databases.base import Store, Table
+from dscheck.testing.handlers.databases.relay import get_relay
+from dscheck.testing.handlers.execution.clock import ServerClock
+from dscheck.testing.handlers.execution.group import Group, add_handlers
+from dscheck.testing.handlers.execution.records import Fault, RunRecord
+from dscheck.testing.handlers.execution.relayed import RelayScheduler
+from dscheck.testing.handlers.execution.socket_loop import SocketLoop
+from dscheck.testing.handlers.execution.source_lines import list_frames, locate
+from dscheck.testing.handlers.options import InterleavingOptions
+
+BODY_LABEL: Final = "the test"
+_MAX_NOMINAL_SECONDS: Final = 20.0
+
+
+@dataclass
+class Scenario:
+    """What the runs of one test share."""
+
+    name: str
+    body: Callable[[], Any]
+    options: InterleavingOptions
+    stores: Sequence[Store]
+    patcher: Patcher
+    scope: TraceScope
+    async_actors: set[Actor] = field(default_factory=set)
+
+
+class Run:
+    """One run.
+
+    Args:
+        choices: The schedule. In a serial run, these choose the order of the handlers instead.
+        is_probe: Whether handlers get other random values and generated ids, to show where those end up.
+        is_confirmation: Whether it repeats a failure, with real waits or with a log of the executed lines.
+    """
+
+    current: ClassVar[Run | None] = None
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        choices: Choices,
+        *,
+        is_serial: bool = False,
+        is_probe: bool = False,
+        is_confirmation: bool = False,
+    ) -> None:
+        self._scenario, self._choices = scenario, choices
+        self._is_serial, self._is_probe = is_serial, is_probe
+        self._record = RunRecord(Outcome({}, [], [], 0.0, 0.0))
+        self._group: Group | None = None
+        self._group_count = 0
+        self._is_awaited = True
+        self._has_body_ended = False
+        self._body_task: asyncio.Task[None] | None = None
+        self._has_own_clock = not all(store.follows_virtual_time for store in scenario.stores)
+        """Whether some database does not notice the time that is skipped."""
+        self._scheduler: ThreadScheduler
+        self._loop: ScheduledLoop
+        if scenario.stores:
+            self._schedule_requests(really_waits=is_confirmation and self._has_own_clock)
+        else:
+            self._schedule_instructions(logs_lines=is_confirmation)
+
+    def _schedule_requests(self, *, really_waits: bool) -> None:
+        scenario = self._scenario
+        wanted = {Fault.CRASH: scenario.options.crash, Fault.LOST_REPLY: scenario.options.lose_replies}
+        faults = [fault for fault, is_wanted in wanted.items() if is_wanted]
+        clock = ServerClock(scenario.stores, really_waits=really_waits)
+        scheduler = RelayScheduler(scenario.scope, clock, self._record, scenario.stores, faults)
+        scheduler.create_loop = partial(SocketLoop, scheduler)
+        self._scheduler, self._loop = scheduler, SocketLoop.attach_shared(scheduler)
+
+    def _schedule_instructions(self, *, logs_lines: bool) -> None:
+        scope, clock = self._scenario.scope, VirtualClock(HIGH_TIMER_LIMIT)
+
+        def describe_state(variables: list[object]) -> Hashable | None:
+            state = take_fingerprint(variables, Locks(), scope, is_thorough=True)
+            return (state.key, clock.now, clock.idle_timers, clock.idle_steps) if state.is_complete else None
+
+        self._scheduler = ThreadScheduler(scope, clock, describe_state, _MAX_NOMINAL_SECONDS)
+        self._loop = ScheduledLoop(self._scheduler)
+        self._loop.is_discovering = self._is_serial
+        self._record.lines = [] if logs_lines else None
+
+    def execute(self) -> RunRecord:
+        random.seed(0)  # for background threads; the body and each handler have a generator of their own
+        with ExitStack() as stack:
+            stack.callback(setattr, Run, "current", None)
+            Run.current = self
+            stack.callback(self._restore_data)
+            if not self._scenario.stores:
+                stack.enter_context(self._scenario.scope.module_state.isolate())
+            stack.enter_context(self._scheduler.activate())
+            stack.enter_context(self._loop.activate())
+            stack.callback(self._complete_record)
+            copy_context().run(self._run_body)
+        if not self._is_awaited:
+            raise DscheckError("the handlers never ran: in an `async def`, write `await concurrently(...)`")
+        if isinstance(self._scheduler, RelayScheduler):
+            for namespace in self._scheduler.namespaces.values():
+                self._scenario.patcher.patch_namespace(namespace)
+        return self._record
+
+    def _run_body(self) -> None:
+        current_inputs.set(CallInputs(self._scenario.name))
+        self._record.outcome.start = time.time()
+        try:
+            with replace_running_loop(None):
+                result = self._scenario.body()
+            if inspect.isawaitable(result):
+                self._body_task = asyncio.ensure_future(result, loop=self._loop)
+                self._loop.run_until(self._body_task.done)
+                self._body_task.result()
+        except BaseException as error:
+            if not _is_failure(error):
+                raise
+            self._record.error = error
+        self._has_body_ended = not self._scheduler.is_over
+
+    def run_group(self, functions: Sequence[object], *, return_exceptions: bool) -> Any:
+        """Implement `concurrently`."""
+        if not functions or not all(callable(one) or inspect.isawaitable(one) for one in functions):
+            raise DscheckError("concurrently() takes functions: write concurrently(f, lambda: g(1)), not f()")
+        if self._group:
+            self._scheduler.fail(
+                DscheckError("calls of concurrently() overlap: pass all handlers to one call")
+            )
+            raise Abandoned
+        if isinstance(loop := asyncio._get_running_loop(), ScheduledLoop):
+            self._is_awaited = False
+            return self._await_group(loop, functions, return_exceptions)
+        with replace_running_loop(self._loop):
+            group = self._begin_group(self._loop, functions)
+            self._loop.run_until(group.ended.done)
+            self._loop.run_until(_wait_until_idle(self._loop).done)
+        return self._end_group(group, return_exceptions)
+
+    async def _await_group(
+        self, loop: ScheduledLoop, functions: Sequence[object], return_exceptions: bool
+    ) -> list[object]:
+        self._is_awaited = True
+        group = self._begin_group(loop, functions)
+        await group.ended
+        await _wait_until_idle(loop)
+        return self._end_group(group, return_exceptions)
+
+    def _begin_group(self, loop: ScheduledLoop, functions: Sequence[object]) -> Group:
+        scenario, scheduler = self._scenario, self._scheduler
+        handlers = add_handlers(self._record, functions)
+        seed = f"{scenario.name} {self._is_probe}"
+        self._group = Group(handlers, loop, self._record, seed, scenario.async_actors)
+        self._group_count += 1
+        if self._is_serial:
+            self._record.outcome.initial += self._read_data()
+        if self._is_probe:
+            for store in scenario.stores:
+                with get_relay().lock():
+                    store.skip_ids()
+        if isinstance(scheduler, RelayScheduler):
+            scheduler.finish_requests()
+            scheduler.is_in_group, scheduler.active = True, FACTORY
+        elif self._group_count == 1:
+            scenario.scope.module_state.save()  # what the body itself wrote is not undone
+        scheduler.lines = self._record.lines
+        if self._is_serial:
+            rest = list(handlers)
+            self._group.start_serially([rest.pop(self._choices.pick(len(rest))) for _ in handlers])
+        else:
+            scheduler.choices = self._choices
+            loop.list_cancellations = self._group.list_cancellations if scenario.options.cancel else list
+            self._group.start_concurrently()
+        return self._group
+
+    def _end_group(self, group: Group, return_exceptions: bool) -> list[object]:
+        scheduler = self._scheduler
+        self._group, scheduler.choices, scheduler.lines = None, Choices(), None
+        if isinstance(scheduler, RelayScheduler):
+            scheduler.is_in_group, scheduler.active = False, FACTORY
+        self._record.outcome.tables += self._read_data()
+        self._record.outcome.end = time.time()
+        for error in group.errors:
+            # A failed assertion is never a result.
+            if not return_exceptions or isinstance(error, AssertionError) or not isinstance(error, Exception):
+                raise error
+        return [handler.result for handler in group.handlers]
+
+    def _read_data(self) -> list[Table]:
+        if not self._scenario.options.compare:
+            return []
+        tables: list[Table] = []
+        for store in self._scenario.stores:
+            try:
+                with get_relay().lock():
+                    get_relay().pump()
+                    tables += store.read()
+            except Exception as error:  # the body must not catch it
+                self._scheduler.fail(error)
+                raise Abandoned from None
+        return tables
+
+    def _complete_record(self) -> None:
+        """Note how the run has ended, before its remaining threads and tasks are unwound."""
+        record, scheduler = self._record, self._scheduler
+        record.seconds, scheduler.lines = scheduler.clock.now, None
+        if not isinstance(scheduler.clock, ServerClock):
+            record.assumptions = self._loop.assumptions
+        elif self._has_own_clock:
+            record.skipped_seconds = scheduler.clock.skipped
+        if not self._has_body_ended:
+            record.error = None
+            record.waiting = {
+                handler.label: locate(list_frames(handler.thread, handler.task))
+                for handler in record.handlers.values()
+                if handler.is_running
+            } or {BODY_LABEL: locate(list_frames(None, self._body_task))}
+        elif record.error is None:
+            unretrieved = [task.exception() for task in self._loop.tasks if task._log_traceback]
+            errors = [
+                error
+                for error in (*scheduler.background_errors, *unretrieved)
+                if isinstance(error, Exception)
+            ]
+            # A connection error that dscheck has injected may well end a background thread.
+            if errors and record.fault not in (Fault.CRASH, Fault.LOST_REPLY):
+                record.error = errors[0]
+
+    def _restore_data(self) -> None:
+        for store in self._scenario.stores:
+            with get_relay().lock():
+                store.restore()
+
+
+def _wait_until_idle(loop: ScheduledLoop) -> asyncio.Future[None]:
+    """Return a future that completes when the work that the handlers have left running waits or has ended.
+
+    That is when the scheduler lets a timeout expire.
+    """
+    return loop.create_task(_time_out())
+
+
+async def _time_out() -> None:
+    await asyncio.wait([asyncio.get_running_loop().create_future()], timeout=0)
+
+
+def _is_failure(error: BaseException) -> bool:
+    """Return whether an exception of the body fails its schedule. Others, such as a skip, end the test."""
+    pytest = sys.modules.get("pytest")
+    if pytest and type(error) is pytest.fail.Exception:
+        return True
+    is_ordinary = isinstance(error, Exception | SystemExit | asyncio.CancelledError)
+    return is_ordinary and not isinstance(error, DscheckError | SkipTest)

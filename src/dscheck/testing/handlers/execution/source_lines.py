@@ -1,0 +1,54 @@
+"""Finds the user's source line behind a request or a wait, below the frames of drivers and ORMs."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from collections.abc import Iterable
+from os.path import basename
+from types import FrameType
+from typing import Any, Final
+
+from dscheck.common.user_frames import is_user_code
+from dscheck.testing.concurrency.scheduling.stack_frames import NOT_UNDER_TEST, get_package, iter_task_frames
+from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
+
+_DRIVERS: Final = {
+    *(
+        "psycopg",
+        "psycopg2",
+        "psycopg_pool",
+        "asyncpg",
+        "pymysql",
+        "MySQLdb",
+        "mysql",
+        "aiomysql",
+        "aiosqlite",
+    ),
+    *("redis", "valkey", "django", "asgiref", "sqlalchemy", "peewee"),
+}
+_SKIPPED: Final = _DRIVERS | NOT_UNDER_TEST
+_RUN_MODULE: Final = f"{__package__}.run"
+
+
+def list_frames(thread: ScheduledThread | None, task: asyncio.Task[Any] | None) -> list[FrameType]:
+    """Return the frames of a waiting task, or else those of a thread within the run, innermost first."""
+    if task and not task.done() and not getattr(task.get_coro(), "cr_running", False):
+        return [frame for frame in iter_task_frames(task) if frame][::-1]
+    frames = []
+    frame = sys._current_frames().get(thread.ident) if thread and not thread.has_ended else None
+    while frame and frame.f_globals.get("__name__") != _RUN_MODULE:
+        frames.append(frame)
+        frame = frame.f_back
+    return frames
+
+
+def locate(frames: Iterable[FrameType]) -> str:
+    """Return the innermost line of the user's code, or else of an installed package that is no driver."""
+    return locate_line((frame, frame.f_lineno) for frame in frames)
+
+
+def locate_line(lines: Iterable[tuple[FrameType, int]]) -> str:
+    places = [(frame.f_code.co_filename, line) for frame, line in lines if get_package(frame) not in _SKIPPED]
+    places.sort(key=lambda place: place[0].startswith("<") or not is_user_code(place[0]))
+    return f"{basename(places[0][0])}:{places[0][1]}" if places else ""

@@ -1,0 +1,64 @@
+"""The options of `@interleavings`, which documents them, and their validation."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from dscheck.common.account import check_strictness
+from dscheck.testing.concurrency.scheduling.schedules import Schedule
+from dscheck.testing.handlers.databases.base import Database
+
+
+@dataclass(frozen=True)
+class InterleavingOptions:
+    databases: Sequence[Database]
+    crash: bool
+    lose_replies: bool
+    cancel: bool
+    compare: bool
+    ignore: Sequence[str]
+    accept: Sequence[str]
+    schedules: int | None
+    preemptions: int | None
+    replay: Schedule | None
+    allow_vacuous: bool
+    strict: bool
+
+    def __post_init__(self) -> None:
+        __tracebackhide__ = True  # a URL that was given by mistake may have a password
+        check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)
+        if any(map(callable, self.databases)):
+            raise TypeError("interleavings needs parentheses: write @interleavings() or @interleavings(db)")
+        if not all(isinstance(database, Database) for database in self.databases):
+            raise TypeError('interleavings takes databases: write db = database("postgres"), and pass db')
+        for name, entries in (("ignore", self.ignore), ("accept", self.accept)):
+            if isinstance(entries, str):
+                raise TypeError(f"{name} must be a list: write {name}=[{entries!r}]")
+        for name, count in (("schedules", self.schedules), ("preemptions", self.preemptions)):
+            if count is not None and (type(count) is not int or count < 1):
+                raise TypeError(f"{name} must be a positive integer, not {count!r}")
+        if self.cancel and self.databases:
+            raise TypeError("cancel=True is for tests without a database: use crash=True")
+        if (self.crash or self.lose_replies) and not self.databases:
+            raise TypeError("crash= and lose_replies= act on requests: pass a database, or use cancel=True")
+
+    @property
+    def has_faults(self) -> bool:
+        return self.crash or self.lose_replies or self.cancel
+
+
+def format_schedule(schedule: Schedule) -> str:
+    """Return the value of `replay=`.
+
+    >>> format_schedule(((3, 1), (7, 2))), format_schedule(())
+    ('3:1 7:2', 'default')
+    """
+    return " ".join(f"{index}:{option}" for index, option in schedule) or "default"
+
+
+def parse_schedule(text: str) -> Schedule:
+    if not re.fullmatch(r"default|\d+:\d+( \d+:\d+)*", str(text)):
+        raise TypeError(f'replay must be copied from a report, as in replay="3:1 7:2", and not be {text!r}')
+    return tuple((int(index), int(option)) for index, option in re.findall(r"(\d+):(\d+)", text))

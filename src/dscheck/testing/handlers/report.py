@@ -1,0 +1,117 @@
+"""The report of a failing schedule. With a database, it has a column for each handler:
+
+                redeem 1                        redeem 2
+    shop.py:7   SELECT used FROM coupons -> false
+    shop.py:7                                   SELECT used FROM coupons -> false
+
+A row has one request, which may reach into the next column. `pytest -v` adds what was abridged.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from textwrap import wrap
+from traceback import format_exception
+from typing import Final
+
+from dscheck.common.text import escape_lines
+from dscheck.testing.concurrency.checking.interleaving import format_interleaving
+from dscheck.testing.concurrency.scheduling.actors import Actor
+from dscheck.testing.concurrency.scheduling.schedules import Schedule
+from dscheck.testing.handlers.execution.records import Event, RunRecord
+from dscheck.testing.handlers.execution.run import BODY_LABEL
+from dscheck.testing.handlers.failures import Failure
+from dscheck.testing.handlers.options import format_schedule
+
+_COLUMNS_WIDTH: Final = 64
+_TEXT_WIDTH: Final = 68
+_MAX_STATEMENT: Final = 120
+_MAX_RESULT: Final = 48
+_MAX_MESSAGE: Final = 160
+_MAX_ROWS: Final = 32
+_QUALIFIER: Final = re.compile(r"""('(?:[^']|'')*')|(?:["`]\w+["`]\.)?["`](\w+)["`]""")
+"""A string, or a quoted name such as `"coupon"."used"`."""
+_LONG_COLUMN_LIST: Final = re.compile(r"^SELECT ((?:(?! FROM ).){40,}) FROM ", re.IGNORECASE)
+
+
+class InterleavingFailed(AssertionError):  # noqa: N818 - it names a finding
+    def __init__(self, text: str, details: str = "") -> None:
+        super().__init__(escape_lines(text))
+        self.dscheck_details = escape_lines(details)
+
+
+def build_report(
+    failure: Failure, record: RunRecord, schedule: Schedule | None, notes: Sequence[str] = ()
+) -> InterleavingFailed:
+    """Return the exception for the test. `schedule` is None for a serial order."""
+    lines = [f"{failure.headline}{':' if failure.lines else '.'}"]
+    lines += [f"    {_shorten(line, _MAX_MESSAGE)}" for line in failure.lines]
+    labels = {actor: handler.label for actor, handler in record.handlers.items()}
+    if record.lines is None:
+        steps = "\n".join(_format_abridged(record.events, labels))
+        details = "\n".join(_format_table(record.events, labels, is_brief=False))
+    else:
+        steps = format_interleaving(record.lines, labels=labels)
+        details = format_interleaving(record.lines, labels=labels, is_brief=False)
+    lines += ["", steps, "", *notes]
+    if schedule is None:
+        lines.append("This needs no race: the handlers ran one after the other.")
+    else:
+        lines.append(f'To run this schedule first, give @interleavings replay="{format_schedule(schedule)}".')
+    if failure.entry:
+        lines.append(
+            f"If this outcome does no harm, add accept=[{json.dumps(failure.entry, ensure_ascii=False)}]."
+        )
+    if record.error is not None:
+        details += "\n\n" + "".join(format_exception(record.error))
+    return InterleavingFailed("\n".join(lines), details)
+
+
+def _format_abridged(events: Sequence[Event], labels: dict[Actor, str]) -> list[str]:
+    """Return the table. If it is too long, only the requests near a switch, a wait or a fault are kept."""
+    runs = [list(group) for _, group in groupby(events, lambda event: (event.actor, bool(event.store)))]
+    for kept in range(_MAX_ROWS // 2, 0, -1):
+        shown = [event for run in runs for event in _abridge(run, kept)]
+        if len(rows := list(_format_table(shown, labels, is_brief=True))) <= _MAX_ROWS:
+            return rows
+    return [*rows[: _MAX_ROWS // 2], "    ... (pytest -v shows all)", *rows[-_MAX_ROWS // 2 :]]
+
+
+def _abridge(events: list[Event], kept: int) -> list[Event]:
+    if (omitted := len(events) - 2 * kept) < 2:
+        return events
+    return [*events[:kept], Event(events[0].actor, f"{omitted} more; see pytest -v"), *events[-kept:]]
+
+
+def _format_table(events: Sequence[Event], labels: dict[Actor, str], *, is_brief: bool) -> Iterator[str]:
+    titles = labels | {event.actor: BODY_LABEL for event in events if event.actor not in labels}
+    width = max([_COLUMNS_WIDTH // max(len(titles), 1), *(len(title) + 2 for title in titles.values())])
+    margin = max((len(event.location) for event in events), default=0) + 2
+    yield f"    {'':{margin}}{''.join(title.ljust(width) for title in titles.values())}".rstrip()
+    for event in events:
+        indent = margin + width * list(titles).index(event.actor)
+        first, *rest = wrap(_format_event(event, is_brief=is_brief), _TEXT_WIDTH, break_on_hyphens=False) or [
+            ""
+        ]
+        yield f"    {event.location:{indent}}{first}"
+        yield from (f"    {'':{indent}}  {line}" for line in rest)
+
+
+def _format_event(event: Event, *, is_brief: bool) -> str:
+    text, result = " ".join(event.text.split()), event.result
+    if is_brief:
+        if len(text) > _TEXT_WIDTH:
+            text = _QUALIFIER.sub(lambda match: match[1] or match[2], text)
+            text = _LONG_COLUMN_LIST.sub("SELECT ... FROM ", text)
+        text, result = _shorten(text, _MAX_STATEMENT), _shorten(result, _MAX_RESULT)
+    if not event.store:
+        text = f"-- {text}"
+    return f"{text} -> {result}" if result else text
+
+
+def _shorten(text: str, limit: int) -> str:
+    """Cut out the middle of a long text: a statement ends with its condition."""
+    return text if len(text) <= limit else f"{text[: limit // 2]}...{text[3 - limit // 2 :]}"

@@ -1,0 +1,295 @@
+"""Runs the serial orders of a test and then its schedules, and confirms a failure before it is reported."""
+
+from __future__ import annotations
+
+import gc
+import inspect
+import random
+import re
+import sys
+from contextlib import ExitStack
+from functools import partial
+from math import inf
+from typing import Any, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import plural
+from dscheck.testing.concurrency.budget import RunTooLong, Work
+from dscheck.testing.concurrency.scheduling.patching import patch_primitives
+from dscheck.testing.concurrency.scheduling.schedules import (
+    Choices,
+    PreemptionChoices,
+    Schedule,
+    explore_schedules,
+)
+from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
+from dscheck.testing.concurrency.scheduling.tasks import replace_running_loop
+from dscheck.testing.concurrency.scheduling.watchdog import watch_runs
+from dscheck.testing.handlers.comparison.serial import SerialOutcomes
+from dscheck.testing.handlers.coverage import Coverage
+from dscheck.testing.handlers.databases.base import open_store
+from dscheck.testing.handlers.databases.relay import get_relay
+from dscheck.testing.handlers.execution.clock import MAX_REAL_SECONDS
+from dscheck.testing.handlers.execution.records import Fault, RunRecord
+from dscheck.testing.handlers.execution.relayed import list_outside_threads
+from dscheck.testing.handlers.execution.run import Run, Scenario
+from dscheck.testing.handlers.failures import Failure, describe_difference, find_failure
+from dscheck.testing.handlers.options import InterleavingOptions
+from dscheck.testing.handlers.report import build_report
+
+_DATABASE_SCHEDULES: Final = 300
+_MEMORY_SCHEDULES: Final = 2_000
+_DEEP_SCHEDULES: Final = 200
+"""This many of `_MEMORY_SCHEDULES` are chosen by PCT."""
+_SINGLE_PREEMPTION_FACTOR: Final = 5
+_MAX_SERIAL_ORDERS: Final = 120
+_MAX_RESTARTS: Final = 2
+"""Steps may change while pools and caches fill. The search begins again this often for that reason."""
+_LIMIT_SECONDS: Final = 180.0
+"""The watchdog stops a single run after a third of this time."""
+_RUNS_PER_COLLECTION: Final = 5
+_SERVER_TIME: Final = re.compile(r"\b(now|sysdate|unixepoch|\w+_timestamp|localtimestamp)\b", re.IGNORECASE)
+
+
+def search_interleavings(body: partial[Any], options: InterleavingOptions) -> str:
+    """Return the summary of a pass, or raise the failure."""
+    if Run.current:
+        raise DscheckError("a test with @interleavings is running already: use the decorator only once")
+    stores = list(dict.fromkeys(map(open_store, options.databases)))
+    with ExitStack() as stack:
+        with get_relay().lock():
+            get_relay().pump()
+            for store in stores:
+                store.save()
+        _suspend_collector(stack)
+        stack.callback(random.setstate, random.getstate())
+        stack.enter_context(replace_running_loop(None))
+        patcher = stack.enter_context(patch_primitives(getattr(inspect.unwrap(body.func), "__globals__", {})))
+        patcher.patch_namespace({"test": body.func, "self": body.args})
+        patcher.patch_namespace(body.keywords)
+        work = Work()
+        work.limit = _LIMIT_SECONDS
+        stack.enter_context(watch_runs(work))
+        name = getattr(body.func, "__name__", "the test")
+        scenario = Scenario(name, body, options, stores, patcher, TraceScope(patcher.patch_package))
+        try:
+            return _Search(scenario).run()
+        except RunTooLong as error:
+            raise DscheckError(_explain_long_run(error)) from None
+
+
+def _suspend_collector(stack: ExitStack) -> None:
+    """Keep finalizers out of the runs, and make the collections between them cheap."""
+    if get_relay().disable_collector():
+        stack.callback(gc.enable)
+    gc.freeze()
+    stack.callback(gc.unfreeze)
+
+
+def _explain_long_run(error: RunTooLong) -> str:
+    if not error.has_waited:
+        return (
+            f"no verdict: one run did not end, in {error.location}. That code is slow, or its loop is endless"
+        )
+    return (
+        f"no verdict: one run waited in {error.location} for something that dscheck cannot schedule. Give each "
+        "handler its own connection to a database in @interleavings, create threads and locks in the test's "
+        "body, and use test doubles for other services"
+    )
+
+
+class _Search:
+    def __init__(self, scenario: Scenario) -> None:
+        self._scenario, self._options = scenario, scenario.options
+        self._coverage = Coverage(scenario)
+        self._serial = SerialOutcomes(scenario.options.ignore)
+        self._orders: list[Schedule] = []
+        """The serial orders in which all handlers end. In others, one waits for a later one."""
+        self._runs = self._restarts = 0
+
+    def run(self) -> str:
+        self._warm_up()
+        self._run_serial_orders()
+        if self._options.replay is not None:
+            self._check(Choices(self._options.replay))
+        while not self._explore():
+            self._coverage = Coverage(self._scenario)
+        module_state = self._scenario.scope.module_state
+        if module_state.undone:  # code after the test may rely on its lazy initialization
+            module_state.stop_undoing()
+            self._execute(Choices())
+        comparison = []
+        if self._options.compare and self._orders:
+            comparison = [f"with {plural(len(self._orders), 'serial order')}", *self._serial.list_liberties()]
+        elif self._options.compare:
+            self._coverage.warnings["nothing was compared, since every serial order hangs"] = None
+        return self._coverage.summarize(comparison)
+
+    def _execute(self, choices: Choices, **kind: bool) -> RunRecord:
+        self._runs += 1
+        if not self._runs % _RUNS_PER_COLLECTION:
+            gc.collect()  # this closes the connections that earlier runs have left open
+        return Run(self._scenario, choices, **kind).execute()
+
+    def _warm_up(self) -> None:
+        """Fill pools and caches, and refuse a body that cannot be run twice."""
+        first = self._execute(Choices(), is_serial=True)
+        if first.error is not None and not first.handlers:
+            raise first.error
+        if find_failure(first):
+            self._check_serial_run(first)
+        elif failure := find_failure(self._execute(Choices(), is_serial=True)):
+            raise DscheckError(
+                "the test passes once, but fails when it is repeated. Only its databases are restored, and "
+                "the threads and tasks that it starts end with each run, so create all other state in its "
+                "body.\n" + "\n    ".join([failure.headline, *failure.lines])
+            )
+
+    def _run_serial_orders(self) -> None:
+        if not self._options.compare:
+            return
+        completed: list[float] = []
+        for _ in explore_schedules(
+            self._run_serial_order, _MAX_SERIAL_ORDERS + 1, bound=sys.maxsize, on_complete=completed.append
+        ):
+            pass
+        if inf not in completed:
+            raise DscheckError(
+                f"the handlers have over {_MAX_SERIAL_ORDERS} serial orders: use two or three handlers, which "
+                "show most races, or pass compare=False"
+            )
+
+    def _run_serial_order(self, order: Choices) -> None:
+        base = self._execute(order, is_serial=True)
+        self._check_serial_run(base)
+        if not base.waiting:
+            self._orders.append(order.schedule)
+            self._add_pattern(base, order.schedule)
+
+    def _add_pattern(self, base: RunRecord, order: Schedule) -> None:
+        probe = self._execute(Choices(order), is_serial=True, is_probe=True)
+        is_whole = probe.outcome.results.keys() == base.outcome.results.keys() and not probe.waiting
+        self._serial.add(base.outcome, (probe if is_whole else base).outcome)
+
+    def _check_serial_run(self, record: RunRecord) -> None:
+        """Report the failure of a serial order, unless a handler may have waited for a later one."""
+        failure = find_failure(record)
+        if (
+            failure
+            and not record.waiting
+            and not record.seconds
+            and failure.entry not in self._options.accept
+        ):
+            raise build_report(failure, record, None)
+
+    def _explore(self) -> bool:
+        """Run the schedules. Return False if their meaning has changed, and the search must begin again."""
+        names = self._scenario.scope.written_names
+        known_names = len(names)
+        steps: dict[Schedule, tuple[list[int], list[str]]] = {}
+        for choices, record in explore_schedules(
+            lambda choices: (choices, self._check(choices)),
+            **self._size_search(),
+            seed=self._scenario.name,
+            create=PreemptionChoices,
+            on_complete=self._coverage.note_complete,
+        ):
+            self._coverage.add(record)
+            if len(names) > known_names:
+                return False
+            # Up to its last deviation, a schedule must take the same steps as the one that it extends.
+            schedule = choices.schedule
+            steps[schedule] = choices.option_counts, record.places
+            if schedule and (parent := steps.get(schedule[:-1])):
+                end = schedule[-1][0] + 1
+                if [part[:end] for part in parent] != [part[:end] for part in steps[schedule]]:
+                    self._restarts += 1
+                    if self._restarts <= _MAX_RESTARTS:
+                        return False
+                    self._coverage.is_repeatable = False
+        return True
+
+    def _size_search(self) -> dict[str, Any]:
+        options = self._options
+        if options.schedules or options.preemptions:
+            return {"max_runs": options.schedules or sys.maxsize, "bound": options.preemptions or sys.maxsize}
+        runs, deep_runs = (
+            (_DATABASE_SCHEDULES, 0) if options.databases else (_MEMORY_SCHEDULES, _DEEP_SCHEDULES)
+        )
+        return {
+            "max_runs": runs - deep_runs,
+            "max_single": runs * _SINGLE_PREEMPTION_FACTOR,
+            "deep_runs": deep_runs,
+            "bound": sys.maxsize,
+        }
+
+    def _check(self, choices: Choices) -> RunRecord:
+        names = self._scenario.scope.written_names
+        known_names = set(names)
+        record = self._execute(choices)
+        if not (failure := self._find_failure(record)):
+            return record
+        if failure.entry and failure.entry in self._options.accept:
+            self._coverage.accepted[failure.entry] += 1
+            return record
+        names &= known_names  # the schedule has its meaning only with the scheduling points of its start
+        self._confirm(failure, record, choices.schedule)
+        return record
+
+    def _find_failure(self, record: RunRecord) -> Failure | None:
+        return find_failure(record) or self._compare(record)
+
+    def _compare(self, record: RunRecord) -> Failure | None:
+        if not self._orders or record.fault is Fault.CANCELLATION:
+            return None
+        difference = self._serial.compare(record.outcome)
+        return describe_difference(difference) if difference else None
+
+    def _confirm(self, failure: Failure, record: RunRecord, schedule: Schedule) -> None:
+        """Repeat a failing schedule, and raise its report unless the failure is an effect of the clocks."""
+        # A value may depend on the current second. It then differs between serial runs before and after.
+        orders = self._orders if failure.is_difference else []
+        is_timed = bool(record.skipped_seconds)
+        bases = [self._execute(Choices(order), is_serial=True, is_confirmation=is_timed) for order in orders]
+        repetition = self._execute(Choices(schedule), is_confirmation=True)
+        for base, order in zip(bases, orders, strict=True):
+            self._add_pattern(base, order)
+        notes = []
+        if (again := self._find_failure(repetition)) and again.entry not in self._options.accept:
+            if again.headline == failure.headline:
+                failure, record = again, repetition
+        elif is_timed or not self._find_failure(record):
+            return
+        elif failure.is_difference:
+            self._coverage.warnings[
+                f"one run matched no serial order, but did not repeat: {failure.entry}"
+            ] = None
+            return
+        else:
+            notes.append(
+                "The same schedule passed when it was repeated, so the failure needs something else too."
+            )
+        report = build_report(failure, record, schedule, notes)
+        if doubt := self._find_doubt(record):
+            raise DscheckError(f"no verdict: {doubt}.\n\n{report}")
+        raise report
+
+    def _find_doubt(self, record: RunRecord) -> str:
+        """Return why a failure may be caused by the way in which the test is run."""
+        if record.skipped_seconds and any(_SERVER_TIME.search(event.text) for event in record.events):
+            return (
+                "the run below reads the database's clock, which does not follow long sleeps. Shorten the "
+                f"sleeps and leases to {MAX_REAL_SECONDS:.0f} s in all"
+            )
+        if record.waiting and not self._orders and not self._coverage.schedules and list_outside_threads():
+            return (
+                f"the run below may wait for the thread {list_outside_threads()[0]}, which is not scheduled. "
+                "Start it in the test's body"
+            )
+        for handler in record.handlers.values():
+            if handler.is_retry and handler.error is not None and not handler.requests:
+                return (
+                    f"the fault has closed a connection, and the retry of {handler.label} failed before its "
+                    "first request. Let the handler connect itself, or use a pool"
+                )
+        return ""
