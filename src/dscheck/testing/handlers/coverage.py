@@ -107,7 +107,7 @@ class Coverage:
     def _list_warnings(self) -> Iterator[str]:
         yield from self.warnings
         if not self.is_repeatable:
-            yield "the same schedule took different steps; create caches, pools and threads in the test's body"
+            yield "the same schedule took different steps; create caches, pools and threads in the test"
         elif self.complete_preemptions < (wanted := self._scenario.options.preemptions or 1):
             yield f"not all schedules with {plural(wanted, 'preemption')} were run; raise schedules="
         for entry in self._scenario.options.accept:

@@ -54,8 +54,8 @@ def build_report(
         steps = "\n".join(_format_abridged(record.events, labels))
         details = "\n".join(_format_table(record.events, labels, is_brief=False))
     else:
-        steps = format_interleaving(record.lines, labels=labels)
-        details = format_interleaving(record.lines, labels=labels, is_brief=False)
+        steps = format_interleaving(record.lines)
+        details = format_interleaving(record.lines)
     lines += ["", steps, "", *notes]
     if schedule is None:
         lines.append("This needs no race: the handlers ran one after the other.")

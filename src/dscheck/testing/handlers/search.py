@@ -92,9 +92,9 @@ def _explain_long_run(error: RunTooLong) -> str:
             f"no verdict: one run did not end, in {error.location}. That code is slow, or its loop is endless"
         )
     return (
-        f"no verdict: one run waited in {error.location} for something that dscheck cannot schedule. Give each "
-        "handler its own connection to a database in @interleavings, create threads and locks in the test's "
-        "body, and use test doubles for other services"
+        f"no verdict: one run waited in {error.location} for something that dscheck cannot schedule. Give "
+        "each handler its own connection to a database in @interleavings, create threads and locks in the "
+        "test's body, and use test doubles for other services"
     )
 
 
@@ -133,7 +133,10 @@ class _Search:
 
     def _warm_up(self) -> None:
         """Fill pools and caches, and refuse a body that cannot be run twice."""
-        first = self._execute(Choices(), is_serial=True)
+        first = self._scenario.scope.module_state.run_checked(
+            lambda: self._execute(Choices(), is_serial=True),
+            lambda one, other: bool(find_failure(one)) == bool(find_failure(other)),
+        )
         if first.error is not None and not first.handlers:
             raise first.error
         if find_failure(first):
@@ -155,8 +158,8 @@ class _Search:
             pass
         if inf not in completed:
             raise DscheckError(
-                f"the handlers have over {_MAX_SERIAL_ORDERS} serial orders: use two or three handlers, which "
-                "show most races, or pass compare=False"
+                f"the handlers have over {_MAX_SERIAL_ORDERS} serial orders: use two or three handlers, "
+                "which show most races, or pass compare=False"
             )
 
     def _run_serial_order(self, order: Choices) -> None:

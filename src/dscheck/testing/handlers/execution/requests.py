@@ -131,7 +131,7 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
             )
 
     def abort_connections(self, actor: Actor) -> None:
-        """Release the locks of a crashed handler. Its idle connections stay open, as they may be in a pool."""
+        """Release the locks of a crashed handler. Its idle connections stay open, for a pool to reuse."""
         for connection, user in list(self._users.items()):
             if user == actor:
                 connection.abort()
