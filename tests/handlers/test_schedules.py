@@ -39,7 +39,7 @@ def list_orders(steps, preemptions):
 
 
 @pytest.mark.parametrize(
-    ("steps", "preemptions"), [("aabb", 1), pytest.param("aabbc", 2, marks=pytest.mark.slow)]
+    ("steps", "preemptions"), [("aabb", 1), pytest.param("aabbc", 2, marks=pytest.mark.exhaustive)]
 )
 def test_search_has_exactly_the_orders_within_its_bound(db, steps, preemptions):
     orders = set()
@@ -182,9 +182,12 @@ def test_task_that_bypasses_the_relay_is_an_error(store):
         assert "connect to db.url" in is_refused(lambda: concurrently(connect, connect), store)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.slow
 @pytest.mark.parametrize("pause", [lambda: None, lambda: time.sleep(0.001)], ids=["spins", "sleeps"])
-def test_handler_may_poll_for_another(db, pause):
+def test_handler_may_poll_for_another(db, pause, monkeypatch):
+    monkeypatch.setattr("dscheck.testing.handlers.execution.clock.HIGH_TIMER_LIMIT", 10)
+    monkeypatch.setattr("dscheck.testing.handlers.execution.clock.MAX_REAL_SECONDS", 0)
+
     def poll():
         while not sql(db, "SELECT value FROM items"):
             pause()
@@ -196,9 +199,9 @@ def test_handler_may_poll_for_another(db, pause):
 @pytest.mark.slow
 def test_sleep_for_the_clock_of_the_database_is_no_failure(db):
     def wait(seconds):
-        [start] = sql(db, "SELECT julianday('now')")
+        [start] = sql(db, "SELECT julianday('now'), count(*) FROM items")
         time.sleep(seconds)
-        assert sql(db, "SELECT (julianday('now') - ?) * 86400", start)[0] > seconds / 2
+        assert sql(db, "SELECT (julianday('now') - ?) * 86400, count(*) FROM items", start)[0] > seconds / 2
 
     assert "passed" in passes(
         lambda: concurrently(partial(wait, 0.05)), db, allow_vacuous=True, compare=False

@@ -21,6 +21,7 @@ from typing import Final, Protocol
 from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
 from dscheck.testing.handlers.databases.base import Store
 from dscheck.testing.handlers.databases.sessions import Request, Session
+from dscheck.testing.handlers.databases.steps import note_request
 
 HOST: Final = "127.0.0.1"
 _READ_SIZE: Final = 1 << 16
@@ -33,8 +34,6 @@ class Controller(Protocol):
 
     def claim(self, link: Link) -> bool:
         """Return whether the test serves the link's request, which is a step or is blocked."""
-
-    def note_use(self, link: Link) -> None: ...
 
     def fail(self, error: BaseException) -> None: ...
 
@@ -87,8 +86,8 @@ class Link:
         if not self.request and not self.is_closed:
             with self._close_on_error():
                 self.request, self.is_sent = self.session.take_request(), False
-            if self.request and self._relay.controller:
-                self._relay.controller.note_use(self)
+            if self.request:
+                note_request(self)
         return self.request
 
     def poll(self) -> bool:

@@ -9,7 +9,8 @@ step.end("1 row")
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from threading import get_ident
 from typing import Protocol
 
@@ -58,8 +59,27 @@ class StepScheduler(ABC):
         """Return when it is the request's turn, or raise Crashed. `text` is the request for the report."""
 
 
+_observers: list[Callable[[Connection], None]] = []
+
+
+@contextmanager
+def observe_requests(observe: Callable[[Connection], None]) -> Iterator[None]:
+    """During the block, call a function with the connection of each request, even if that is no step."""
+    _observers.append(observe)
+    try:
+        yield
+    finally:
+        _observers.remove(observe)
+
+
+def note_request(connection: Connection) -> None:
+    for observe in list(_observers):
+        observe(connection)
+
+
 def begin_step(connection: Connection, text: str) -> Step | None:
     """Wait for the turn of the calling thread's request. Return None if no test schedules that thread."""
+    note_request(connection)
     thread = ScheduledThread.running.get(get_ident())
     if thread and isinstance(thread.scheduler, StepScheduler):
         return thread.scheduler.begin_step(thread, connection, text)

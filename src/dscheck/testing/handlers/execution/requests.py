@@ -29,7 +29,6 @@ from dscheck.testing.concurrency.scheduling.threads import (
     never,
 )
 from dscheck.testing.concurrency.scheduling.watchdog import raise_in
-from dscheck.testing.handlers.databases.base import Store
 from dscheck.testing.handlers.databases.steps import Connection, Crashed, ReplyLost, Step, StepScheduler
 from dscheck.testing.handlers.execution.clock import ServerClock
 from dscheck.testing.handlers.execution.records import Event, Fault, RunRecord
@@ -54,7 +53,7 @@ def can_run(thread: ScheduledThread) -> bool:
 
 
 class RequestScheduler(ThreadScheduler, StepScheduler):
-    """Lets the schedule order the requests to `stores`, and inject one of `faults`."""
+    """Lets the schedule order the requests, and inject one of `faults`."""
 
     clock: ServerClock
 
@@ -63,7 +62,6 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         scope: TraceScope,
         clock: ServerClock,
         record: RunRecord,
-        stores: Sequence[Store],
         faults: Sequence[Fault],
     ) -> None:
         super().__init__(scope, clock, lambda variables: None, inf)
@@ -74,9 +72,10 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         """Outside of `concurrently`, requests are neither held nor recorded."""
         self.namespaces: dict[int, dict[str, Any]] = {}
         """By id, the globals of the code that has made requests, and so may hold a lock during one."""
-        self._stores, self._faults = stores, faults
+        self.users: dict[Connection, Actor] = {}
+        """The handler that has used each connection last."""
+        self._faults = faults
         self._at_step: set[ScheduledThread] = set()
-        self._users: dict[Connection, Actor] = {}
         self._slice: Counter[tuple[str, str]] = Counter()
         """The requests since the last switch between handlers, by text and result."""
         self._place = ""
@@ -84,7 +83,6 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         self._refusals = 0
 
     def begin_step(self, thread: ScheduledThread, connection: Connection, text: str) -> Step:
-        self.note_use(connection)
         self._require_alive(thread)
         event = Event(self.active, text, store=connection.store)
         if self.is_in_group:
@@ -120,19 +118,9 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         finally:
             self._at_step.discard(thread)
 
-    def note_use(self, connection: Connection) -> None:
-        self._users[connection] = self.active
-        if connection.store not in self._stores:
-            self.fail(
-                DscheckError(
-                    f'the test uses a database("{connection.store.name}") that is not restored between its '
-                    "runs: pass that to @interleavings too"
-                )
-            )
-
     def abort_connections(self, actor: Actor) -> None:
         """Release the locks of a crashed handler. Its idle connections stay open, for a pool to reuse."""
-        for connection, user in list(self._users.items()):
+        for connection, user in list(self.users.items()):
             if user == actor:
                 connection.abort()
 

@@ -31,6 +31,7 @@ from dscheck.testing.concurrency.search.fingerprints import Locks, take_fingerpr
 from dscheck.testing.handlers.comparison.outcomes import Outcome
 from dscheck.testing.handlers.databases.base import Store, Table
 from dscheck.testing.handlers.databases.relay import get_relay
+from dscheck.testing.handlers.databases.steps import Connection, observe_requests
 from dscheck.testing.handlers.execution.clock import ServerClock
 from dscheck.testing.handlers.execution.group import Group, add_handlers
 from dscheck.testing.handlers.execution.records import Fault, RunRecord
@@ -98,7 +99,7 @@ class Run:
         wanted = {Fault.CRASH: scenario.options.crash, Fault.LOST_REPLY: scenario.options.lose_replies}
         faults = [fault for fault, is_wanted in wanted.items() if is_wanted]
         clock = ServerClock(scenario.stores, really_waits=really_waits)
-        scheduler = RelayScheduler(scenario.scope, clock, self._record, scenario.stores, faults)
+        scheduler = RelayScheduler(scenario.scope, clock, self._record, faults)
         scheduler.create_loop = partial(SocketLoop, scheduler)
         self._scheduler, self._loop = scheduler, SocketLoop.attach_shared(scheduler)
 
@@ -122,6 +123,7 @@ class Run:
             stack.callback(self._restore_data)
             if not self._scenario.stores:
                 stack.enter_context(self._scenario.scope.module_state.isolate())
+            stack.enter_context(observe_requests(self._note_request))
             stack.enter_context(self._scheduler.activate())
             stack.enter_context(self._loop.activate())
             stack.callback(self._complete_record)
@@ -132,6 +134,17 @@ class Run:
             for namespace in self._scheduler.namespaces.values():
                 self._scenario.patcher.patch_namespace(namespace)
         return self._record
+
+    def _note_request(self, connection: Connection) -> None:
+        if connection.store not in self._scenario.stores:
+            self._scheduler.fail(
+                DscheckError(
+                    f'the test uses a database("{connection.store.name}") that is not restored between its '
+                    "runs: pass that to @interleavings too"
+                )
+            )
+        elif isinstance(self._scheduler, RelayScheduler):
+            self._scheduler.users[connection] = self._scheduler.active
 
     def _run_body(self) -> None:
         current_inputs.set(CallInputs(self._scenario.name))
