@@ -100,6 +100,7 @@ nav:
           - tutorial/first-application.md
           - tutorial/first-server.md
           - tutorial/first-simulation.md
+          - tutorial/first-race.md
           - tutorial/first-log.md
           - tutorial/first-adapter.md
       - From other tools:
@@ -168,6 +169,7 @@ nav:
       - implementations/several-logs.md
       - implementations/scenarios.md
       - implementations/conform.md
+      - implementations/handlers.md
       - implementations/shared-objects.md
   - Catalogue:
       - catalogue/index.md
@@ -204,6 +206,7 @@ nav:
       - Implementations:
           - reference/readings.md
           - reference/adapter-protocol.md
+          - reference/handler-checks.md
           - reference/shared-object-checks.md
   - Evidence:
       - benchmarks.md

@@ -104,7 +104,7 @@ class Session:
     def run_block(self, block: Block) -> list[tuple[Command, str]]:
         """Save or execute a block, and return each command that was run, with its real output."""
         self.save(block)
-        if block.language == "python":
+        if block.language == "python" and not block.name:
             self.run_python(block)
         commands = parse_commands(block) if block.language == "console" else ()
         programs = ("dscheck ", "pytest ", "python ", "go ", "echo $?")

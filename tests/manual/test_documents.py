@@ -5,7 +5,7 @@
 * In console blocks, each `$ dscheck ...`, `$ pytest ...` and `$ go ...` is run in the document's own folder,
   and its output is compared. `...` matches anything, and measured numbers (times, memory, rates) may differ.
   `$ echo $?` shows the exit code. Other commands (installing, building) are tested by .ci/run.
-* A block with a file name after its language is saved under that name; a diff block patches the file.
+* A block with a file name after its language is only saved under that name; a diff block patches the file.
 * Other blocks are not checked. pictures.py describes the comments from which pictures are made.
 """
 
@@ -40,7 +40,7 @@ from support.source_tree import PACKAGE, ROOT, list_files
 
 DOCUMENTS = [ROOT / "README.md", *list_files(".md", "docs")]
 QUICK = ("README", "first-history", "history-format", "networks-and-faults")
-NEED_SERVERS = ("aimed-faults", "first-server", "your-own-server")
+NEED_SERVERS = ("aimed-faults", "first-server", "handlers", "your-own-server")
 
 
 def make_case(document: Path):

@@ -51,6 +51,8 @@ ON_BOTH_VERSIONS = (
     "concurrency/test_varying_results.py",
     "concurrency/test_virtual_time.py",
     "concurrency/test_waiting.py",
+    "handlers/test_in_memory.py",
+    "handlers/test_schedules.py",
     "model_checker/mutation/test_operators.py",
     "model_checker/plain_python/test_cases.py",
     "model_checker/plain_python/test_globals.py",

@@ -107,7 +107,8 @@ class PreemptionChoices(Choices):
         return super().pick(options)
 
     def extend_schedule(self) -> Iterator[Schedule]:
-        return (schedule for schedule in super().extend_schedule() if schedule[-1] not in self._free)
+        """Yield later preemptions first, so that a report has its switch right before the harmful step."""
+        return reversed([one for one in super().extend_schedule() if one[-1] not in self._free])
 
     def vary_schedule(self) -> Iterator[Schedule]:
         return (schedule for schedule in super().extend_schedule() if schedule[-1] in self._free)

@@ -30,7 +30,7 @@ _SELECTOR_LOOP: Final[Any] = BaseSelectorEventLoop
 """Its private methods have no type stubs."""
 
 
-class SocketLoop(ScheduledLoop, BaseSelectorEventLoop):  # type: ignore[misc]  # as for the overrides of the first
+class SocketLoop(ScheduledLoop, BaseSelectorEventLoop):
     scheduler: RelayScheduler
     _selector: BaseSelector
     _shared: ClassVar[SocketLoop | None] = None
