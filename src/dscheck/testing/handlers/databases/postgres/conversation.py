@@ -264,7 +264,8 @@ class Conversation:
             self.backend.has_timeouts = True
         if _CUSTOM_SETTING.search(text):
             self.backend.is_reusable = False
-        if re.search(r"(?i)\balter\s+(database|role|user|system)\b", text):  # the defaults of new sessions
+        if re.search(r"(?i)\balter\s+(database|role|user|system)\b", text):
+            self._server.has_new_defaults = True
             self._server.retire_backends()
 
     def _take_announcements(self) -> list[Message]:

@@ -42,7 +42,8 @@ _CATALOGS: Final = (
     ),
     *map(_Catalog, ("pg_type", "pg_proc", "pg_attrdef", "pg_operator", "pg_opfamily", "pg_cast")),
     *map(_Catalog, ("pg_collation", "pg_statistic_ext", "pg_ts_config", "pg_ts_dict", "pg_publication")),
-    *map(_Catalog, ("pg_foreign_server", "pg_largeobject_metadata")),
+    _Catalog("pg_foreign_server"),
+    _Catalog("pg_largeobject_metadata", condition="true", address="'pg_largeobject'::regclass::oid, oid, 0"),
     _Catalog("pg_enum", address="'pg_type'::regclass::oid, enumtypid, 0"),
     _Catalog("pg_sequence", condition="true", address="'pg_class'::regclass::oid, seqrelid, 0"),
     _Catalog(
@@ -60,7 +61,9 @@ _SELECT_OBJECTS: Final = """
     SELECT json_agg(json_build_array(catalog::bigint, id::bigint, part, definition) ORDER BY rank, id, part)
     FROM (
         SELECT catalog, id, part, min(rank) AS rank, sum(hashtextextended(definition, 0)) AS definition
-        FROM ({}) c (rank, catalog, id, part, definition) GROUP BY catalog, id, part
+        FROM ({}) c (rank, catalog, id, part, definition)
+        WHERE id NOT IN (SELECT oid FROM pg_class WHERE relnamespace = 'pg_toast'::regnamespace)
+        GROUP BY catalog, id, part
     ) objects""".format(
     " UNION ALL ".join(
         f"SELECT {rank}, {one.address}, ({one.definition})::text FROM {one.name} c WHERE {one.condition}"

@@ -58,6 +58,8 @@ class Server:
         self.database = f"dscheck_{token_hex(6)}"
         self.password = token_hex(16)
         """That of the relay."""
+        self.has_new_defaults = False
+        """Whether a client may have changed the settings of new sessions since the data was saved."""
         self.active: dict[Backend, Mapping[str, str]] = {}
         """The backends that serve a client, with its start-up parameters."""
         self._idle: dict[Backend, Mapping[str, str]] = {}

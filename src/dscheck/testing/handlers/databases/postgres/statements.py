@@ -34,7 +34,7 @@ class Kind(Enum):
 
 _CONSTANT_WORDS: Final = (
     r"as \w+|pg_catalog|version|current_(schema|database|setting|user)|pg_backend_pid|pg_is_in_recovery|"
-    r"set_config(?=[^()]*false ?\))|cast|true|false|null|\d+"
+    r"set_config(?= ?\([^()]*false ?\))|cast|true|false|null|\d+"
 )
 _KINDS: Final = {
     Kind.BEGIN: r"(begin|start transaction)\b",

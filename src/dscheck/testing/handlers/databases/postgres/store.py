@@ -36,7 +36,9 @@ _VACUUM: Final = "VACUUM pg_class, pg_attribute, pg_type, pg_depend, pg_constrai
 _SELECT_WRITERS: Final = """
     SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND backend_xid IS NOT NULL
     AND backend_type = 'client backend'"""
-_SELECT_TEMPORARY: Final = "SELECT relname FROM pg_class WHERE relpersistence = 't' AND relkind = 'r'"
+_SELECT_UNRESTORABLE: Final = """
+    SELECT 'temporary table ' || relname FROM pg_class WHERE relpersistence = 't' AND relkind = 'r'
+    UNION ALL SELECT 'large object ' || oid FROM pg_largeobject_metadata"""
 _SELECT_LOCKED: Final = """
     SELECT relname FROM pg_locks JOIN pg_class c ON c.oid = relation
     WHERE mode = 'AccessExclusiveLock' AND locktype = 'relation' AND relpersistence <> 't' AND pid IN ({})"""
@@ -95,12 +97,10 @@ class PostgresStore(Store):
                     "a connection to PostgreSQL has uncommitted writes before the test: commit them in the "
                     "fixture; with pytest-django, use django_db(transaction=True)"
                 )
-            if names := admin.query(_SELECT_TEMPORARY):
-                raise DscheckError(
-                    f"dscheck cannot restore the temporary table {names[0]}: create it in the test, "
-                    "or as an ordinary table"
-                )
+            if names := admin.query(_SELECT_UNRESTORABLE):
+                raise DscheckError(f"dscheck cannot restore the {names[0]}: create it in the test itself")
             get_relay().abort_sessions(self)
+            self._server.has_new_defaults = False
             self._data = Data(admin)
             self._schema, self._schema_version = Schema(admin), read_version(admin)
 
@@ -113,6 +113,8 @@ class PostgresStore(Store):
                     with suppress(ConnectionError):  # its client gets the error with its next request
                         session.conversation.forget_dropped_objects()
                 self._schema.restore()
+                if self._server.has_new_defaults:
+                    self._server.retire_backends()
             self._data.restore()
             self._restores += 1
             if self._restores % _VACUUM_INTERVAL == 0:
