@@ -18,6 +18,8 @@ import pytest
 from dscheck.testing.handlers.comparison import constraints
 from dscheck.testing.handlers.comparison.outcomes import Outcome, freeze
 from dscheck.testing.handlers.comparison.serial import SerialOutcomes
+from dscheck.testing.handlers.comparison.tables import TableReader
+from dscheck.testing.handlers.comparison.values import build_bag, build_record
 from dscheck.testing.handlers.databases.base import Table
 
 NOW = 1_800_000_000.123456
@@ -300,3 +302,28 @@ def test_verdicts_are_those_of_trying_every_renaming(seed: int) -> None:
             verdicts.append(sorted(edges) in allowed)
             assert (serial.compare(build_graph(edges)) is None) == verdicts[-1], (orders, edges)
     assert 0.2 < sum(verdicts) / len(verdicts) < 0.8
+
+
+@pytest.mark.parametrize(
+    "results",
+    [
+        ("10 left", "20 left", "30 left"),
+        ("ok", "INSUFFICIENT_FUNDS", "ACCOUNT_IS_SUSPENDED"),
+        (None, "ConstraintViolation", "SerializationFailure"),
+        (None, [0] * 50, [0] * 49 + [1]),
+        (None, KeyError(), ValueError()),
+    ],
+)
+def test_different_outcomes_have_different_entries(results: tuple) -> None:
+    base, first, second = map(build_run, results)
+    assert learn(base).compare(first).entry != learn(base).compare(second).entry
+
+
+def test_a_table_is_read_the_same_whatever_was_read_before() -> None:
+    random, reader = Random(0), TableReader(["t.noise"])
+    for _ in range(100):
+        cells = random.choices([1, 2, "a", [1], float("nan")], k=random.randrange(5))
+        table = Table("t", [{"n": cell, "noise": random.randrange(2)} for cell in cells])
+        assert reader.read([table]) == {
+            "t": build_bag(build_record("", {"n": freeze(cell)}) for cell in cells)
+        }

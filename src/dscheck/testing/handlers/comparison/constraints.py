@@ -36,6 +36,8 @@ _Renaming: TypeAlias = dict[tuple[str, Hashable, Hashable], Hashable]
 
 def solve(constraints: list[Constraint]) -> bool | None:
     """Return whether the constraints can be satisfied, or None if the limit is reached."""
+    if _solve_greedily(constraints, {}):
+        return True
     if _lacks_values(constraints):
         return False
     work = 0
@@ -64,6 +66,18 @@ def find_conflict(constraints: list[Constraint]) -> list[str]:
         if solve(_restrict(constraints, fields - {field})) is False:
             fields.remove(field)
     return sorted(fields)
+
+
+def _solve_greedily(constraints: list[Constraint], renaming: _Renaming) -> bool:
+    """Take the first alternative that fits, without backtracking. That is enough for most runs."""
+    if not all(_bind(item, renaming) for item in constraints if isinstance(item, Binding)):
+        return False
+    for item in constraints:
+        if isinstance(item, Choice):
+            first = next((option for option in item.alternatives if _is_compatible(option, renaming)), None)
+            if first is None or not _solve_greedily(first, renaming):
+                return False
+    return True
 
 
 def _bind(binding: Binding, renaming: _Renaming) -> bool:

@@ -6,7 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Hashable, Iterator, Sequence, Set
 from dataclasses import dataclass
-from datetime import date, time, timedelta
+from datetime import date, time
 from typing import Final, NamedTuple
 from zlib import crc32
 
@@ -26,6 +26,7 @@ from dscheck.testing.handlers.comparison.times import read_time
 from dscheck.testing.handlers.comparison.values import (
     Bag,
     Node,
+    Symbol,
     Value,
     abridge,
     extend_field,
@@ -104,23 +105,29 @@ class Explainer:
     def _compare_bags(self, pattern: Bag, value: Bag, field: str, row: str) -> Iterator[Mismatch]:
         missing, extra = self.matcher.list_unmatched(pattern, value)
         for expected in missing:
-            partners = [member for member in extra if self._are_comparable(expected, member)]
-            changes = {
-                item: list(self._compare(expected, item, field, row)) for item in partners[:_MAX_CANDIDATES]
-            }
-            if changes:
-                nearest = _find_nearest(expected, changes)
+            if partners := self._list_partners(expected, extra):
+                changes = {
+                    partner: list(self._compare(expected, partner, field, row)) for partner in partners
+                }
+                nearest, mismatches = min(changes.items(), key=lambda item: _rank(item[1]))
                 extra.remove(nearest)
-                yield from changes[nearest]
+                yield from mismatches
             else:
                 yield self._describe_member("lacks", expected, field, "has it")
         for member in extra:
             yield self._describe_member("has an extra", member, field, "does not")
 
-    def _are_comparable(self, pattern: Value, value: Value) -> bool:
-        if is_entry(pattern) and is_entry(value):
-            return self.matcher.match(pattern.items[0], value.items[0]) is not None
-        return isinstance(pattern, Node) and isinstance(value, Node)
+    def _list_partners(self, pattern: Value, members: list[Value]) -> list[Node]:
+        """Return the members that may correspond to the pattern. A row's first cell is often its key."""
+        if not isinstance(pattern, Node) or not pattern.items:
+            return []
+        key = pattern.items[0]
+        nodes = [member for member in members if isinstance(member, Node) and member.items]
+        if isinstance(key, Hole | tuple):
+            partners = [node for node in nodes if self.matcher.match(key, node.items[0]) is not None]
+        else:
+            partners = [node for node in nodes if node.items[0] == key]
+        return (partners if partners or is_entry(pattern) else nodes)[:_MAX_CANDIDATES]
 
     def _describe_change(self, pattern: Value, value: Value, field: str, row: str) -> Mismatch:
         subject = f"{field.removesuffix('()')} returns" if field.endswith("()") else f"{field} is"
@@ -170,26 +177,20 @@ class Explainer:
         return self._mask_leaf(value.example if isinstance(value, PossibleId) else value, field)
 
     def _mask_leaf(self, leaf: Value, field: str) -> str:
-        if isinstance(leaf, Hole | bytes | date | time | timedelta) or read_time(
-            leaf, self.matcher.run.start
-        ):
+        if isinstance(leaf, Hole | bytes | date | time) or read_time(leaf, self.matcher.run.start):
             return "*"
-        is_generated = strip_indices(field) in self.generated_fields
+        # A table to which no serial order adds a row has no field that is known to be generated.
+        is_generated = strip_indices(field) in self.generated_fields or field.endswith(".id")
         if isinstance(leaf, str) and read_integer(leaf) is None:
-            return "*" if is_generated and leaf not in self.matcher.constants else repr(mask_text(leaf))
-        return "*" if is_generated and isinstance(leaf, int | float | str) else str(leaf)
+            if is_generated and " " not in leaf and leaf not in self.matcher.constants:
+                return "*"
+            return repr(mask_text(leaf, keeps_small_numbers=not is_generated))
+        return "*" if is_generated and not isinstance(leaf, Symbol | None) else str(leaf)
 
 
-def _find_nearest(pattern: Value, changes: dict[Value, list[Mismatch]]) -> Value:
-    """Return the member with the fewest mismatches, among those with the same first cell if there are any."""
-
-    def rank(member: Value) -> tuple[bool, int, list[str]]:
-        assert isinstance(pattern, Node)
-        assert isinstance(member, Node)
-        entries = [mismatch.entry for mismatch in changes[member]]
-        return member.items[:1] != pattern.items[:1], len(entries), entries
-
-    return min(changes, key=rank)
+def _rank(mismatches: list[Mismatch]) -> tuple[int, list[str]]:
+    """Prefer few mismatches, and break ties in a way that generated values do not affect."""
+    return len(mismatches), [mismatch.entry for mismatch in mismatches]
 
 
 def explain_conflict(parts: Sequence[Part], fields: Sequence[str]) -> Difference:

@@ -14,6 +14,7 @@ from dscheck.testing.handlers.comparison.values import Bag, Value, format_leaf, 
 
 INTEGER_TEXT: Final = r"-?[0-9]{1,40}"
 _INTEGER: Final = re.compile(INTEGER_TEXT)
+_PUNCTUATION: Final = str.maketrans("", "", "-_+/=")
 
 
 @dataclass(frozen=True)
@@ -100,9 +101,8 @@ def read_integer(value: Value) -> int | None:
 
 
 def normalize_token(value: Value) -> Value:
-    """Return the same for both spellings of a UUID."""
-    is_uuid = isinstance(value, str) and len(value) == 36 and value.count("-") == 4
-    return str(value).replace("-", "") if is_uuid else value
+    """Drop punctuation: a UUID has two spellings, and a template may have taken a token's padding."""
+    return value.translate(_PUNCTUATION) if isinstance(value, str) else value
 
 
 def name_key(key: Value) -> str:

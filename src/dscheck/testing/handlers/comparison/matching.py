@@ -163,9 +163,9 @@ def _find_augmenting_path(start: int, candidates: _Candidates, owners: dict[int,
     queue: list[tuple[int, dict[int, int]]] = [(start, {})]
     seen = set()
     for pattern, changes in queue:
+        if free := [value for value in candidates[pattern] if value not in owners]:
+            return changes | {free[0]: pattern}
         for value in candidates[pattern]:
-            if value not in owners:
-                return changes | {value: pattern}
             if value not in seen:
                 seen.add(value)
                 queue.append((owners[value], changes | {value: pattern}))

@@ -19,9 +19,10 @@ from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from fractions import Fraction
+from inspect import getattr_static
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
 from pathlib import PurePath
-from types import MappingProxyType, SimpleNamespace
+from types import FunctionType, MappingProxyType, SimpleNamespace
 from typing import Any, Final
 from uuid import UUID
 
@@ -63,16 +64,28 @@ class Outcome:
     """`time.time()` when the handlers had ended."""
 
 
+class _Visit:
+    """The state of one call of `freeze`."""
+
+    def __init__(self) -> None:
+        self.depth = 0
+        self.open_ids: set[int] = set()
+        """The containers that are being read, or that lead to a cycle. Reading those again has no bound."""
+        self.cycles = 0
+        self.objects: list[object] = []
+        """Keeps temporary containers alive, so that their ids are not reused."""
+
+
 def freeze(value: object) -> Value:
     """Return an immutable copy. It sends no query, and consumes no iterator."""
-    return _freeze(value, ())
+    return _freeze(value, _Visit())
 
 
 def format_value(value: Value) -> str:
     return abridge(format_tree(value), 80)
 
 
-def _freeze(value: Any, path: tuple[int, ...]) -> Value:
+def _freeze(value: Any, visit: _Visit) -> Value:
     cls = type(value)  # `isinstance` would evaluate a lazy proxy
     if value is None or cls is bool:
         return None if value is None else Symbol(str(value))
@@ -84,38 +97,53 @@ def _freeze(value: Any, path: tuple[int, ...]) -> Value:
         leaf: Value = value
         return leaf
     if issubclass(cls, (str, *_TEXT_TYPES)):
-        return _freeze_text(str(value), path)
+        return _freeze_text(str(value), visit)
     if issubclass(cls, bytes | bytearray | memoryview):
-        return _freeze_bytes(bytes(value), path)
-    if id(value) in path:
+        return _freeze_bytes(bytes(value), visit)
+    return _descend(value, visit)
+
+
+def _descend(value: object, visit: _Visit) -> Value:
+    if id(value) in visit.open_ids:
+        visit.cycles += 1
         return Symbol("...")
-    if len(path) == _MAX_DEPTH:
-        return _build_opaque(cls)
-    return _freeze_container(value, (*path, id(value)))
+    if visit.depth == _MAX_DEPTH:
+        return _build_opaque(type(value))
+    cycles = visit.cycles
+    visit.objects.append(value)
+    visit.open_ids.add(id(value))
+    visit.depth += 1
+    frozen: Value = _build_opaque(type(value))
+    with suppress(Exception):  # a subclass, or another version of a library, may be unreadable
+        frozen = _freeze_container(value, visit)
+    visit.depth -= 1
+    if visit.cycles == cycles:
+        visit.open_ids.remove(id(value))
+    return frozen
 
 
-def _freeze_text(text: str, path: tuple[int, ...]) -> Value:
+def _freeze_text(text: str, visit: _Visit) -> Value:
     if text.startswith(("{", "[")):
         with suppress(ValueError, RecursionError):
-            return _freeze(json.loads(text), path)
+            return _freeze(json.loads(text), visit)
     return text
 
 
-def _freeze_bytes(data: bytes, path: tuple[int, ...]) -> Value:
+def _freeze_bytes(data: bytes, visit: _Visit) -> Value:
     with suppress(ValueError):
         if data.startswith(_PICKLE_HEADERS) and data.endswith(b"."):
-            return _freeze_pickle(data, path)
-        return _freeze_text(data.decode(), path)
+            return _freeze_pickle(data, visit)
+        return _freeze_text(data.decode(), visit)
     return data
 
 
-def _freeze_pickle(data: bytes, path: tuple[int, ...]) -> Value:
+def _freeze_pickle(data: bytes, visit: _Visit) -> Value:
     """Return the instructions of a pickle. Loading it would run code."""
     items: list[Value] = []
     for opcode, argument, _ in pickletools.genops(data):
         if opcode.name in _PICKLE_FRAMING:
             continue
-        item = Symbol(opcode.name) if argument is None else _freeze(argument, path)
+        item = Symbol(opcode.name) if argument is None else _freeze(argument, visit)
         if isinstance(argument, bytes) and "datetime" in items:
             with suppress(TypeError, ValueError):
                 item = datetime(argument).isoformat()  # type: ignore[arg-type, call-arg]  # its pickled state
@@ -123,44 +151,59 @@ def _freeze_pickle(data: bytes, path: tuple[int, ...]) -> Value:
     return Node("pickle", tuple(items))
 
 
-def _freeze_container(value: Any, path: tuple[int, ...]) -> Value:
+def _freeze_container(value: Any, visit: _Visit) -> Value:
     cls = type(value)
     if issubclass(cls, (*DICT_TYPES, MappingProxyType)):
         entries = value.items()
-        return build_bag(Node(ENTRY, (_freeze(key, path), _freeze(item, path))) for key, item in entries)
+        return build_bag(Node(ENTRY, (_freeze(key, visit), _freeze(item, visit))) for key, item in entries)
     if issubclass(cls, set | frozenset):
-        return build_bag(_freeze(member, path) for member in value)
+        return build_bag(_freeze(member, visit) for member in value)
     if issubclass(cls, tuple):
-        return Node("", tuple(_freeze(item, path) for item in value), getattr(cls, "_fields", ()))
+        return Node("", tuple(_freeze(item, visit) for item in value), getattr(cls, "_fields", ()))
     if issubclass(cls, list | deque):
-        return Node("list", tuple(_freeze(item, path) for item in value))
-    return _freeze_object(value, path)
+        return Node("list", tuple(_freeze(item, visit) for item in value))
+    if issubclass(cls, type | FunctionType):
+        return Symbol(value.__qualname__)
+    if cls.__module__ == "numpy":
+        return _freeze(value.tolist(), visit)
+    return _freeze_object(value, visit)
 
 
-def _freeze_object(value: Any, path: tuple[int, ...]) -> Value:
+def _freeze_object(value: Any, visit: _Visit) -> Value:
     cls = type(value)
     bases = {f"{str(base.__module__).partition('.')[0]}.{base.__name__}" for base in cls.__mro__}
     attributes = get_attributes(value)
-    data = {name: attributes[name] for name in sorted(attributes) if not name.startswith("_")}
+    data = _select_public(cls, attributes)
     is_model = "django.Model" in bases or "_sa_instance_state" in attributes
     if issubclass(cls, BaseException):
         data = {name: item for name, item in data.items() if name == "status_code"}
     elif bases & _ROW_CLASSES:
         data = dict(value)
     elif "sqlalchemy.Row" in bases:
-        return Node("Row", tuple(_freeze(item, path) for item in value), value._fields)
+        return Node("Row", tuple(_freeze(item, visit) for item in value), value._fields)
     elif "django.QuerySet" in bases and attributes["_result_cache"] is not None:
-        return _freeze(attributes["_result_cache"], path)
+        return _freeze(attributes["_result_cache"], visit)
     elif "_sa_instance_state" in attributes:
         data = _read_mapped_columns(attributes)
+    elif "peewee.Model" in bases:
+        data, is_model = attributes["__data__"], True
     elif is_dataclass(cls):
         data = {field.name: attributes.get(field.name) for field in fields(cls) if field.compare}
     elif response := _read_response(cls, bases, attributes):
         data = response
     elif not (data and (is_model or "pydantic.BaseModel" in bases or _holds_data(cls))):
         return _build_opaque(cls)
-    items = {name: _freeze(item, path) for name, item in data.items()}
+    items = {name: _freeze(item, visit) for name, item in data.items()}
     return build_record(cls.__name__, items, is_partial=is_model)
+
+
+def _select_public(cls: type, attributes: Mapping[str, object]) -> dict[str, object]:
+    """Return the public attributes. `_size` is one if the class has a property `size`."""
+    return {
+        name.removeprefix("_"): attributes[name]
+        for name in sorted(attributes, key=lambda name: name.removeprefix("_"))
+        if not name.startswith("_") or isinstance(getattr_static(cls, name[1:], None), property)
+    }
 
 
 def _read_mapped_columns(attributes: Mapping[str, Any]) -> dict[str, object]:

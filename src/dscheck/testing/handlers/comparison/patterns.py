@@ -44,7 +44,7 @@ _WORD: Final = re.compile(rf"((?:{ISO_TIME}|[\w+/=.$%-])+)")
 _PIECE: Final = re.compile(rf"({ISO_TIME}|{UUID_TEXT}|{STREAM_ID}\b|\d+\.\d+(?:e-\d+)?\b|[^\W_]+)")
 _DELIMITED: Final = re.compile(rf"{TIME_TEXT}|{UUID_TEXT}|[\d.]+|[0-9a-f]{{8,}}")
 """Pieces that are whole values. Any other may be a part of a token that contains punctuation."""
-_FRACTION: Final = re.compile(r"-?\d+(\.\d+)?(e-\d+)?")
+_FRACTION: Final = re.compile(r"-?\d+(?:\.\d+)?(?:e-\d+)?")
 _MIN_TOKEN_LENGTH: Final = 6
 _MIN_SKIP: Final = 100
 """Numbers that differ by less between the base and the probe are neither ids nor tokens."""
@@ -105,7 +105,7 @@ class PatternBuilder:
         if not any(isinstance(part, Hole) for part in parts):
             return base
         regex = "".join(
-            f"({_choose_regex(part, first + second)})" if isinstance(part, Hole) else re.escape(first)
+            f"({_choose_regex(part, second)})" if isinstance(part, Hole) else re.escape(first)
             for part, (first, second) in zip(parts, pairs, strict=True)
         )
         return Template(field, base, tuple(parts), re.compile(regex, re.DOTALL))
@@ -220,11 +220,12 @@ def _list_equal_pairs(firsts: list[str], seconds: list[str]) -> list[tuple[str, 
     return list(takewhile(lambda pair: pair[0] == pair[1], zip(firsts, seconds, strict=False)))
 
 
-def _choose_regex(hole: Hole, sample: str) -> str:
+def _choose_regex(hole: Hole, probe: str) -> str:
     if isinstance(hole, Time):
         return TIME_TEXT
     if isinstance(hole, PossibleId) or (isinstance(hole, Variable) and hole.is_integer):
         return INTEGER_TEXT
-    if isinstance(hole, Variable) and re.fullmatch(UUID_TEXT, str(hole.example)):
-        return UUID_TEXT
-    return f"{_TOKEN_TEXT}?" if isinstance(hole, Variable) and re.fullmatch(_TOKEN_TEXT, sample) else ".*?"
+    for regex in UUID_TEXT, f"{_TOKEN_TEXT}?":
+        if re.fullmatch(regex, str(hole.example)) and re.fullmatch(regex, probe):
+            return regex
+    return ".*?"

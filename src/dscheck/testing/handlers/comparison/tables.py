@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from contextlib import suppress
 from fnmatch import fnmatchcase
-from typing import NamedTuple
+from functools import partial
+from typing import TypeAlias
 
 from dscheck.testing.handlers.comparison.outcomes import freeze
-from dscheck.testing.handlers.comparison.values import ENTRY, Bag, Node, Value, build_bag, build_record
+from dscheck.testing.handlers.comparison.values import EMPTY, ENTRY, Bag, Node, Value, build_record
 from dscheck.testing.handlers.databases.base import Table
 
-
-class _Reading(NamedTuple):
-    rows: list[Mapping[str, object]]
-    values: dict[Hashable, Value]
-    bag: Bag
+_Row: TypeAlias = Mapping[str, object]
 
 
 def name_tables(tables: Sequence[Table]) -> dict[str, Table]:
@@ -33,32 +32,17 @@ class TableReader:
         self.ignore = ignore
         self.used: set[str] = set()
         """The entries of `ignore` that have matched."""
-        self._latest: dict[str, _Reading] = {}
+        self._caches: dict[tuple[str, tuple[str, ...]], _RowCache] = defaultdict(_RowCache)
 
     def read(self, tables: Sequence[Table]) -> dict[str, Bag]:
         named = name_tables(tables).items()
         return {name: self._read_table(name, table) for name, table in named if not self._ignores(table.name)}
 
     def _read_table(self, name: str, table: Table) -> Bag:
-        rows, latest = list(table.rows), self._latest.get(name)
-        if latest and latest.rows == rows:
-            return latest.bag
-        known = latest.values if latest else {}
-        values, members = {}, []
-        for row in rows:
-            key: Hashable = (*row, *row.values())
-            try:
-                value = known.get(key)
-            except (TypeError, ValueError):  # a cell is not hashable
-                key = repr(row)
-                value = known.get(key)
-            if value := value or self._read_row(table, row):
-                values[key] = value
-                members.append(value)
-        self._latest[name] = _Reading(rows, values, build_bag(members))
-        return self._latest[name].bag
+        columns = tuple(table.rows[0]) if table.rows else ()
+        return self._caches[name, columns].read(list(table.rows), partial(self._read_row, table))
 
-    def _read_row(self, table: Table, row: Mapping[str, object]) -> Node | None:
+    def _read_row(self, table: Table, row: _Row) -> Node | None:
         """Return a record, an entry if the row has a name, or None if it is ignored."""
         cells = {
             column: freeze(cell)
@@ -82,3 +66,45 @@ class TableReader:
         matches = [entry for entry in self.ignore if required in entry and fnmatchcase(name, entry)]
         self.used.update(matches)
         return bool(matches)
+
+
+class _RowCache:
+    """The latest bag of one table. Runs differ in few rows, so only those are replaced."""
+
+    def __init__(self) -> None:
+        self._rows: list[_Row] = []
+        self._indices: dict[Hashable, int] = {}
+        """The position of each row in `_rows`, by its cells."""
+        self._counts: Counter[Value] = Counter()
+        self._bag = EMPTY
+
+    def read(self, rows: list[_Row], read_row: Callable[[_Row], Node | None]) -> Bag:
+        if rows == self._rows:
+            return self._bag
+        indices = _index_rows(rows)
+        old, new = set(self._indices), set(indices)
+        changes = Counter(read_row(rows[indices[key]]) for key in new - old)
+        changes.subtract(read_row(self._rows[self._indices[key]]) for key in old - new)
+        toggled: set[tuple[Value, int]] = set()
+        for value, change in changes.items():
+            if value is not None and change:
+                before = self._counts.pop(value, 0)
+                toggled |= {(value, count) for count in (before, before + change) if count}
+                if before + change:
+                    self._counts[value] = before + change
+        self._rows, self._indices, self._bag = rows, indices, Bag(self._bag.counts ^ toggled)
+        return self._bag
+
+
+def _index_rows(rows: list[_Row]) -> dict[Hashable, int]:
+    """Return the position of each row, by a key that only a row with the same cells can have."""
+    with suppress(TypeError):  # a cell is not hashable
+        indices: dict[Hashable, int] = {tuple(row.values()): index for index, row in enumerate(rows)}
+        if len(indices) == len(rows):
+            return indices
+    indices = {}
+    repetitions: Counter[str] = Counter()
+    for index, text in enumerate(map(repr, rows)):
+        repetitions[text] += 1
+        indices[f"{repetitions[text]} {text}"] = index
+    return indices

@@ -15,9 +15,10 @@ Value: TypeAlias = Hashable
 ENTRY: Final = "dict entry"
 """The kind of a `Node` that has a key and its value."""
 UUID_TEXT: Final = r"[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}"
-_LOOKS_GENERATED: Final = re.compile(
-    rf"{ISO_TIME}|{UUID_TEXT}|(?=[\w-]{{0,40}}[A-Z])[\w-]{{16,}}|[^\W_]{{0,64}}\d[^\W_]*"
-)
+_LONG_WORD: Final = re.compile(r"[\w+-]{16,}")
+_LOOKS_RANDOM: Final = re.compile(r"[a-z][A-Z]{2}|[A-Z]{2}[a-z]|\d[A-Z]")
+_PLAIN_WORD: Final = re.compile(rf"{UUID_TEXT}|[^\W_]+")
+_MAX_SMALL_DIGITS: Final = 5
 
 
 @dataclass(frozen=True)
@@ -137,12 +138,10 @@ def _collect_features(value: Value) -> frozenset[Hashable]:
 
 
 def list_words(leaf: Value) -> list[Value]:
-    """Return a leaf, and its words if it is text."""
-    return (
-        [leaf, *re.findall(r"[\w-]+", leaf), *re.findall(r"^[a-z]+[_-]", leaf)]
-        if isinstance(leaf, str)
-        else [leaf]
-    )
+    """Return a leaf, and for text also its words and a prefix such as `user_`."""
+    if not isinstance(leaf, str):
+        return [leaf]
+    return [leaf, *re.findall(r"[\w-]+", leaf), *re.findall(r"^[a-z]+[_-]", leaf)]
 
 
 def extend_field(field: str, step: str | int) -> str:
@@ -151,13 +150,20 @@ def extend_field(field: str, step: str | int) -> str:
     return f"{field}.{step}" if field and step else field or step
 
 
-def mask_text(text: str) -> str:
+def mask_text(text: str, *, keeps_small_numbers: bool = False) -> str:
     """Replace what may be generated.
 
-    >>> mask_text("order:17:items")
-    'order:*:items'
+    >>> mask_text("order:17:x9Kq-TbWWe_rmzPa:INSUFFICIENT_FUNDS")
+    'order:*:*:INSUFFICIENT_FUNDS'
     """
-    return _LOOKS_GENERATED.sub("*", text)
+
+    def mask_word(word: re.Match[str]) -> str:
+        is_kept = word[0].isalpha() or (keeps_small_numbers and len(word[0]) <= _MAX_SMALL_DIGITS)
+        return word[0] if is_kept else "*"
+
+    text = re.sub(ISO_TIME, "*", text)
+    text = _LONG_WORD.sub(lambda word: "*" if _LOOKS_RANDOM.search(word[0]) else word[0], text)
+    return _PLAIN_WORD.sub(mask_word, text)
 
 
 def format_leaf(leaf: Value) -> str:
