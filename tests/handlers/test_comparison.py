@@ -327,3 +327,16 @@ def test_a_table_is_read_the_same_whatever_was_read_before() -> None:
         assert reader.read([table]) == {
             "t": build_bag(build_record("", {"n": freeze(cell)}) for cell in cells)
         }
+
+
+def test_a_text_may_have_a_rowid_and_a_count() -> None:
+    def run(*ids: int) -> Outcome:
+        return build_shop(ids, ids, tuple(f"order {number} has 1 item" for number in ids), is_sqlite=True)
+
+    assert learn(run(1, 2)).compare(run(2, 1)) is None
+
+
+def test_an_entry_has_the_count_beside_an_id() -> None:
+    serial = learn(build_run((1, 1)), build_run((1001, 1)))
+    assert serial.compare(build_run((2, 2))).entry == "call()[1] is 2 instead of 1"
+    assert serial.list_liberties() == ["Compared up to renaming: call()[0]."]

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections import Counter
-from collections.abc import Hashable, Iterator, Sequence, Set
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass
 from datetime import date, time
 from typing import Final, NamedTuple
@@ -39,6 +39,7 @@ from dscheck.testing.handlers.comparison.values import (
 )
 
 _MAX_LINES: Final = 8
+_MAX_INDICES: Final = 3
 _MAX_ENTRY_VALUE: Final = 60
 _MAX_CANDIDATES: Final = 30
 """A row that differs is compared with so many others, to find the nearest."""
@@ -170,6 +171,8 @@ class Explainer:
             return "{" + ", ".join(sorted(self._mask(member, field) for member in value.list_members())) + "}"
         if isinstance(value, Node):
             steps = pair_items(value, value) or []
+            if value.kind == "list":  # it may be longer than in any serial order
+                steps = [(0, item, item) for item in value.items]
             items = tuple(self._mask(item, extend_field(field, step)) for step, item, _ in steps)
             return format_tree(value._replace(items=items), str)
         if isinstance(value, Template):
@@ -180,7 +183,7 @@ class Explainer:
         if isinstance(leaf, Hole | bytes | date | time) or read_time(leaf, self.matcher.run.start):
             return "*"
         # A table to which no serial order adds a row has no field that is known to be generated.
-        is_generated = strip_indices(field) in self.generated_fields or field.endswith(".id")
+        is_generated = field in self.generated_fields or field.endswith(".id")
         if isinstance(leaf, str) and read_integer(leaf) is None:
             if is_generated and " " not in leaf and leaf not in self.matcher.constants:
                 return "*"
@@ -204,7 +207,7 @@ def explain_conflict(parts: Sequence[Part], fields: Sequence[str]) -> Difference
             return f"<value {numbers.setdefault((leaf.domain, leaf.name), len(numbers) + 1)}>"
         return format_leaf(leaf)
 
-    names = " and ".join(sorted(set(map(strip_indices, fields))))
+    names = " and ".join(merge_fields(fields))
     entry = f"the generated values in {names} are repeated or linked differently"
     lines = [entry]
     for label, field, pattern, value in parts:
@@ -215,8 +218,15 @@ def explain_conflict(parts: Sequence[Part], fields: Sequence[str]) -> Difference
     return Difference(_limit(lines), entry)
 
 
-def strip_indices(field: str) -> str:
-    return re.sub(r"\[\d+]", "[*]", field)
+def merge_fields(fields: Iterable[str]) -> list[str]:
+    """Sort fields, and give one name to those of many items of a list."""
+    groups = defaultdict(list)
+    for field in fields:
+        groups[re.sub(r"\[\d+]", "[*]", field)].append(field)
+    merged = []
+    for name, group in groups.items():
+        merged += group if len(group) <= _MAX_INDICES else [name]
+    return sorted(merged)
 
 
 def _limit(lines: list[str]) -> list[str]:

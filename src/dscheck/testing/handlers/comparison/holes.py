@@ -52,6 +52,8 @@ class PossibleId(Hole):
     """
 
     tables: tuple[str, ...]
+    position: int = 0
+    """How many numbers precede it in a text. Each position counts as a field of its own."""
 
     def __str__(self) -> str:
         return str(self.example)

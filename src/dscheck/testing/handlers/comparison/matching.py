@@ -103,7 +103,7 @@ class Matcher:
         number = read_integer(value)
         if not self.guesses_ids or number is None:
             return [] if value == hole.example else None
-        name, source = read_integer(hole.example), ("source", hole.field)
+        name, source = read_integer(hole.example), ("source", hole.field, hole.position)
         alternatives: list[list[Constraint]] = [
             [Binding(source, None, table), Binding(table, name, number, hole.field)] for table in hole.tables
         ]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Set
+from dataclasses import replace
 from itertools import takewhile
 from typing import Final
 
@@ -104,6 +105,10 @@ class PatternBuilder:
             return parts[0]
         if not any(isinstance(part, Hole) for part in parts):
             return base
+        numbers = [index for index, (first, _) in enumerate(pairs) if first.isdigit()]
+        for position, index in enumerate(numbers):
+            if isinstance(number := parts[index], PossibleId):
+                parts[index] = replace(number, position=position)
         regex = "".join(
             f"({_choose_regex(part, second)})" if isinstance(part, Hole) else re.escape(first)
             for part, (first, second) in zip(parts, pairs, strict=True)

@@ -13,7 +13,7 @@ from dscheck.testing.handlers.comparison.differences import (
     Explainer,
     Part,
     explain_conflict,
-    strip_indices,
+    merge_fields,
     summarize,
 )
 from dscheck.testing.handlers.comparison.holes import Hole, PossibleId, Superset, Time, Variable, Wildcard
@@ -74,7 +74,7 @@ class SerialOutcomes:
     def list_liberties(self) -> list[str]:
         """Return a sentence for each way in which the comparisons so far were not exact."""
         guessed = self._collect_fields(PossibleId) if self._has_guessed_ids else set()
-        opaque = {strip_indices(field) for order in self._orders for field in order.builder.opaque_fields}
+        opaque = {field for order in self._orders for field in order.builder.opaque_fields}
         groups = {
             "Compared up to renaming": self._collect_fields(Variable) | guessed,
             "Compared as times": self._collect_fields(Time),
@@ -93,7 +93,7 @@ class SerialOutcomes:
 
     def _collect_fields(self, *kinds: type[Hole]) -> set[str]:
         holes = (hole for order in self._orders for hole in order.builder.holes)
-        return set(map(strip_indices, {hole.field for hole in holes if isinstance(hole, kinds)}))
+        return {hole.field for hole in holes if isinstance(hole, kinds)}
 
 
 class _Order:
@@ -187,6 +187,7 @@ def _find_unstable(holes: Iterable[Hole]) -> set[Value]:
     }
 
 
-def _join(names: Set[str]) -> str:
-    listed = ", ".join(sorted(names)[:_MAX_LISTED])
+def _join(fields: Set[str]) -> str:
+    names = merge_fields(fields)
+    listed = ", ".join(names[:_MAX_LISTED])
     return listed if len(names) <= _MAX_LISTED else f"{listed} and {len(names) - _MAX_LISTED} more"

@@ -73,18 +73,19 @@ class _RowCache:
 
     def __init__(self) -> None:
         self._rows: list[_Row] = []
-        self._indices: dict[Hashable, int] = {}
-        """The position of each row in `_rows`, by its cells."""
+        self._values: dict[Hashable, Node | None] = {}
         self._counts: Counter[Value] = Counter()
         self._bag = EMPTY
 
     def read(self, rows: list[_Row], read_row: Callable[[_Row], Node | None]) -> Bag:
         if rows == self._rows:
             return self._bag
-        indices = _index_rows(rows)
-        old, new = set(self._indices), set(indices)
-        changes = Counter(read_row(rows[indices[key]]) for key in new - old)
-        changes.subtract(read_row(self._rows[self._indices[key]]) for key in old - new)
+        keyed = _index_rows(rows)
+        old, new = set(self._values), set(keyed)
+        added = {key: read_row(keyed[key]) for key in new - old}
+        changes = Counter(added.values())
+        changes.subtract(self._values.pop(key) for key in old - new)
+        self._values |= added
         toggled: set[tuple[Value, int]] = set()
         for value, change in changes.items():
             if value is not None and change:
@@ -92,19 +93,20 @@ class _RowCache:
                 toggled |= {(value, count) for count in (before, before + change) if count}
                 if before + change:
                     self._counts[value] = before + change
-        self._rows, self._indices, self._bag = rows, indices, Bag(self._bag.counts ^ toggled)
+        self._rows, self._bag = rows, Bag(self._bag.counts ^ toggled)
         return self._bag
 
 
-def _index_rows(rows: list[_Row]) -> dict[Hashable, int]:
-    """Return the position of each row, by a key that only a row with the same cells can have."""
+def _index_rows(rows: list[_Row]) -> dict[Hashable, _Row]:
+    """Give each row its own key, which only a row with equal cells can have in another run."""
     with suppress(TypeError):  # a cell is not hashable
-        indices: dict[Hashable, int] = {tuple(row.values()): index for index, row in enumerate(rows)}
-        if len(indices) == len(rows):
-            return indices
-    indices = {}
+        keyed: dict[Hashable, _Row] = {tuple(row.values()): row for row in rows}
+        if len(keyed) == len(rows):
+            return keyed
+    keyed = {}
     repetitions: Counter[str] = Counter()
-    for index, text in enumerate(map(repr, rows)):
+    for row in rows:
+        text = repr(row)
         repetitions[text] += 1
-        indices[f"{repetitions[text]} {text}"] = index
-    return indices
+        keyed[f"{repetitions[text]} {text}"] = row
+    return keyed
