@@ -51,6 +51,7 @@ def build_run(result: object) -> Outcome:
         (KeyError("order 17"), "KeyError()"),
         (HTTPStatus.OK, "HTTPStatus.OK"),
         (KeyError, "KeyError"),
+        ("eyJhbGciOiJIUzI1NiJ9.eyJleHAiOjF9.c2ln", "jwt({'exp': 1})"),
         (float("nan"), "nan"),
         ("[no JSON", "'[no JSON'"),
         (b"\x80\x04\xff.", r"b'\x80\x04\xff.'"),

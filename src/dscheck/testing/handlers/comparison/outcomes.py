@@ -10,7 +10,9 @@ from __future__ import annotations
 
 import json
 import pickletools
+import re
 import sys
+from base64 import urlsafe_b64decode
 from collections import deque
 from collections.abc import Mapping
 from contextlib import suppress
@@ -47,6 +49,7 @@ _TEXT_TYPES: Final = (UUID, PurePath, IPv4Address, IPv6Address, IPv4Network, IPv
 _ROW_CLASSES: Final = frozenset({"sqlite3.Row", "asyncpg.Record", "sqlalchemy.RowMapping"})
 _BODY_ATTRIBUTES: Final = ("data", "body", "_body", "_content", "_container", "response")
 """Where the responses of web frameworks and of HTTP clients keep their body."""
+_JSON_WEB_TOKEN: Final = re.compile(r"eyJ[\w-]+\.(?P<claims>eyJ[\w-]+)\.[\w-]*")
 _PICKLE_HEADERS: Final = (b"\x80\x02", b"\x80\x03", b"\x80\x04", b"\x80\x05")
 _PICKLE_FRAMING: Final = frozenset({"PROTO", "FRAME", "MEMOIZE", "BINPUT", "LONG_BINPUT", "STOP"})
 
@@ -126,6 +129,9 @@ def _freeze_text(text: str, visit: _Visit) -> Value:
     if text.startswith(("{", "[")):
         with suppress(ValueError, RecursionError):
             return _freeze(json.loads(text), visit)
+    if token := _JSON_WEB_TOKEN.fullmatch(text):  # its claims have times, on which its signature depends
+        with suppress(ValueError):
+            return Node("jwt", (_freeze(urlsafe_b64decode(token["claims"] + "=="), visit),))
     return text
 
 
