@@ -43,6 +43,8 @@ _DEEP_SCHEDULES: Final = 200
 """This many of `_MEMORY_SCHEDULES` are chosen by PCT."""
 _SINGLE_PREEMPTION_FACTOR: Final = 5
 _MAX_SERIAL_ORDERS: Final = 120
+_CONFIRMING_PROBES: Final = 4
+"""A random choice may by chance be the same in a base and in its probe."""
 _MAX_RESTARTS: Final = 2
 """Steps may change while pools and caches fill. The search begins again this often for that reason."""
 _LIMIT_SECONDS: Final = 180.0
@@ -121,11 +123,12 @@ class _Search:
         comparison = []
         if self._options.compare and self._orders:
             comparison = [f"with {plural(len(self._orders), 'serial order')}", *self._serial.list_liberties()]
+            self._coverage.warnings |= dict.fromkeys(self._serial.list_warnings())
         elif self._options.compare:
             self._coverage.warnings["nothing was compared, since every serial order hangs"] = None
         return self._coverage.summarize(comparison)
 
-    def _execute(self, choices: Choices, **kind: bool) -> RunRecord:
+    def _execute(self, choices: Choices, **kind: Any) -> RunRecord:
         self._runs += 1
         if not self._runs % _RUNS_PER_COLLECTION:
             gc.collect()  # this closes the connections that earlier runs have left open
@@ -170,7 +173,7 @@ class _Search:
             self._add_pattern(base, order.schedule)
 
     def _add_pattern(self, base: RunRecord, order: Schedule) -> None:
-        probe = self._execute(Choices(order), is_serial=True, is_probe=True)
+        probe = self._execute(Choices(order), is_serial=True, probe=self._runs)
         is_whole = probe.outcome.results.keys() == base.outcome.results.keys() and not probe.waiting
         self._serial.add(base.outcome, (probe if is_whole else base).outcome)
 
@@ -256,7 +259,8 @@ class _Search:
         bases = [self._execute(Choices(order), is_serial=True, is_confirmation=is_timed) for order in orders]
         repetition = self._execute(Choices(schedule), is_confirmation=True)
         for base, order in zip(bases, orders, strict=True):
-            self._add_pattern(base, order)
+            for _ in range(_CONFIRMING_PROBES):
+                self._add_pattern(base, order)
         notes = []
         if (again := self._find_failure(repetition)) and again.entry not in self._options.accept:
             if again.headline == failure.headline:

@@ -72,24 +72,33 @@ class SerialOutcomes:
         return difference
 
     def list_liberties(self) -> list[str]:
-        """Return a sentence for each way in which the comparisons so far were not exact."""
+        """Return the fields that were compared, but not exactly, and those that the user has left out."""
+        return _list_groups(
+            {
+                "up to renaming": self._collect_fields(Variable),
+                "as times": self._collect_fields(Time),
+                "without": self._reader.used,
+            }
+        )
+
+    def list_warnings(self) -> list[str]:
+        """Return the ways in which the comparisons so far may have missed a difference."""
         guessed = self._collect_fields(PossibleId) if self._has_guessed_ids else set()
         opaque = {field for order in self._orders for field in order.builder.opaque_fields}
-        groups = {
-            "Compared up to renaming": self._collect_fields(Variable) | guessed,
-            "Compared as times": self._collect_fields(Time),
-            "Compared only by class": opaque,
-            "Not compared, since serial runs vary": self._collect_fields(Wildcard, Superset),
-            "Ignored": self._reader.used,
-            "Entries of ignore= that matched nothing": set(self._reader.ignore) - self._reader.used,
-        }
-        sentences = [f"{title}: {_join(names)}." for title, names in groups.items() if names]
+        warnings = _list_groups(
+            {
+                "taken for generated ids": guessed,
+                "compared only by class": opaque,
+                "not compared, since serial runs vary": self._collect_fields(Wildcard, Superset),
+                "entries of ignore= that matched nothing": set(self._reader.ignore) - self._reader.used,
+            }
+        )
         if self._undecided_runs:
-            sentences.append(
-                f"In {self._undecided_runs} of the runs, too many rows were alike to check how their "
-                "generated values are linked."
+            warnings.append(
+                f"in {self._undecided_runs} of the runs, too many rows were alike to check how their "
+                "generated values are linked"
             )
-        return sentences
+        return warnings
 
     def _collect_fields(self, *kinds: type[Hole]) -> set[str]:
         holes = (hole for order in self._orders for hole in order.builder.holes)
@@ -185,6 +194,10 @@ def _find_unstable(holes: Iterable[Hole]) -> set[Value]:
         for domain, name, example in variables
         if names[domain, name] > 1 or examples[domain, example] > 1
     }
+
+
+def _list_groups(groups: Mapping[str, Set[str]]) -> list[str]:
+    return [f"{title}: {_join(fields)}" for title, fields in groups.items() if fields]
 
 
 def _join(fields: Set[str]) -> str:

@@ -9,6 +9,7 @@ With a database, no code is traced, and handlers switch only where they make a r
 
 * `requests`: the scheduler for that, which also injects the faults.
 * `relayed`: extends it to the requests that come through the relay.
+* `subscribers`: extends it to waits for published messages.
 * `socket_loop`: the event loop for async drivers.
 * `clock`: virtual time beside a server's real clock.
 """

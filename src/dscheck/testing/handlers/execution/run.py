@@ -38,6 +38,7 @@ from dscheck.testing.handlers.execution.records import Fault, RunRecord
 from dscheck.testing.handlers.execution.relayed import RelayScheduler
 from dscheck.testing.handlers.execution.socket_loop import SocketLoop
 from dscheck.testing.handlers.execution.source_lines import list_frames, locate
+from dscheck.testing.handlers.execution.subscribers import schedule_subscribers
 from dscheck.testing.handlers.options import InterleavingOptions
 
 BODY_LABEL: Final = "the test"
@@ -62,7 +63,7 @@ class Run:
 
     Args:
         choices: The schedule. In a serial run, these choose the order of the handlers instead.
-        is_probe: Whether handlers get other random values and generated ids, to show where those end up.
+        probe: If not 0, handlers get other generated ids, and random values that depend on this number.
         is_confirmation: Whether it repeats a failure, with real waits or with a log of the executed lines.
     """
 
@@ -74,11 +75,11 @@ class Run:
         choices: Choices,
         *,
         is_serial: bool = False,
-        is_probe: bool = False,
+        probe: int = 0,
         is_confirmation: bool = False,
     ) -> None:
         self._scenario, self._choices = scenario, choices
-        self._is_serial, self._is_probe = is_serial, is_probe
+        self._is_serial, self._probe = is_serial, probe
         self._record = RunRecord(Outcome({}, [], [], 0.0, 0.0))
         self._group: Group | None = None
         self._group_count = 0
@@ -126,6 +127,8 @@ class Run:
             stack.enter_context(observe_requests(self._note_request))
             stack.enter_context(self._scheduler.activate())
             stack.enter_context(self._loop.activate())
+            if isinstance(self._scheduler, RelayScheduler):
+                stack.enter_context(schedule_subscribers(self._scheduler))
             stack.callback(self._complete_record)
             copy_context().run(self._run_body)
         if not self._is_awaited:
@@ -192,15 +195,16 @@ class Run:
     def _begin_group(self, loop: ScheduledLoop, functions: Sequence[object]) -> Group:
         scenario, scheduler = self._scenario, self._scheduler
         handlers = add_handlers(self._record, functions)
-        seed = f"{scenario.name} {self._is_probe}"
+        seed = f"{scenario.name} {self._probe}"
         self._group = Group(handlers, loop, self._record, seed, scenario.async_actors)
         self._group_count += 1
         if self._is_serial:
             self._record.outcome.initial += self._read_data()
-        if self._is_probe:
-            for store in scenario.stores:
+        if self._probe:
+            for number, store in enumerate(scenario.stores, 1):
                 with get_relay().lock():
-                    store.skip_ids()
+                    for _ in range(number):  # two stores must not skip the same amounts
+                        store.skip_ids()
         if isinstance(scheduler, RelayScheduler):
             scheduler.finish_requests()
             scheduler.is_in_group, scheduler.active = True, FACTORY

@@ -38,7 +38,9 @@ def list_frames(thread: ScheduledThread | None, task: asyncio.Task[Any] | None) 
     frames = []
     frame = sys._current_frames().get(thread.ident) if thread and not thread.has_ended else None
     while frame and frame.f_globals.get("__name__") != _RUN_MODULE:
-        frames.append(frame)
+        # A list with its caller's frame is a cycle. That would keep a dropped cursor, and so its lock.
+        if get_package(frame) not in NOT_UNDER_TEST:
+            frames.append(frame)
         frame = frame.f_back
     return frames
 
