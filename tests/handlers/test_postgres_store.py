@@ -146,7 +146,8 @@ def test_a_reused_backend_is_like_a_new_one(db):
 
 SCHEMA = """
     CREATE EXTENSION citext; CREATE SCHEMA shop;
-    CREATE TYPE mood AS ENUM ('ok'); CREATE TYPE pair AS (a int, b text); CREATE DOMAIN n int CHECK (VALUE > 0);
+    CREATE TYPE mood AS ENUM ('ok'); CREATE TYPE pair AS (a int, b text);
+    CREATE DOMAIN n int CHECK (VALUE > 0);
     CREATE TABLE a (
         id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, t citext, b int, m mood[], j json, f float8,
         twice int GENERATED ALWAYS AS (2 * id) STORED

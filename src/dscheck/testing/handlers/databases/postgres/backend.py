@@ -61,12 +61,18 @@ class Backend:
         self.error: Message | None = None
         self.announcements: list[Message] = []
         """Notifications and changed settings, which the client must get even after a hidden statement."""
-        self._socket = connection
+        self._socket, self._poller = connection, select.poll()
         self._input, self._output = bytearray(), bytearray()
         self._awaits_ready = False
         self._unanswered = 0
-        self._prepared: dict[str, str] = {}
+        self._prepared: dict[str, Sequence[Message]] = {}
+        """The messages that execute each of dscheck's own prepared statements."""
         connection.setblocking(False)
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether the last batch has left no transaction, not even an implicit one."""
+        return self._awaits_ready and self.status == b"I"
 
     def send(self, messages: Sequence[Message]) -> None:
         """Begin a batch. Only its last message may be a Sync or a Query."""
@@ -79,7 +85,7 @@ class Backend:
 
     def wait(self, milliseconds: int | None = None) -> bool:
         """Return True when the batch or the connection has ended, or False after so long a silence."""
-        poller = select.poll()
+        poller = self._poller
         try:
             while self.is_busy:
                 if self._output:
@@ -87,9 +93,9 @@ class Backend:
                     with suppress(BlockingIOError, ConnectionError):
                         del self._output[: self._socket.send(self._output)]
                 poller.register(self._socket, select.POLLIN | (select.POLLOUT if self._output else 0))
-                if not poller.poll(milliseconds):
+                if not (events := poller.poll(milliseconds)):
                     return False
-                with suppress(BlockingIOError):
+                if events[0][1] != select.POLLOUT:
                     self._receive()
         except ConnectionError:
             self.close()
@@ -139,13 +145,13 @@ class Backend:
 
     def query_prepared(self, *statements: str) -> list[str]:
         """Like `query`, but the server keeps the plans."""
-        messages = []
+        messages: list[Message] = []
         for sql in statements:
             if sql not in self._prepared:
                 name = f"{HIDDEN_NAME}{len(self._prepared)}"
                 self.run([*build_parse(name, sql), SYNC])
-                self._prepared[sql] = name
-            messages += build_execute(self._prepared[sql])
+                self._prepared[sql] = build_execute(name)
+            messages += self._prepared[sql]
         return self.run([*messages, SYNC])
 
     def run_hidden(self, *statements: str) -> list[str]:

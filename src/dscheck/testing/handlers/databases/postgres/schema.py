@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.postgres.backend import Backend
 from dscheck.testing.handlers.databases.postgres.messages import FIRST_USER_OID
+from dscheck.testing.handlers.databases.postgres.tables import VERSION
 
 
 class _Catalog(NamedTuple):
@@ -54,21 +55,22 @@ _CATALOGS: Final = (
 )
 """In the order in which new objects are dropped."""
 
-_SELECT_VERSION: Final = "SELECT (count(*), sum(xmin::text::bigint)) FROM ({}) c".format(
-    " UNION ALL ".join(f"SELECT xmin FROM {one.name} WHERE {one.condition}" for one in _CATALOGS)
+_SELECT_VERSION: Final = "SELECT {} FROM ({}) c".format(
+    VERSION, " UNION ALL ".join(f"SELECT xmin FROM {one.name} WHERE {one.condition}" for one in _CATALOGS)
 )
 _SELECT_OBJECTS: Final = """
     SELECT json_agg(json_build_array(catalog::bigint, id::bigint, part, definition) ORDER BY rank, id, part)
     FROM (
         SELECT catalog, id, part, min(rank) AS rank, sum(hashtextextended(definition, 0)) AS definition
         FROM ({}) c (rank, catalog, id, part, definition)
-        WHERE id NOT IN (SELECT oid FROM pg_class WHERE relnamespace = 'pg_toast'::regnamespace)
+        WHERE id NOT IN (SELECT oid FROM pg_class WHERE oid >= {} AND relnamespace = 'pg_toast'::regnamespace)
         GROUP BY catalog, id, part
     ) objects""".format(
     " UNION ALL ".join(
         f"SELECT {rank}, {one.address}, ({one.definition})::text FROM {one.name} c WHERE {one.condition}"
         for rank, one in enumerate(_CATALOGS)
-    )
+    ),
+    FIRST_USER_OID,
 )
 _SELECT_DROPS: Final = """
     SELECT CASE

@@ -131,7 +131,8 @@ class Server:
             self._terminate(backend)
             return
         try:
-            backend.query("ROLLBACK")
+            if not backend.is_idle:
+                backend.query("ROLLBACK")
             backend.query("DISCARD ALL")
         except ServerError:  # such as the client's statement_timeout
             self._terminate(backend)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
+from itertools import count
 from pathlib import Path
 from typing import Final
 from urllib.parse import quote
@@ -42,6 +43,8 @@ _SELECT_UNRESTORABLE: Final = """
 _SELECT_LOCKED: Final = """
     SELECT relname FROM pg_locks JOIN pg_class c ON c.oid = relation
     WHERE mode = 'AccessExclusiveLock' AND locktype = 'relation' AND relpersistence <> 't' AND pid IN ({})"""
+_least_skips: Final = count(1000)
+"""Each store skips other amounts of ids."""
 
 
 class PostgresStore(Store):
@@ -59,6 +62,7 @@ class PostgresStore(Store):
             raise error.with_traceback(None) from None
         self._sessions: dict[bytes, PostgresSession] = {}
         self._restores = 0
+        self._least_skip = next(_least_skips)
         port = get_relay().listen(self, partial(PostgresSession, server, self._sessions), cleanup)
         return f"postgresql://{quote(server.user, safe='')}:{server.password}@{HOST}:{port}/{server.database}"
 
@@ -133,4 +137,4 @@ class PostgresStore(Store):
 
     def skip_ids(self) -> None:
         with self._administer("change") as admin:
-            skip_ids(admin)
+            skip_ids(admin, self._least_skip)

@@ -23,6 +23,8 @@ _BOOL: Final = 16
 _INTEGERS: Final = (20, 21, 23, 26)
 _NUMBERS: Final = (*_INTEGERS, 700, 701, 1700)
 _ARRAYS: Final = (199, 1000, 1005, 1007, 1009, 1015, 1016, 1021, 1022, 1115, 1182, 1185, 1231, 2951, 3807)
+_FLAT_ARRAY: Final = (1).to_bytes(4) + bytes(3)
+"""The start of an array with one dimension, which may be of a user's type."""
 _EPOCH: Final = datetime(2000, 1, 1)
 _MAX_ROWS: Final = 10
 
@@ -86,6 +88,8 @@ def _decode(value: bytes, oid: int) -> str:
     with suppress(ValueError, ArithmeticError, struct.error):  # such as an infinite date
         if oid in _DECODERS:
             return str(_DECODERS[oid](value))
+        if value.startswith(_FLAT_ARRAY):
+            return _decode_array(value)
         if "".join(value.decode().split()).isprintable():
             return value.decode()
     return f"\\x{value.hex()}"
