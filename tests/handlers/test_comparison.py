@@ -217,7 +217,7 @@ def test_times_are_compared_by_their_offsets(kind: str, is_from_body: bool) -> N
     serial = learn(run(NOW, 60), run(NOW + 0.1, 60))
     assert serial.compare(run(NOW + 77.7, 60)) is None
     assert serial.compare(run(NOW + 77.7, 30))
-    assert serial.list_liberties()[0].startswith("Compared as times: plans.expires")
+    assert serial.list_liberties()[0].startswith("as times: plans.expires")
 
 
 @pytest.mark.parametrize(
@@ -229,7 +229,7 @@ def test_a_varying_duration_is_not_compared(values: tuple) -> None:
     assert serial.compare(run) is None
     assert serial.compare(build_run({"took": None, "n": 1}))
     assert serial.compare(build_run({"took": values[0], "n": 2})).entry == "call().n is 2 instead of 1"
-    assert serial.list_liberties() == ["Not compared, since serial runs vary: call().took."]
+    assert serial.list_warnings() == ["not compared, since serial runs vary: call().took"]
 
 
 def test_random_choices_may_repeat() -> None:
@@ -251,7 +251,7 @@ def test_ignore() -> None:
     serial = learn(run(1), ignore=("log", "*.seen", "*e", "typo"))
     assert serial.compare(run(2)) is None
     assert serial.compare(run(2, 1)).entry == "n is 1 instead of 0; users.n is 1 instead of 0"
-    assert serial.list_liberties()[-1] == "Entries of ignore= that matched nothing: typo."
+    assert serial.list_warnings()[-1] == "entries of ignore= that matched nothing: typo"
 
 
 def build_graph(edges: list[tuple], skip: int = 0) -> Outcome:
@@ -265,7 +265,7 @@ def test_the_limit_of_the_search_is_reported(monkeypatch: pytest.MonkeyPatch) ->
     assert serial.compare(pairs)
     monkeypatch.setattr(constraints, "MAX_WORK", 1)
     assert serial.compare(pairs) is None
-    assert serial.list_liberties()[-1].startswith("In 1 of the runs")
+    assert serial.list_warnings()[-1].startswith("in 1 of the runs")
 
 
 def test_a_duplicate_among_many_similar_rows_is_found() -> None:
@@ -339,4 +339,4 @@ def test_a_text_may_have_a_rowid_and_a_count() -> None:
 def test_an_entry_has_the_count_beside_an_id() -> None:
     serial = learn(build_run((1, 1)), build_run((1001, 1)))
     assert serial.compare(build_run((2, 2))).entry == "call()[1] is 2 instead of 1"
-    assert serial.list_liberties() == ["Compared up to renaming: call()[0]."]
+    assert serial.list_liberties() == ["up to renaming: call()[0]"]

@@ -89,7 +89,7 @@ def test_a_cursor_is_not_consumed_and_is_reported() -> None:
         cursor = connection.execute("SELECT 1 AS n")
         serial = SerialOutcomes()
         serial.add(build_run(cursor), build_run(cursor))
-        assert serial.list_liberties() == ["Compared only by class: get()."]
+        assert serial.list_warnings() == ["compared only by class: get()"]
         assert format_value(freeze(cursor.fetchall())) == "[Row(n=1)]"
 
 
