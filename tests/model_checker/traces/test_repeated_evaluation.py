@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import signal
 from collections.abc import Iterator
 
 import pytest
@@ -87,3 +88,25 @@ def test_a_lazy_loop_is_not_run_to_its_end() -> None:
         return next(n for n in count_up() if n not in used) < len(used)
 
     assert explain(has_gap, frozenset({0, 1}))
+
+
+@pytest.mark.skipif(not hasattr(signal, "SIGUSR1"), reason="needs POSIX signals")
+def test_signal_handler_is_no_side_effect_of_a_condition():
+    """A sampling profiler's handler may run at any moment."""
+    samples = []
+
+    def take_sample(*_):
+        samples.append(1)
+
+    def is_empty(items):
+        return len(items) == (signal.raise_signal(signal.SIGUSR1) or 0)
+
+    previous = signal.signal(signal.SIGUSR1, signal.SIG_IGN)
+    try:
+        [expected] = explain(is_empty, [1])
+        signal.signal(signal.SIGUSR1, take_sample)
+        assert explain(is_empty, [1]) == (expected,)
+    finally:
+        signal.signal(signal.SIGUSR1, previous)
+    assert samples
+    assert expected.values
