@@ -172,7 +172,9 @@ def load(monkeypatch):
 def test_faulty_release_fails(bug, load):
     name, faulty, _, create, options = BUGS[bug]
     library = load(name, faulty)
-    assert f" {name}" in assert_fails(lambda: create(library), **options).partition("Interleaving")[2]
+    report = assert_fails(lambda: create(library), **options)
+    assert f" {name}" in report.partition("Interleaving")[2]
+    assert len(report.splitlines()) <= 40
 
 
 @pytest.mark.exhaustive

@@ -56,8 +56,8 @@ class Memo:
 def test_crash_comes_first_and_the_printed_entries_give_a_pass():
     failure = fail(Memo)
     assert "raised KeyError" in str(failure).partition("Interleaving")[0]
-    assert f"2. {MISS}\n    client 1" in str(failure)
-    assert failure.dscheck_details.count("Interleaving:") == 1
+    assert f"2. {MISS}\n\nMemo is not" in failure.dscheck_details
+    assert failure.dscheck_details.count("Interleaving:") == 2
     assert read_entries(failure) == [CRASH, MISS]
     unused = "load() blocks forever when load overlaps load"
     summary = assert_passes(Memo, 1, accept=[CRASH, MISS, unused], **SHORT)

@@ -61,7 +61,7 @@ def test_fixed_objects_raise_no_false_alarm(cls: type[Any]) -> None:
 def test_report_shows_the_interleaving() -> None:
     report = get_failure_report(Cache, methods=["add"], arguments={"key": st.just("a"), "value": st.just(1)})
     lines = (
-        re.sub(r"(?s)\* With the GIL.*?\n\n|\n\nThe search for.*", "", report)
+        re.sub(r"(?s)\* With the GIL.*?\n\n|\n\n(The search found|`pytest -v`).*", "", report)
         .replace("d*)", "d)")
         .splitlines()
     )

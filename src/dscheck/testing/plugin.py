@@ -47,7 +47,7 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     # The exceptions of any project come here, and their properties or `__getattr__` may raise anything.
     details = getattr_static(call.excinfo.value, "dscheck_details", "") if call.excinfo else ""
     if details and item.config.getoption("verbose") > 0:
-        result.get_result().sections.append(("dscheck: the other outcomes", details))
+        result.get_result().sections.append(("dscheck: details", details))
     folder = item.config.getoption("dscheck_pages")
     outcome = getattr_static(call.excinfo.value, "outcome", None) if folder and call.excinfo else None
     if outcome is not None and getattr_static(outcome, "to_html", None):

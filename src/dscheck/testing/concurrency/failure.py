@@ -1,14 +1,14 @@
-"""The failure of a concurrency test: its first outcome in full, the others briefly, and how to go on.
+"""The failure of a concurrency test. Its message fits a screen, and `pytest -v` adds each outcome in full.
 
 Memo is not linearizable: no sequential order of the calls gives these results.
     ...
 
-The search found 1 other outcome. `pytest -v` shows each in full.
-
-2. square()[1] is 'miss' instead of 'hit' when square overlaps square
-    client 1  square(0) returned (0, 'miss')
-    client 2  square(0) returned (0, 'miss')
-    @example([('square', 0)], [('square', 0)])
+The search found 1 other outcome. `pytest -v` shows each in full, and what was searched.
+If some outcomes do no harm, give the test's decorator this argument, with only their lines:
+    accept=[
+        "square() raises KeyError at `del self.items[old]` when square overlaps square",  # 1
+        "square()[1] is 'miss' instead of 'hit' when square overlaps square",  # 2
+    ]
 """
 
 from __future__ import annotations
@@ -24,12 +24,12 @@ from dscheck.testing.concurrency.checking.outcomes import RaceOutcome
 from dscheck.testing.concurrency.checking.reporting import RunReport
 from dscheck.testing.concurrency.checking.violations import add_detail, build_verification
 from dscheck.testing.concurrency.execution.subject import Subject
-from dscheck.testing.concurrency.search.findings import Findings
+from dscheck.testing.concurrency.search.findings import Finding, Findings
 
 DETAILS_ATTRIBUTE: Final = "dscheck_details"
 """The attribute of a failure with the text that the pytest plugin adds under `-v`."""
-_MAX_BRIEF: Final = 4
-_MAX_ENTRIES: Final = 12
+_SCREEN_LINES: Final = 40
+_MAX_ENTRIES: Final = 4
 
 
 def build_failure(
@@ -46,33 +46,35 @@ def build_failure(
     """
     failures = findings.list_failures()
     first, *others = reports = [RunReport(name, criterion, finding.run) for finding in failures]
-    titles = [f"{number}. {finding.outcome}" for number, finding in enumerate(failures, 1)]
-    parts = [first.format_in_full()]
+    hint = "`pytest -v` shows this outcome in full, and what was searched."
     if others:
-        parts.append(
-            f"The search found {plural(len(others), 'other outcome')}. `pytest -v` shows each in full."
-        )
-    brief = zip(titles[1 : _MAX_BRIEF + 1], others, strict=False)
-    parts += [f"{title}\n{report.format_briefly()}" for title, report in brief]
-    parts += [
-        "\n".join(["The search for other outcomes:", *rows]),
-        *_format_exclusion(findings, attributes),
-        "\n".join(_format_acceptance(findings, _MAX_ENTRIES)),
+        hint = f"The search found {plural(len(others), 'other outcome')}. "
+        hint += "`pytest -v` shows each in full, and what was searched."
+    advice = [
+        hint,
+        *_format_exclusion(failures[:_MAX_ENTRIES], attributes),
+        *_format_acceptance(findings, _MAX_ENTRIES),
     ]
+    message = "\n".join([first.format_briefly(_SCREEN_LINES - len(advice) - 1), "", *advice])
     verification = failures[0].run.violation.verification or build_verification(
         subject, first.operations, criterion, first.explanation
     )
-    failure = CheckFailed(add_detail(verification, first.interleaving), "\n\n".join(parts))
-    details = [f"{title}\n\n{report.format_in_full()}" for title, report in zip(titles, reports, strict=True)]
+    failure = CheckFailed(add_detail(verification, first.interleaving), message)
+    details = [
+        f"{number}. {finding.outcome}\n\n{report.format_in_full()}"
+        for number, (finding, report) in enumerate(zip(failures, reports, strict=True), 1)
+    ]
+    details.append("\n".join(["The search for other outcomes:", *rows]))
     if len(failures) > _MAX_ENTRIES:
+        details += _format_exclusion(failures, attributes)
         details.append("\n".join(_format_acceptance(findings, len(failures))))
-    setattr(failure, DETAILS_ATTRIBUTE, "\n\n".join(details[1:]))
+    setattr(failure, DETAILS_ATTRIBUTE, "\n\n".join(details))
     return failure
 
 
-def _format_exclusion(findings: Findings, attributes: Sequence[str]) -> Iterator[str]:
+def _format_exclusion(failures: Sequence[Finding], attributes: Sequence[str]) -> Iterator[str]:
     """Yield the advice on attributes that were read during a call, which the report shows as calls too."""
-    racing = {name for finding in findings.list_failures() for pair in finding.outcome.pairs for name in pair}
+    racing = {name for finding in failures for pair in finding.outcome.pairs for name in pair}
     for name in attributes:
         if name in racing:
             yield (

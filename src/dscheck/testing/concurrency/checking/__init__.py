@@ -11,7 +11,7 @@
 * `nearest_order`: finds the wrong calls of a failing run.
 * `symptoms`: says what is wrong with each.
 * `outcomes`: adds the methods that raced, and reads `accept=`.
-* `reporting`: the report of a run, with `interleaving`, `result_texts` and `call_series`.
+* `reporting`: the report of a run, with `interleaving`, `relevance`, `result_texts` and `call_series`.
 
 An *oracle* decides whether the results of a run are allowed. A *dead end* is a replay up to its first result
 that differs from the run's. A *reference run* is a replay in steps, in which waiting calls may overlap.

@@ -5,8 +5,8 @@
         client 2  test_cache.py:11  if key in self.items:  (reads items)
                   test_cache.py:13  self.items[key] = value  (reads items, writes items)
 
-A time slice is the lines that one actor runs between two context switches. A long run is abridged, but keeps
-the lines in which two actors' accesses conflict.
+A time slice is the lines that one actor runs between two context switches. The short form has a fixed
+number of lines. The full form abridges a long run too, but keeps all lines in which accesses conflict.
 """
 
 from __future__ import annotations
@@ -18,10 +18,12 @@ from itertools import groupby
 from pathlib import Path
 from typing import Final, NamedTuple, TypeVar
 
+from dscheck.testing.concurrency.checking.relevance import select_relevant
 from dscheck.testing.concurrency.scheduling.actors import Actor
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 
 _T = TypeVar("_T")
+_SHORT_LINES: Final = 18
 _MAX_LINES_PER_SLICE: Final = 10
 _MAX_SLICES: Final = 24
 _MAX_REPEATS: Final = 10
@@ -34,44 +36,63 @@ class _Row(NamedTuple):
     source: str = ""
 
 
-def format_interleaving(lines: Sequence[ExecutedLine]) -> str:
-    shown = _select_accesses(lines)
-    slices = [list(group) for _, group in groupby(shown, key=lambda line: line.actor)]
-    rows: list[_Row] = []
+def format_interleaving(lines: Sequence[ExecutedLine], limit: int | None = _SHORT_LINES) -> str:
+    """Return a title and the `limit` most relevant lines. With None, return the full form."""
+    lines = list(_select_accesses(lines))
+    title = "Interleaving:"
+    if limit is None:
+        rows = list(_format_in_full(lines))
+    else:
+        rows = list(_format_selection(lines, select_relevant(lines, limit)))
+        if len(rows) < len(lines):
+            title = f"Interleaving ({len(rows)} of {len(lines):,} lines):"
+    actor_width = max((len(row.actor) for row in rows), default=0)
+    width = max((len(row.location) for row in rows if row.source), default=0)
+    table = (f"    {row.actor:{actor_width}}  {row.location:{width}}  {row.source}".rstrip() for row in rows)
+    return "\n".join([title, *table])
+
+
+def _format_selection(lines: Sequence[ExecutedLine], positions: Sequence[int]) -> Iterator[_Row]:
+    for actor, group in groupby(positions, key=lambda position: lines[position].actor):
+        for number, position in enumerate(group):
+            line = lines[position]
+            earlier = [(other.file, other.number) for other in lines[:position] if other.actor == actor]
+            is_resumed = lines[position - 1].actor != actor and earlier[-1:] == [(line.file, line.number)]
+            yield _format_line(line, is_first=number == 0, is_resumed=is_resumed)
+
+
+def _format_in_full(lines: Sequence[ExecutedLine]) -> Iterator[_Row]:
+    slices = [list(group) for _, group in groupby(lines, key=lambda line: line.actor)]
     last_places: dict[Actor, tuple[str, int]] = {}  # by actor, the file and line in which it was last shown
     for time_slice in _abridge_slices(slices):
         if isinstance(time_slice, int):
-            rows.append(_Row("", f"... {time_slice} context switches"))
+            yield _Row("", f"... {time_slice} context switches")
             continue
         first, last = time_slice[0], time_slice[-1]
         is_resumed = last_places.get(first.actor) == (first.file, first.number)
         last_places[first.actor] = last.file, last.number
-        rows += _format_slice(time_slice, is_resumed=is_resumed)
-    width = max((len(row.location) for row in rows if row.source), default=0)
-    table = (f"    {actor:10}{location:{width}}  {source}".rstrip() for actor, location, source in rows)
-    return "\n".join(["Interleaving:", *table])
+        for position, line in enumerate(_abridge_lines(time_slice)):
+            if isinstance(line, int):
+                yield _Row("", f"... {line} lines")
+            else:
+                yield _format_line(line, is_first=position == 0, is_resumed=is_resumed and position == 0)
 
 
-def _format_slice(time_slice: Sequence[ExecutedLine], *, is_resumed: bool) -> Iterator[_Row]:
-    for position, line in enumerate(_abridge_lines(time_slice)):
-        if isinstance(line, int):
-            yield _Row("", f"... {line} lines")
-            continue
-        actor = "" if position else str(line.actor)
-        if line.mark:
-            yield _Row(actor, f"-- {line.mark}")
-            continue
-        note = ""
-        if line.is_cancellation:
-            note = "  (cancelled here)"
-        elif line.follows_impossible_switch:
-            note = "  (resumed*)"
-        elif is_resumed and position == 0:
-            note = "  (resumed)"
-        if line.accesses:
-            note += f"  ({', '.join(map(str, line.accesses))})"
-        source = linecache.getline(line.file, line.number).strip()
-        yield _Row(actor, f"{shorten_path(line.file)}:{line.number}", source + note)
+def _format_line(line: ExecutedLine, *, is_first: bool, is_resumed: bool) -> _Row:
+    actor = str(line.actor) if is_first else ""
+    if line.mark:
+        return _Row(actor, f"-- {line.mark}")
+    note = ""
+    if line.is_cancellation:
+        note = "  (cancelled here)"
+    elif line.follows_impossible_switch:
+        note = "  (resumed*)"
+    elif is_resumed:
+        note = "  (resumed)"
+    if line.accesses:
+        note += f"  ({', '.join(map(str, line.accesses))})"
+    source = linecache.getline(line.file, line.number).strip()
+    return _Row(actor, f"{shorten_path(line.file)}:{line.number}", source + note)
 
 
 def _select_accesses(lines: Sequence[ExecutedLine]) -> Iterator[ExecutedLine]:

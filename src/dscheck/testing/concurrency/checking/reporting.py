@@ -39,6 +39,8 @@ from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.virtual_time import HIGH_TIMER_LIMIT
 
 _MAX_ORDERS_SHOWN: Final = 4
+_MAX_ORDERS_IN_BRIEF: Final = 2
+_MIN_INTERLEAVING_LINES: Final = 14
 
 
 class RunReport:
@@ -46,13 +48,31 @@ class RunReport:
 
     def __init__(self, name: str, criterion: Criterion, run: FailedRun) -> None:
         self._name, self._criterion, self._run = name, criterion, run
-        self.operations, *dead_ends = distinguish(run.operations, run.violation.dead_ends)
-        self.interleaving = format_interleaving(list(_rewrite_marks(run.lines, self.operations)))
-        orders = ["\n".join(_format_sequential_results(dead_ends))] if dead_ends else []
-        switches = [_explain_impossible_switch()] if run.has_impossible_switch else []
-        self.explanation = "\n\n".join([*orders, *run.violation.remarks, *switches])
+        self.operations, *self._dead_ends = distinguish(run.operations, run.violation.dead_ends)
+        self._lines = list(_rewrite_marks(run.lines, self.operations))
+        self.interleaving = format_interleaving(self._lines, limit=None)
+        self.explanation = self._explain(_MAX_ORDERS_SHOWN, _explain_impossible_switch())
 
     def format_in_full(self) -> str:
+        return self._format(self.interleaving, self.explanation)
+
+    def format_briefly(self, height: int) -> str:
+        """Return the report in about `height` lines. The interleaving gets those that the rest leaves."""
+        note = (
+            f"* With the GIL, {_name_interpreter()} does not switch threads here; a free-threaded build can."
+        )
+        explanation = self._explain(_MAX_ORDERS_IN_BRIEF, note)
+        room = height - len(self._format(format_interleaving([]), explanation).splitlines())
+        return self._format(format_interleaving(self._lines, max(room, _MIN_INTERLEAVING_LINES)), explanation)
+
+    def _explain(self, max_orders: int, switch_note: str) -> str:
+        orders = (
+            ["\n".join(_format_sequential_results(self._dead_ends, max_orders))] if self._dead_ends else []
+        )
+        switches = [switch_note] if self._run.has_impossible_switch else []
+        return "\n\n".join([*orders, *self._run.violation.remarks, *switches])
+
+    def _format(self, interleaving: str, explanation: str) -> str:
         headline = f"{self._name} is not {self._criterion.value}: "
         headline += "no sequential order of the calls gives these results"
         if any(operation.is_still_waiting for operation in self.operations):
@@ -62,12 +82,7 @@ class RunReport:
             "To run this program first every time, add this decorator to the test:",
             self._format_example(),
         ]
-        return "\n\n".join(filter(None, [results, self.interleaving, self.explanation, "\n".join(example)]))
-
-    def format_briefly(self) -> str:
-        note = f"    (needs a switch that {_name_interpreter()} does not make with the GIL)"
-        notes = [note] if self._run.has_impossible_switch else []
-        return "\n".join([*self._format_results(), *notes, self._format_example()])
+        return "\n\n".join(filter(None, [results, interleaving, explanation, "\n".join(example)]))
 
     def _format_results(self) -> list[str]:
         return [*_format_setup(get_setup(self._run.program)), *_format_clients(self.operations)]
@@ -112,13 +127,14 @@ def _format_setup(setup: Sequence[MethodCall]) -> Iterator[str]:
         yield f"    {'' if number else 'setup':10}{text}"
 
 
-def _format_sequential_results(dead_ends: Sequence[Sequence[CallRecord]]) -> list[str]:
+def _format_sequential_results(dead_ends: Sequence[Sequence[CallRecord]], limit: int) -> list[str]:
     orders = list(
         dict.fromkeys(", then ".join(map(_format_operation, operations)) for operations in dead_ends)
     )
-    omitted = [f"    and {len(orders) - _MAX_ORDERS_SHOWN} more"] if len(orders) > _MAX_ORDERS_SHOWN else []
+    if len(orders) > limit + 1:
+        orders[limit:] = [f"and {len(orders) - limit} more"]
     title = "Sequential orders, each up to its first result that differs:"
-    return [title, *(f"    {order}" for order in orders[:_MAX_ORDERS_SHOWN]), *omitted]
+    return [title, *(f"    {order}" for order in orders)]
 
 
 def _format_operation(operation: CallRecord) -> str:
