@@ -14,12 +14,20 @@ from weakref import WeakSet
 
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.databases.base import Store
-from dscheck.testing.handlers.databases.sqlite.locks import is_busy, wait_for_lock
+from dscheck.testing.handlers.databases.sqlite.locks import Wait, is_busy, wait_for_checkpoint, wait_for_lock
 from dscheck.testing.handlers.databases.sqlite.statements import Kind, classify
-from dscheck.testing.handlers.databases.steps import ReplyLost, Step, StepScheduler, begin_step
+from dscheck.testing.handlers.databases.steps import ReplyLost, Step, StepScheduler, begin_step, note_request
 
 if TYPE_CHECKING:
     from dscheck.testing.handlers.databases.sqlite.store import SqliteStore
+
+_CURSOR_REMEDY: Final = (
+    "get cursors from connection.cursor() or connection.cursor(YourClass), and in a subclass, call "
+    "super().execute(...) instead of sqlite3.Cursor.execute(self, ...)"
+)
+_THREAD_REMEDY: Final = (
+    "its thread is older than the test. Start it, or connect with aiosqlite, inside the test"
+)
 
 
 class Caller(Enum):
@@ -47,6 +55,12 @@ def takes_steps() -> bool:
     return thread is not None and isinstance(thread.scheduler, StepScheduler) and not current_caller.get()
 
 
+def _is_test_running() -> bool:
+    return any(
+        isinstance(thread.scheduler, StepScheduler) for thread in list(ScheduledThread.running.values())
+    )
+
+
 class Client:
     """What dscheck knows of a connection. Any thread can use that, so `check_same_thread` is checked here."""
 
@@ -56,12 +70,14 @@ class Client:
         self._file, self._connection = store, connection
         self._owner = get_ident() if check_same_thread else None
 
-    def check_thread(self) -> None:
+    def note_use(self) -> None:
+        """Check that this thread may use the connection, and let a running test know that it does."""
         if self._owner not in (None, get_ident()):
             raise sqlite3.ProgrammingError(
                 "SQLite objects created in a thread can only be used in that same thread. The object was "
                 f"created in thread id {self._owner} and this is thread id {get_ident()}."
             )
+        note_request(self)
 
     def run(self, kind: Kind, text: str, attempt: Callable[[], str | None]) -> Step | None:
         """Run a statement in its turn, and return its step if it is one.
@@ -84,8 +100,11 @@ class Client:
             with call_as(Caller.USER):
                 attempt()
             return None
+        wait = partial(self._wait, step)
+        if kind is Kind.WAL_CHECKPOINT and not self.has_lock():
+            wait_for_checkpoint(self.store.path, text, wait)
         try:
-            result = self._repeat_while_busy(step, kind, attempt)
+            result = self._repeat_while_busy(wait, kind, attempt)
         except Exception as error:
             _end(step, f"error: {error}")
             raise
@@ -120,31 +139,32 @@ class Client:
 
     def trace(self, callback: Callable[[str], object] | None, sql: str) -> None:
         """Note a statement that SQLite runs outside of a step, and call the user's trace callback."""
-        if takes_steps() and classify(sql) in (Kind.ACCESS, Kind.RETURNING, Kind.END):
-            self._file.unscheduled_statement = sql
-        if callback and current_caller.get() is not Caller.DSCHECK:
+        caller = current_caller.get()
+        if caller is None and _is_test_running() and classify(sql) in (Kind.ACCESS, Kind.RETURNING, Kind.END):
+            remedy = _CURSOR_REMEDY if takes_steps() else _THREAD_REMEDY
+            self._file.bypass_error = f"dscheck could not schedule `{sql}`: {remedy}"
+        if callback and caller is not Caller.DSCHECK:
             callback(sql)
 
     def _is_step(self, kind: Kind) -> bool:
         if kind is Kind.END:
             return self.has_lock() or not self._connection.in_transaction
-        return kind in (Kind.ACCESS, Kind.RETURNING)
+        return kind not in (Kind.LOCAL, Kind.JOURNAL_MODE)
 
-    def _repeat_while_busy(self, step: Step, kind: Kind, attempt: Callable[[], str | None]) -> str | None:
+    def _repeat_while_busy(self, wait: Wait, kind: Kind, attempt: Callable[[], str | None]) -> str | None:
         while True:
             try:
                 with self._without_waiting(), call_as(Caller.USER):
                     return attempt()
             except sqlite3.OperationalError as error:
-                if not is_busy(error) or not self._wait(step, kind):
+                if not is_busy(error) or not wait_for_lock(
+                    self.store.path, kind, wait, has_lock=self.has_lock(), is_alone=self._is_alone
+                ):
                     raise
 
-    def _wait(self, step: Step, kind: Kind) -> bool:
+    def _wait(self, step: Step, is_ready: Callable[[], bool]) -> bool:
         [(milliseconds,)] = self._query("PRAGMA busy_timeout")
-        if not milliseconds:
-            return False
-        wait = partial(step.wait, timeout=milliseconds / 1_000)
-        return wait_for_lock(self.store.path, kind, wait, has_lock=self.has_lock(), is_alone=self._is_alone)
+        return bool(milliseconds) and step.wait(is_ready, milliseconds / 1_000)
 
     def _is_alone(self) -> bool:
         return not any(client.has_lock() for client in list(self._file.clients) if client is not self)

@@ -82,7 +82,7 @@ class Connection(sqlite3.Connection):
         Connection.set_trace_callback(self, None)
 
     def cursor(self, factory: Any = sqlite3.Cursor) -> Any:
-        self._dscheck_client.check_thread()
+        self._dscheck_client.note_use()
         if isinstance(factory, type) and issubclass(factory, sqlite3.Cursor):
             factory = _combine(factory, Cursor)
         cursor = super().cursor(factory)
@@ -106,7 +106,7 @@ class Connection(sqlite3.Connection):
 
     def close(self) -> None:
         client = self._dscheck_client
-        client.check_thread()
+        client.note_use()
         try:
             if takes_steps() and client.has_lock() and self.in_transaction:
                 with suppress(sqlite3.OperationalError):  # closing has no reply to lose
@@ -147,7 +147,7 @@ class Connection(sqlite3.Connection):
             assign()
 
     def __end_transaction(self, text: str, end: Callable[[], None]) -> None:
-        self._dscheck_client.check_thread()
+        self._dscheck_client.note_use()
         if takes_steps() and self.in_transaction:
             self._dscheck_client.run(Kind.END, text, end)
         else:
@@ -175,7 +175,11 @@ class Cursor(sqlite3.Cursor):
         if not takes_steps() or not isinstance(sql, str):
             return super().execute(sql, parameters)
         kind, text = statements.classify(sql), statements.format_statement(sql, parameters)
-        step = client.run(kind, text, partial(self.__attempt, kind, sql, parameters))
+        try:
+            step = client.run(kind, text, partial(self.__attempt, kind, sql, parameters))
+        except sqlite3.OperationalError:
+            super().execute("")  # a query whose reply was lost must not keep its lock
+            raise
         if self.description and self.__returned is None:
             self.__step = step
         return self
@@ -198,7 +202,7 @@ class Cursor(sqlite3.Cursor):
 
     def executescript(self, script: str, /) -> sqlite3.Cursor:
         connection = self.connection
-        connection._dscheck_client.check_thread()
+        connection._dscheck_client.note_use()
         if not takes_steps() or not isinstance(script, str):
             return super().executescript(script)
         if _is_legacy(connection):
@@ -232,7 +236,7 @@ class Cursor(sqlite3.Cursor):
         raise StopIteration
 
     def __reset(self) -> Client:
-        self.connection._dscheck_client.check_thread()
+        self.connection._dscheck_client.note_use()
         self.__step, self.__fetched, self.__returned, self.__earlier_count = None, (), None, 0
         return self.connection._dscheck_client
 
@@ -249,7 +253,7 @@ class Cursor(sqlite3.Cursor):
         return statements.format_count(super().rowcount)
 
     def __fetch(self, size: int | None) -> list[Any]:
-        self.connection._dscheck_client.check_thread()
+        self.connection._dscheck_client.note_use()
         if returned := self.__returned:
             count = len(returned) if size is None else min(size, len(returned))
             return [returned.popleft() for _ in range(count)]

@@ -19,6 +19,9 @@ from functools import partial
 from dscheck.testing.handlers.databases.sqlite.interception import connect_directly
 from dscheck.testing.handlers.databases.sqlite.statements import Kind
 
+Wait = Callable[[Callable[[], bool]], bool]
+"""Waits for a condition, and returns False after the busy timeout."""
+
 
 def is_busy(error: Exception) -> bool:
     """Return whether another connection's lock is the cause. A stale snapshot has a different code."""
@@ -29,7 +32,7 @@ def is_busy(error: Exception) -> bool:
 def wait_for_lock(
     path: str,
     kind: Kind,
-    wait: Callable[[Callable[[], bool]], bool],
+    wait: Wait,
     *,
     has_lock: bool,
     is_alone: Callable[[], bool],
@@ -37,7 +40,6 @@ def wait_for_lock(
     """Wait after a statement has found the file busy, and return whether to repeat it.
 
     Args:
-        wait: Waits for a condition, and returns False after the busy timeout.
         has_lock: Whether the statement's connection holds a lock.
         is_alone: Returns whether no other client holds one.
     """
@@ -53,6 +55,21 @@ def wait_for_lock(
         # Only readers are in the way. The statement has lost its locks when it failed, so the probe holds
         # the PENDING lock in its place.
         return not _succeeds(probe, "COMMIT") and not is_alone() and wait(is_alone)
+
+
+def wait_for_checkpoint(path: str, sql: str, wait: Wait) -> None:
+    """Wait before `PRAGMA wal_checkpoint`, which reports a busy file in its row and not by an error."""
+
+    def is_possible() -> bool:
+        try:
+            [(is_blocked, _, _)] = probe.execute(sql)
+        except sqlite3.Error:  # the client will get it too
+            return True
+        return not is_blocked
+
+    with closing(connect_directly(path)) as probe:
+        if not is_possible():
+            wait(is_possible)
 
 
 def _can_write(probe: sqlite3.Connection) -> bool:

@@ -39,6 +39,7 @@ class Kind(Enum):
     """It neither reads nor changes data, and keeps no lock."""
     JOURNAL_MODE = auto()
     BUSY_TIMEOUT = auto()
+    WAL_CHECKPOINT = auto()
 
 
 @lru_cache(maxsize=1_024)
@@ -46,7 +47,7 @@ def classify(sql: str) -> Kind:
     words = [token[0].upper() for token in _TOKEN.finditer(sql) if not token["comment"] and token[0] != ";"]
     match words:
         case ["PRAGMA", "MAIN", name, *_] | ["PRAGMA", name, *_]:
-            if name in ("JOURNAL_MODE", "BUSY_TIMEOUT"):
+            if name in ("JOURNAL_MODE", "BUSY_TIMEOUT", "WAL_CHECKPOINT"):
                 return Kind[name]
             return Kind.LOCAL if _CONNECTION_PRAGMAS.fullmatch(name) else Kind.ACCESS
         case ["BEGIN", "IMMEDIATE" | "EXCLUSIVE", *_]:

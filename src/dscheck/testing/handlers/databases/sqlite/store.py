@@ -24,8 +24,8 @@ class SqliteStore(Store):
     def __init__(self, server_url: str = "") -> None:
         super().__init__(server_url)
         self.clients: WeakSet[Client] = WeakSet()
-        self.unscheduled_statement = ""
-        """One that a test has run outside of a step since the last `restore`."""
+        self.bypass_error = ""
+        """Set if a test has run a statement outside of a step since the last `restore`."""
         self._reader = TableReader()
         self._was_wal = False
         install()  # not in `open`: `sqlite3.connect(db.path)` looks up the function before it opens the store
@@ -49,7 +49,7 @@ class SqliteStore(Store):
         self._abort_clients()  # so that the first schedule starts as the others do
 
     def restore(self) -> None:
-        self.unscheduled_statement = ""
+        self.bypass_error = ""
         self._abort_clients()
         with self._connect("restore") as connection:
             if not self._was_wal:
@@ -61,12 +61,8 @@ class SqliteStore(Store):
             client.reload_schema()
 
     def read(self) -> list[Table]:
-        if self.unscheduled_statement:
-            raise DscheckError(
-                f"dscheck could not schedule `{self.unscheduled_statement}`: get cursors from "
-                "connection.cursor() or connection.cursor(YourClass), and in a subclass, call "
-                "super().execute(...) instead of sqlite3.Cursor.execute(self, ...)"
-            )
+        if self.bypass_error:
+            raise DscheckError(self.bypass_error)
         with self._connect("read") as connection:
             return self._reader.read(connection)
 
