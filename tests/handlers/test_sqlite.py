@@ -74,7 +74,7 @@ def test_retry_after_a_fault_must_be_idempotent(db, fault):
         return twice(db, handle)
 
     assert "COMMIT" in fails(update("items - 1"), db, **{fault: True})
-    assert passes(update("0"), db, **{fault: True})
+    assert passes(update("0"), db, schedules=40, **{fault: True})
 
 
 def test_database_must_be_given(db):

@@ -174,6 +174,19 @@ def test_fault_follows_the_effect(db, open_connection, fault, error):
     assert read_values(db) == {"t": []}
 
 
+def test_closing_rolls_back_and_cursors_keep_their_attributes(open_connection):
+    connection = open_connection()
+    with record() as steps:
+        write, query = (
+            connection.execute("INSERT INTO t VALUES (x'00')"),
+            connection.execute("SELECT x FROM t"),
+        )
+        assert connection.blobopen("t", "x", 4).read() == b"\0"
+        connection.close()
+    assert steps[2:] == [("blobopen('t', 'x', 4)", ""), ("ROLLBACK (on close)", "")]
+    assert (write.rowcount, write.lastrowid, query.description[0][0]) == (1, 4, "x")
+
+
 def test_callbacks_see_only_the_users_statements(open_connection):
     connection, traced = open_connection(), []
     connection.set_trace_callback(traced.append)

@@ -67,6 +67,7 @@ class Client:
     def __init__(self, store: SqliteStore, connection: sqlite3.Connection, check_same_thread: bool) -> None:
         self.store: Store = store
         self.cursors: WeakSet[sqlite3.Cursor] = WeakSet()
+        self.trace_callback: Callable[[str], object] | None = None
         self._file, self._connection = store, connection
         self._owner = get_ident() if check_same_thread else None
 
@@ -122,9 +123,15 @@ class Client:
         return False
 
     def abort(self) -> None:
-        for cursor in list(self.cursors):
-            with suppress(sqlite3.ProgrammingError):  # it is closed
-                sqlite3.Cursor.execute(cursor, "")  # ends its query, which may hold a lock
+        self.roll_back()
+        queries = [cursor for cursor in self.cursors if cursor.description]
+        if queries and self.has_lock():
+            for cursor in queries:
+                with suppress(sqlite3.ProgrammingError):  # it is closed
+                    sqlite3.Cursor.execute(cursor, "")
+
+    def roll_back(self) -> None:
+        """Unlike `rollback`, this also works with `autocommit=True`, and after closing."""
         with suppress(sqlite3.ProgrammingError):
             if self._connection.in_transaction:
                 self._query("ROLLBACK")
@@ -135,16 +142,16 @@ class Client:
         """Make SQLite notice a restored schema. `CREATE INDEX`, for one, trusts the cached schema."""
         with suppress(sqlite3.ProgrammingError):  # the connection is closed
             self._query("SELECT 1 FROM sqlite_master LIMIT 1")
-        self.abort()
+        self.roll_back()
 
-    def trace(self, callback: Callable[[str], object] | None, sql: str) -> None:
+    def trace(self, sql: str) -> None:
         """Note a statement that SQLite runs outside of a step, and call the user's trace callback."""
         caller = current_caller.get()
         if caller is None and _is_test_running() and classify(sql) in (Kind.ACCESS, Kind.RETURNING, Kind.END):
             remedy = _CURSOR_REMEDY if takes_steps() else _THREAD_REMEDY
             self._file.bypass_error = f"dscheck could not schedule `{sql}`: {remedy}"
-        if callback and caller is not Caller.DSCHECK:
-            callback(sql)
+        if self.trace_callback and caller is not Caller.DSCHECK:
+            self.trace_callback(sql)
 
     def _is_step(self, kind: Kind) -> bool:
         if kind is Kind.END:

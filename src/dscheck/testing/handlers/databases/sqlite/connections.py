@@ -51,6 +51,7 @@ def connect(store: SqliteStore, /, *args: Any, **keywords: Any) -> sqlite3.Conne
     connection._dscheck_client = Client(store, connection, check_same_thread)  # `__init__` may run statements
     store.clients.add(connection._dscheck_client)
     cls.__init__(connection, *arguments, **keywords)
+    sqlite3.Connection.set_trace_callback(connection, connection._dscheck_client.trace)
     return connection
 
 
@@ -77,10 +78,6 @@ class Connection(sqlite3.Connection):
 
     _dscheck_client: Client
 
-    def __init__(self, *args: Any, **keywords: Any) -> None:
-        super().__init__(*args, **keywords)
-        Connection.set_trace_callback(self, None)
-
     def cursor(self, factory: Any = sqlite3.Cursor) -> Any:
         self._dscheck_client.note_use()
         if isinstance(factory, type) and issubclass(factory, sqlite3.Cursor):
@@ -98,6 +95,15 @@ class Connection(sqlite3.Connection):
     def executescript(self, script: str, /) -> Any:
         return Connection.cursor(self).executescript(script)
 
+    def blobopen(self, table: str, column: str, row: int, /, **options: Any) -> sqlite3.Blob:
+        open_blob = partial(super().blobopen, table, column, row, **options)
+        if not takes_steps():
+            return open_blob()
+        opened: list[sqlite3.Blob] = []
+        text = f"blobopen({table!r}, {column!r}, {row})"
+        self._dscheck_client.run(Kind.ACCESS, text, lambda: opened.append(open_blob()))
+        return opened.pop()
+
     def commit(self) -> None:
         self.__end_transaction("COMMIT", super().commit)
 
@@ -110,14 +116,16 @@ class Connection(sqlite3.Connection):
         try:
             if takes_steps() and client.has_lock() and self.in_transaction:
                 with suppress(sqlite3.OperationalError):  # closing has no reply to lose
-                    client.run(Kind.END, "ROLLBACK (on close)", client.abort)
+                    client.run(Kind.END, "ROLLBACK (on close)", client.roll_back)
         finally:
-            client.abort()  # once it is closed, nothing could release the lock of an unfinished query
+            for cursor in list(client.cursors):  # later, `abort` could not release an unfinished query's lock
+                with suppress(sqlite3.ProgrammingError):
+                    sqlite3.Cursor.close(cursor)
             with call_as(Caller.USER):
                 super().close()
 
     def set_trace_callback(self, trace_callback: Callable[[str], object] | None) -> None:
-        super().set_trace_callback(partial(self._dscheck_client.trace, trace_callback))
+        self._dscheck_client.trace_callback = trace_callback
 
     def set_authorizer(self, authorizer_callback: Callable[..., int] | None) -> None:
         def authorize(*args: object) -> int:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import os
 import sqlite3
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import Final
 from weakref import WeakSet
 
 from dscheck.common.errors import DscheckError
@@ -16,6 +18,9 @@ from dscheck.testing.handlers.databases.sqlite.client import Client
 from dscheck.testing.handlers.databases.sqlite.connections import connect
 from dscheck.testing.handlers.databases.sqlite.interception import connect_directly, install, intercept
 from dscheck.testing.handlers.databases.sqlite.tables import TableReader
+
+_MEMORY_FOLDER: Final = "/dev/shm"
+"""There, a commit waits for no disk. It may be too small for a copy of the user's file."""
 
 
 class SqliteStore(Store):
@@ -31,7 +36,8 @@ class SqliteStore(Store):
         install()  # not in `open`: `sqlite3.connect(db.path)` looks up the function before it opens the store
 
     def open(self, cleanup: ExitStack) -> str:
-        folder = cleanup.enter_context(TemporaryDirectory(prefix="dscheck-sqlite-"))
+        parent = _MEMORY_FOLDER if os.access(_MEMORY_FOLDER, os.W_OK) and not self.server_url else None
+        folder = cleanup.enter_context(TemporaryDirectory(prefix="dscheck-sqlite-", dir=parent))
         self.path = str(Path(folder, "test.db").resolve())
         self._saved = cleanup.enter_context(closing(connect_directly(":memory:")))
         with self._connect("create") as connection:
