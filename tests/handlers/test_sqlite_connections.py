@@ -132,6 +132,14 @@ def test_every_way_to_connect_gives_steps(db, tmp_path):
         assert steps == [("SELECT X FROM T", "1, 2")]
 
 
+def test_connection_that_failed_to_open_is_ignored(db):
+    open_store(db).save()
+    with pytest.raises(TypeError):
+        sqlite3.connect(db.path, timeout="long")
+    open_store(db).restore()
+    assert read_values(db) == {"t": [1, 2, 3]}
+
+
 def test_other_files_are_untouched(db, tmp_path):
     with closing(sqlite3.connect(tmp_path / "other.db")) as connection:
         assert type(connection) is sqlite3.Connection

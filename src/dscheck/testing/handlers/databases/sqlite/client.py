@@ -186,8 +186,11 @@ class Client:
             self._query(f"PRAGMA busy_timeout = {milliseconds}")
 
     def _query(self, sql: str) -> list[Any]:
+        # `sqlite3.Cursor(connection)` would crash Python if the connection has failed to open.
+        cursor = sqlite3.Connection.cursor(self._connection)
+        cursor.row_factory = None
         with call_as(Caller.DSCHECK):
-            return sqlite3.Cursor(self._connection).execute(sql).fetchall()
+            return cursor.execute(sql).fetchall()
 
 
 def _end(step: Step, result: str) -> None:

@@ -46,7 +46,7 @@ def connect(store: SqliteStore, /, *args: Any, **keywords: Any) -> sqlite3.Conne
         check_same_thread, arguments[_CHECK_SAME_THREAD] = args[_CHECK_SAME_THREAD], False
     else:
         check_same_thread, keywords["check_same_thread"] = keywords.get("check_same_thread", True), False
-    cls = _combine(factory, Connection)
+    cls = _combine(factory, Connection)  # type: ignore[arg-type]
     connection: Connection = cls.__new__(cls, *arguments, **keywords)
     connection._dscheck_client = Client(store, connection, check_same_thread)  # `__init__` may run statements
     store.clients.add(connection._dscheck_client)
