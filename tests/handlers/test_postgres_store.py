@@ -31,7 +31,9 @@ def server():
             "host all ann samehost scram-sha-256\nhost all all samehost trust\n"
         )
         command = "openssl req -x509 -nodes -subj /CN=test -keyout server.key -out server.crt"
-        subprocess.run(command.split(), cwd=data, check=True, **build_user_options("postgres"))
+        subprocess.run(
+            command.split(), cwd=data, check=True, capture_output=True, **build_user_options("postgres")
+        )
         system.run_once(
             "SET password_encryption = 'scram-sha-256'; CREATE USER bob;"
             f"CREATE USER ann CREATEDB PASSWORD '{PASSWORD}'"

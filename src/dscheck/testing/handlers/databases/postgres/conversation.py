@@ -145,12 +145,15 @@ class Conversation:
         self._output += exchange.replies
 
     def _serve_query(self, sql: str) -> Requests[None]:
+        if self._transaction.has_statements and not self._transaction.is_block:  # a pipeline without its Sync
+            yield from self._execute([build_query(sql)], Portal.from_statement(classify(sql)))
+            return
         parts = split(sql)
         if len(parts) < 2 or not self._can_split(sql):
             parts = [(0, classify(sql))]
         has_hidden_block = False
         for offset, statement in parts:
-            needs_block = len(parts) > 1 or (statement.kind is not Kind.OTHER and self._may_write(statement))
+            needs_block = len(parts) > 1 or self._needs_block(statement)
             if needs_block and not self._transaction.is_block and statement.kind is not Kind.BEGIN:
                 self.backend.query("BEGIN")
                 has_hidden_block = self._transaction.is_block = True
@@ -160,6 +163,11 @@ class Conversation:
                 break
         if has_hidden_block:
             yield from self._end_hidden_block()
+
+    def _needs_block(self, statement: Statement) -> bool:
+        if statement.kind is Kind.OTHER:
+            return False
+        return self._may_write(statement) or self._can_suspend_timeouts(statement, statement.sql)
 
     def _can_split(self, sql: str) -> bool:
         """Return whether a text of several statements means the same if they are sent one by one."""

@@ -46,7 +46,7 @@ _SELECT_BUILT_IN_NAMES: Final = """
     SELECT proname FROM pg_proc WHERE pronamespace = 'pg_catalog'::regnamespace
     UNION SELECT word FROM pg_get_keywords() WHERE catcode <> 'U' OR word IN ('by', 'filter', 'over')"""
 _MAX_IDLE_BACKENDS: Final = 8
-_OLDEST_VERSION: Final = 13
+_OLDEST_VERSION: Final = 14
 
 
 class Server:
