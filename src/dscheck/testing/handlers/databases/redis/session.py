@@ -150,7 +150,7 @@ class RedisSession(Session):
                 raise EOFError
 
     def _take_words(self) -> list[bytes]:
-        if self._input[:1] not in (b"", b"*"):
+        if self._input and not self._input.startswith(b"*"):
             raise DscheckError("a client of Redis sent TLS or an inline command: connect a driver to db.url")
         message = take_message(self._input)
         return message.value if message else []

@@ -6,12 +6,15 @@ from contextlib import ExitStack, closing, suppress
 from shutil import which
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.platforms import require_posix
 from dscheck.common.redaction import redact
+from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems.connecting import find_advice
 from dscheck.recording.systems.effects import NoEffect
 from dscheck.recording.systems.key_value.redis import Redis, Valkey
 from dscheck.recording.systems.key_value.redis_keys import RedisKeys
 from dscheck.recording.systems.programs import require_supported
+from dscheck.recording.systems.server_settings import ServerSettings
 from dscheck.testing.handlers.databases.base import Store, Table
 from dscheck.testing.handlers.databases.redis.guard import Guard
 from dscheck.testing.handlers.databases.redis.keys import Keys
@@ -68,9 +71,9 @@ class RedisStore(Store):
             session.renew_watch()
 
     def _open_server(self, cleanup: ExitStack) -> Server:
-        url = self.server_url or _start_private_server(cleanup)
+        private_url = "" if self.server_url else _start_private_server(cleanup)
         try:
-            self._endpoint, *others = RedisKeys(url, "").endpoints
+            self._endpoint, *others = RedisKeys(self.server_url or private_url, "").endpoints
         except DscheckError as error:
             raise error.with_traceback(None) from None  # pytest would print the URL as an argument
         try:
@@ -82,7 +85,8 @@ class RedisStore(Store):
                 raise DscheckError("name one primary, and no cluster, sentinel or replica")
             guard = Guard(admin, int(self._endpoint.database or 0)) if self.server_url else None
         except DscheckError as error:
-            raise DscheckError(f"{redact(url, [url])}: {error}") from None
+            label = private_url or redact(self.server_url, [self.server_url])
+            raise DscheckError(f"{label}: {error}") from None
         if guard:
             cleanup.callback(guard.remove_own_keys)
         return Server(admin, guard)
@@ -119,6 +123,12 @@ class RedisStore(Store):
 
 
 def _start_private_server(cleanup: ExitStack) -> str:
-    launcher = Valkey if which("valkey-server") and not which("redis-server") else Redis
-    system = cleanup.enter_context(launcher.started(settings={"appendonly": "no", "save": ""}))
+    require_posix("a private Redis server")
+    if not (which("redis-server") or which("valkey-server")):
+        raise DscheckError('database("redis") needs a server: install redis-server, or give the URL of one')
+    launcher = Redis if which("redis-server") else Valkey
+    system = launcher(cleanup.enter_context(get_runtime().create_folder()))
+    system.server_settings = ServerSettings({"appendonly": "no", "save": ""})
+    cleanup.callback(system.stop)
+    system._start_supported()
     return f"redis://{HOST}:{system.ports[0]}"
