@@ -1,0 +1,13 @@
+"""MySQL and MariaDB. Each statement that reads, writes or releases locks is a step.
+
+* `packets`: the framing and the integers of the protocol.
+* `login`: the handshake with a client.
+* `values`: decodes parameters and rows, for reports.
+* `replies`: finds the end of a reply, and its result.
+* `statements`: what the text of a statement says.
+* `server`: a database, and an account that can reach no other.
+* `waits`: asks the server which sessions are blocked.
+* `snapshot`: saves, reads and restores the schema and the data.
+* `session`: serves one client.
+* `store`: puts these together.
+"""

@@ -1,0 +1,125 @@
+"""A new database, and a new account that can reach no other. So the server itself confines the clients."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack, closing, suppress
+from importlib.util import find_spec
+from secrets import token_hex
+from typing import Any
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.platforms import require_posix
+from dscheck.recording.runtime import get_runtime
+from dscheck.recording.systems.databases.mariadb import MariaDB, MySQL
+from dscheck.recording.systems.server_settings import ServerSettings
+from dscheck.recording.systems.urls import parse_url, split_nodes
+from dscheck.testing.handlers.databases.mysql.statements import Statement
+
+
+class Connection:
+    """One of dscheck's own connections."""
+
+    def __init__(self, system: MariaDB, driver: Any) -> None:
+        self._system, self.driver = system, driver
+
+    def run(self, statement: str, *values: object) -> list[Any]:
+        """Return the rows. Raises DscheckError."""
+        with self._system.explain_errors(), self.driver.cursor() as cursor:
+            cursor.execute(statement, values or None)
+            return list(cursor.fetchall())
+
+
+class Server:
+    def __init__(self, launcher: type[MariaDB], url: str, cleanup: ExitStack) -> None:
+        if not find_spec("pymysql"):
+            raise DscheckError("dscheck needs PyMySQL to set up the database: `pip install 'pymysql[rsa]'`")
+        if len(split_nodes(url)) > 1:
+            raise DscheckError("the URL names several servers of MySQL: name only the primary")
+        self._system = system = _start(launcher, url, cleanup)
+        with system.explain_errors():
+            self.admin = Connection(system, cleanup.enter_context(closing(system._open())))
+        self.version: str = self.admin.driver.server_version
+        self.is_mariadb = "MariaDB" in self.version
+        self.name = system.schema_name or "dscheck"
+        """Of the database, and of the account."""
+        self.client_password = token_hex(12) if url else ""
+        if not self.is_mariadb and self.admin.run("SELECT @@performance_schema") != [(1,)]:
+            raise DscheckError(
+                "dscheck cannot see who waits for a lock: start MySQL with performance_schema=ON"
+            )
+        # The lists of sessions and transactions quote statements, which need not be valid UTF-8.
+        self.admin.driver.encoding = "latin-1"
+        try:
+            self.admin.run("SHOW ENGINE INNODB STATUS")
+            if not self.is_mariadb:
+                self.admin.run("SELECT 1 FROM performance_schema.data_lock_waits, performance_schema.threads")
+            # The password's prefix satisfies the usual policies.
+            self._url = self._create_account(f"Aa1-{token_hex(14)}" if url else "", cleanup)
+        except DscheckError as error:
+            raise DscheckError(
+                f"{error}; log in as root, or as a user with PROCESS, CREATE USER, SELECT on "
+                "performance_schema.*, and ALL WITH GRANT OPTION on `dscheck%`.*"
+            ) from None
+        self.owner = Connection(system, cleanup.enter_context(closing(self.connect())))
+        """It has the clients' account."""
+        self.collations = dict(
+            self.admin.run("SELECT id, collation_name FROM information_schema.collations WHERE id < 256")
+        )
+        visible = {name for (name,) in self.owner.run("SHOW DATABASES")}
+        self._public_databases = visible - {self.name, "information_schema", "performance_schema"}
+        """Every account may write to these, as to MariaDB's `test`."""
+
+    def connect(self, **options: Any) -> Any:
+        """Return a connection of PyMySQL with the clients' account."""
+        with self._system.explain_errors():
+            return self._system._open_node(self._url, database=self.name, **options)
+
+    def read_states(self) -> dict[int, str]:
+        """Return what each session is doing, by its id."""
+        rows = self.admin.run("SHOW PROCESSLIST")
+        return {key: state or "" for key, _user, _host, _db, _command, _time, state, *_ in rows}
+
+    def kill(self, session_id: int) -> None:
+        """End a session, and wait until it has rolled back."""
+        with suppress(DscheckError):  # it may have ended
+            self.owner.run(f"KILL {session_id}")
+        while session_id in self.read_states():
+            pass
+
+    def require_own_database(self, name: str) -> None:
+        if name not in ("", self.name):
+            raise DscheckError(
+                f"a client names the database {name!r}, but dscheck works only in {self.name}: "
+                "connect to db.url, or use db.name"
+            )
+
+    def require_confined(self, statement: Statement) -> None:
+        if statement.find_name("(?:DROP|ALTER|CREATE OR REPLACE) (?:DATABASE|SCHEMA)"):
+            raise DscheckError(f"dscheck cannot undo `{statement.text.strip()}`: change tables instead")
+        self.require_own_database(statement.find_name("USE|CREATE (?:DATABASE|SCHEMA)"))
+        if self._public_databases:
+            self.require_own_database(min(self._public_databases & statement.list_qualifiers(), default=""))
+
+    def _create_account(self, password: str, cleanup: ExitStack) -> str:
+        """Return its URL."""
+        [(host,)] = self.admin.run("SELECT SUBSTRING_INDEX(CURRENT_USER(), '@', -1)")
+        self.admin.run("CREATE USER %s@%s IDENTIFIED BY %s", self.name, host, password)
+        if password:
+            cleanup.callback(self.admin.run, "DROP USER %s@%s", self.name, host)
+            cleanup.callback(self._system.stop)  # first, since MySQL keeps an account that has defined a view
+        self.admin.run(f"GRANT ALL ON {self.name}.* TO %s@%s", self.name, host)
+        parts = parse_url(self._system.url)
+        return parts._replace(netloc=f"{self.name}:{password}@{parts.netloc.rpartition('@')[2]}").geturl()
+
+
+def _start(launcher: type[MariaDB], url: str, cleanup: ExitStack) -> MariaDB:
+    """Start a server, or create a database on the user's. `System.started` would also catch signals."""
+    require_posix("testing with MySQL")
+    folder = cleanup.enter_context(get_runtime().create_folder())
+    folder.chmod(0o755)  # the server may run as another user
+    system = launcher.identify(url)(folder, url=url)
+    if launcher is MySQL:
+        system.server_settings = ServerSettings({"performance-schema": "ON"})
+    cleanup.callback(system.stop)
+    system._start_supported()
+    return system
