@@ -116,7 +116,7 @@ class ScheduledClient(RealClient, StepScheduler, Step):
 
 
 def observe(cls, path, mode, options, calls):
-    """Return what happens at each call. It stops when two clients wait, since either could go first."""
+    """Return what happens at each call. It skips those after which either of two clients could go first."""
     with closing(sqlite3.connect(path)) as connection:
         connection.executescript(
             f"PRAGMA journal_mode = {mode}; CREATE TABLE t (x); INSERT INTO t VALUES (1), (2), (3)"
@@ -125,7 +125,7 @@ def observe(cls, path, mode, options, calls):
     events, waiting = [], []
     for call in calls:
         name, action = call.split()
-        if name in waiting or len(waiting) > 1:
+        if name in waiting or len(waiting) > 1 or (waiting and action in ("script", "many")):
             continue
         clients[name].call = clients[name].thread.submit(clients[name].run, action)
         running, waiting = [name, *waiting], []
@@ -172,6 +172,8 @@ def kernel_shows_waits():
         ("a peek, b returning, a finish, a read", "waits", ""),
         ("a peek, b script, a finish, a read", "waits", ""),
         ("a peek, b exclusive, a finish", "waits", ""),
+        ("a peek, b peek, b exclusive, a finish", "waits", ""),
+        ("a wal, a begin, a savepoint, a release, b immediate, a write, b commit", "waits", "waits"),
         ("a peek, b wal, a finish", "waits", ""),
         ("a immediate, b wal", "SQLITE_BUSY", ""),
         ("a write, a peek, b checkpoint, a finish", "", "waits"),

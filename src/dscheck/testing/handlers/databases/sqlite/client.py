@@ -6,20 +6,24 @@ import sqlite3
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
+from dataclasses import dataclass, field
 from enum import Enum, auto
 from functools import partial
 from threading import get_ident
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 from weakref import WeakSet
 
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.databases.base import Store
-from dscheck.testing.handlers.databases.sqlite.locks import Wait, is_busy, wait_for_checkpoint, wait_for_lock
+from dscheck.testing.handlers.databases.sqlite.locks import (
+    Wait,
+    is_busy,
+    is_readable,
+    wait_for_checkpoint,
+    wait_for_lock,
+)
 from dscheck.testing.handlers.databases.sqlite.statements import Kind, classify
 from dscheck.testing.handlers.databases.steps import ReplyLost, Step, StepScheduler, begin_step, note_request
-
-if TYPE_CHECKING:
-    from dscheck.testing.handlers.databases.sqlite.store import SqliteStore
 
 _CURSOR_REMEDY: Final = (
     "get cursors from connection.cursor() or connection.cursor(YourClass), and in a subclass, call "
@@ -61,14 +65,26 @@ def _is_test_running() -> bool:
     )
 
 
+@dataclass
+class SharedFile:
+    """What the clients of one store have in common."""
+
+    store: Store
+    clients: WeakSet[Client] = field(default_factory=WeakSet)
+    bypass_error: str = ""
+    """Set if a test has run a statement outside of a step since the last `restore`."""
+
+
 class Client:
     """What dscheck knows of a connection. Any thread can use that, so `check_same_thread` is checked here."""
 
-    def __init__(self, store: SqliteStore, connection: sqlite3.Connection, check_same_thread: bool) -> None:
-        self.store: Store = store
+    def __init__(self, file: SharedFile, connection: sqlite3.Connection, check_same_thread: bool) -> None:
+        self.store = file.store
         self.cursors: WeakSet[sqlite3.Cursor] = WeakSet()
         self.trace_callback: Callable[[str], object] | None = None
-        self._file, self._connection = store, connection
+        self._may_have_new_log = True
+        """After a change to WAL mode, the first `has_lock` reads. A transaction would keep that lock."""
+        self._file, self._connection = file, connection
         self._owner = get_ident() if check_same_thread else None
 
     def note_use(self) -> None:
@@ -86,13 +102,15 @@ class Client:
         Args:
             attempt: Executes it, and returns the result for the report. It is repeated after a lock wait.
         """
+        if self._may_have_new_log and not self._connection.in_transaction:
+            self._may_have_new_log = False
+            self.has_lock()
         if kind is Kind.BUSY_TIMEOUT:
             attempt()
             return None
         if not self._is_step(kind):
             try:
-                with self._without_waiting(), call_as(Caller.USER):
-                    attempt()
+                self._try(attempt)
                 return None
             except sqlite3.OperationalError as error:
                 if not is_busy(error):  # it can be, if it loads the schema; only a step can wait
@@ -147,6 +165,8 @@ class Client:
     def trace(self, sql: str) -> None:
         """Note a statement that SQLite runs outside of a step, and call the user's trace callback."""
         caller = current_caller.get()
+        if caller is not Caller.DSCHECK and "journal_mode" in sql.lower():
+            self._may_have_new_log = True
         if caller is None and _is_test_running() and classify(sql) in (Kind.ACCESS, Kind.RETURNING, Kind.END):
             remedy = _CURSOR_REMEDY if takes_steps() else _THREAD_REMEDY
             self._file.bypass_error = f"dscheck could not schedule `{sql}`: {remedy}"
@@ -159,15 +179,28 @@ class Client:
         return kind not in (Kind.LOCAL, Kind.JOURNAL_MODE)
 
     def _repeat_while_busy(self, wait: Wait, kind: Kind, attempt: Callable[[], str | None]) -> str | None:
+        path = self.store.path
+        is_exclusive = kind is Kind.BEGIN_EXCLUSIVE or self._connection.isolation_level == "EXCLUSIVE"
         while True:
+            may_keep_lock = is_exclusive and is_readable(path)
             try:
-                with self._without_waiting(), call_as(Caller.USER):
-                    return attempt()
+                return self._try(attempt)
             except sqlite3.OperationalError as error:
-                if not is_busy(error) or not wait_for_lock(
-                    self.store.path, kind, wait, has_lock=self.has_lock(), is_alone=self._is_alone
-                ):
+                if not is_busy(error):
                     raise
+                # A commit that fails keeps its PENDING lock. So does BEGIN EXCLUSIVE during a query.
+                if kind is Kind.END or (may_keep_lock and not is_readable(path)):
+                    is_free = not self._is_alone() and wait(self._is_alone)
+                else:
+                    is_free = wait_for_lock(
+                        path, kind, wait, has_lock=self.has_lock(), is_alone=self._is_alone
+                    )
+                if not is_free:
+                    raise
+
+    def _try(self, attempt: Callable[[], str | None]) -> str | None:
+        with self._without_waiting(), call_as(Caller.USER):
+            return attempt()
 
     def _wait(self, step: Step, is_ready: Callable[[], bool]) -> bool:
         [(milliseconds,)] = self._query("PRAGMA busy_timeout")

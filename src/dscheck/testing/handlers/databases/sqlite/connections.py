@@ -11,13 +11,14 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cache, partial
-from typing import TYPE_CHECKING, Any, Final, Literal, Self
+from typing import Any, Final, Literal, Self
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.sqlite import statements
 from dscheck.testing.handlers.databases.sqlite.client import (
     Caller,
     Client,
+    SharedFile,
     call_as,
     current_caller,
     takes_steps,
@@ -25,15 +26,12 @@ from dscheck.testing.handlers.databases.sqlite.client import (
 from dscheck.testing.handlers.databases.sqlite.statements import Kind
 from dscheck.testing.handlers.databases.steps import Step
 
-if TYPE_CHECKING:
-    from dscheck.testing.handlers.databases.sqlite.store import SqliteStore
-
 _CHECK_SAME_THREAD: Final = 4
 _FACTORY: Final = 5
 """The positions of these arguments of `connect`."""
 
 
-def connect(store: SqliteStore, /, *args: Any, **keywords: Any) -> sqlite3.Connection:
+def connect(file: SharedFile, /, *args: Any, **keywords: Any) -> sqlite3.Connection:
     """Open a connection to the store's file, with the arguments of `sqlite3.connect`."""
     factory = args[_FACTORY] if len(args) > _FACTORY else keywords.get("factory", sqlite3.Connection)
     if not (isinstance(factory, type) and issubclass(factory, sqlite3.Connection)):
@@ -48,8 +46,8 @@ def connect(store: SqliteStore, /, *args: Any, **keywords: Any) -> sqlite3.Conne
         check_same_thread, keywords["check_same_thread"] = keywords.get("check_same_thread", True), False
     cls = _combine(factory, Connection)  # type: ignore[arg-type]
     connection: Connection = cls.__new__(cls, *arguments, **keywords)
-    connection._dscheck_client = Client(store, connection, check_same_thread)  # `__init__` may run statements
-    store.clients.add(connection._dscheck_client)
+    connection._dscheck_client = Client(file, connection, check_same_thread)  # `__init__` may run statements
+    file.clients.add(connection._dscheck_client)
     cls.__init__(connection, *arguments, **keywords)
     sqlite3.Connection.set_trace_callback(connection, connection._dscheck_client.trace)
     return connection

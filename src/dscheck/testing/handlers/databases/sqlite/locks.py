@@ -29,6 +29,11 @@ def is_busy(error: Exception) -> bool:
     return getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_BUSY and "is locked" in str(error)
 
 
+def is_readable(path: str) -> bool:
+    with closing(connect_directly(path)) as probe:
+        return _succeeds(probe, "PRAGMA schema_version")
+
+
 def wait_for_lock(
     path: str,
     kind: Kind,
@@ -43,12 +48,9 @@ def wait_for_lock(
         has_lock: Whether the statement's connection holds a lock.
         is_alone: Returns whether no other client holds one.
     """
-    if kind is Kind.END:  # a commit that failed keeps its PENDING lock
-        return not is_alone() and wait(is_alone)
+    if not is_readable(path):
+        return not has_lock and wait(partial(is_readable, path))
     with closing(connect_directly(path)) as probe:
-        can_read = partial(_succeeds, probe, "PRAGMA schema_version")
-        if not can_read():
-            return not has_lock and wait(can_read)
         if not _succeeds(probe, "BEGIN IMMEDIATE"):
             has_read = has_lock or kind is Kind.JOURNAL_MODE  # which reads the header before it writes it
             return not has_read and wait(partial(_can_write, probe))

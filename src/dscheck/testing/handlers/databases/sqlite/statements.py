@@ -33,6 +33,7 @@ class Kind(Enum):
     ACCESS = auto()
     RETURNING = auto()
     """A write that returns rows."""
+    BEGIN_EXCLUSIVE = auto()
     END = auto()
     """It may end a transaction."""
     LOCAL = auto()
@@ -50,7 +51,9 @@ def classify(sql: str) -> Kind:
             if name in ("JOURNAL_MODE", "BUSY_TIMEOUT", "WAL_CHECKPOINT"):
                 return Kind[name]
             return Kind.LOCAL if _CONNECTION_PRAGMAS.fullmatch(name) else Kind.ACCESS
-        case ["BEGIN", "IMMEDIATE" | "EXCLUSIVE", *_]:
+        case ["BEGIN", "EXCLUSIVE", *_]:
+            return Kind.BEGIN_EXCLUSIVE
+        case ["BEGIN", "IMMEDIATE", *_]:
             return Kind.ACCESS
         case [] | ["BEGIN" | "SAVEPOINT", *_]:
             return Kind.LOCAL

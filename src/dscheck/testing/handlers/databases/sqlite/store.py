@@ -10,11 +10,10 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
-from weakref import WeakSet
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.base import Store, Table
-from dscheck.testing.handlers.databases.sqlite.client import Client
+from dscheck.testing.handlers.databases.sqlite.client import SharedFile
 from dscheck.testing.handlers.databases.sqlite.connections import connect
 from dscheck.testing.handlers.databases.sqlite.interception import connect_directly, install, intercept
 from dscheck.testing.handlers.databases.sqlite.tables import TableReader
@@ -28,9 +27,7 @@ class SqliteStore(Store):
 
     def __init__(self, server_url: str = "") -> None:
         super().__init__(server_url)
-        self.clients: WeakSet[Client] = WeakSet()
-        self.bypass_error = ""
-        """Set if a test has run a statement outside of a step since the last `restore`."""
+        self._file = SharedFile(self)
         self._reader = TableReader()
         self._was_wal = False
         install()  # not in `open`: `sqlite3.connect(db.path)` looks up the function before it opens the store
@@ -43,8 +40,8 @@ class SqliteStore(Store):
         with self._connect("create") as connection:
             if self.server_url:
                 _copy_original(self.server_url, connection)
-        cleanup.enter_context(intercept(self.path, partial(connect, self)))
-        cleanup.callback(self.clients.clear)
+        cleanup.enter_context(intercept(self.path, partial(connect, self._file)))
+        cleanup.callback(self._file.clients.clear)
         return f"sqlite:///{self.path}"
 
     def save(self) -> None:
@@ -55,7 +52,7 @@ class SqliteStore(Store):
         self._abort_clients()  # so that the first schedule starts as the others do
 
     def restore(self) -> None:
-        self.bypass_error = ""
+        self._file.bypass_error = ""
         self._abort_clients()
         with self._connect("restore") as connection:
             if not self._was_wal:
@@ -63,17 +60,17 @@ class SqliteStore(Store):
                 with suppress(sqlite3.OperationalError):
                     connection.execute("PRAGMA journal_mode = DELETE").fetchall()
             _copy(self._saved, connection)
-        for client in list(self.clients):
+        for client in list(self._file.clients):
             client.reload_schema()
 
     def read(self) -> list[Table]:
-        if self.bypass_error:
-            raise DscheckError(self.bypass_error)
+        if self._file.bypass_error:
+            raise DscheckError(self._file.bypass_error)
         with self._connect("read") as connection:
             return self._reader.read(connection)
 
     def _abort_clients(self) -> None:
-        for client in list(self.clients):
+        for client in list(self._file.clients):
             client.abort()
 
     @contextmanager
