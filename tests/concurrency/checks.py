@@ -20,8 +20,8 @@ def assert_passes(make: Callable[[], Any], programs: int = 3, first: Any = (), *
     return vars(test)["dscheck_summary"]
 
 
-def assert_fails(make: Callable[[], Any], **options: Any) -> str:
-    """Return the report of a test that must find a violation."""
+def assert_fails(make: Callable[[], Any], *, verbose: bool = False, **options: Any) -> str:
+    """Return the report of a test that must find a violation, or what `pytest -v` adds to it."""
     with pytest.raises(CheckFailed) as raised:
         assert_passes(make, 100, **{"schedules": 100, **options})
-    return str(raised.value)
+    return vars(raised.value)["dscheck_details"] if verbose else str(raised.value)

@@ -196,7 +196,7 @@ def test_calls_show_that_no_method_returns_a_value():
 @pytest.mark.usefixtures("withheld")
 def test_race_is_found_in_code_without_a_source():
     register = without_source("def method(self):\n self.names = self.names + ['a']")
-    report = assert_fails(type("Generated", (Registry,), {"register": register}), seconds=0.3)
+    report = assert_fails(type("Generated", (Registry,), {"register": register}), seconds=0.3, verbose=True)
     assert "names() returned" in report
     assert "code without a source file" in report
 
