@@ -29,8 +29,6 @@ from dscheck.checker.search.exploration import Exploration
 from dscheck.checker.search.temporal.automata import number_propositions
 from dscheck.checker.search.temporal.formulas import build_question
 from dscheck.checker.search.temporal.liveness import LivenessResult
-from dscheck.checker.traces.from_engine import build_trace
-from dscheck.checker.traces.liveness import complete_prefix, explain_liveness
 
 if TYPE_CHECKING:
     from dscheck._engine import Search
@@ -256,6 +254,10 @@ def _confirm_counterexample(system: System, report: Report) -> None:
 
 
 def _explain_liveness_violation(system: System, report: Report) -> LivenessResult:
+    # imported lazily: they are slow to import, and most walks find no violation
+    from dscheck.checker.traces.from_engine import build_trace
+    from dscheck.checker.traces.liveness import complete_prefix, explain_liveness
+
     assert report.liveness is not None
     # `position` is an index into the liveness properties.
     position, loop = report.liveness

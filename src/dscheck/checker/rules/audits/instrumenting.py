@@ -27,14 +27,13 @@ from typing import Any, Final, NamedTuple
 from dscheck.checker.notation.adapters import original_codes
 from dscheck.checker.notation.code_index.libraries import find_module, is_standard
 from dscheck.checker.notation.model import Model
+from dscheck.checker.rules.audits.reductions import COMPREHENSIONS, Order, Reductions, is_reduction
 from dscheck.checker.rules.audits.set_iteration import Site, list_consumed, names_consumer
 from dscheck.common.annotations import list_attributes
 from dscheck.common.generated_code import compile_function
 from dscheck.common.syntax import Function, find_definition, is_generated
 
-_REDUCTIONS: Final = ("any", "all", "sum", "len", "min", "max", "sorted", "set", "frozenset")
-"""With one argument, these give the same result for any order of it."""
-_COMPREHENSIONS: Final = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
+_SITE_METHODS: Final = {Order.NEVER: "", Order.IN_EFFECTS: "iterate_in_step", Order.IN_RESULT: "iterate"}
 _UNCHANGED: Final = (ast.Name, ast.Constant, ast.expr_context, ast.pattern)
 _WRAPPERS: Final[dict[type, tuple[str, ...]]] = {
     MethodType: ("__func__", "__self__"),
@@ -139,7 +138,7 @@ def _instrument(code: CodeType, file: str) -> CodeType | None:
         return None
     definition, class_name = found
     try:
-        instrumented = compile_function(_Rewriter(file).rewrite_function(definition), code, class_name)
+        instrumented = compile_function(_Rewriter(definition, file).rewrite_function(), code, class_name)
     except (SyntaxError, RecursionError):
         return None
     return instrumented if instrumented.co_freevars == code.co_freevars else None  # it gets the closure
@@ -154,22 +153,26 @@ class Iterated(NamedTuple):
 
 @lru_cache(maxsize=1024)
 def list_iterated(function: Function) -> list[Iterated]:
-    rewriter = _Rewriter("")
+    rewriter = _Rewriter(function, "")
     with suppress(RecursionError):
-        rewriter.rewrite_function(function)
+        rewriter.rewrite_function()
     return rewriter.iterated
 
 
 class _Rewriter:
     """Builds the instrumented syntax of one function. The original is shared, and stays as it is."""
 
-    def __init__(self, file: str) -> None:
-        self._file = file
+    def __init__(self, function: Function, file: str) -> None:
+        self._function, self._file = function, file
         self.iterated: list[Iterated] = []
 
-    def rewrite_function(self, function: Function) -> Function:
-        new = copy(function)
-        new.body = self._rewrite(function.body)
+    @cached_property
+    def _reductions(self) -> Reductions:
+        return Reductions(self._function)
+
+    def rewrite_function(self) -> Function:
+        new = copy(self._function)
+        new.body = self._rewrite(self._function.body)
         return new
 
     def _rewrite(self, node: Any) -> Any:
@@ -179,8 +182,8 @@ class _Rewriter:
             return node
         if isinstance(node, ast.Call):
             return self._rewrite_call(node)
-        if isinstance(node, _COMPREHENSIONS):
-            return self._rewrite_comprehension(node, is_reduced=isinstance(node, ast.SetComp))
+        if isinstance(node, COMPREHENSIONS):
+            return self._rewrite_comprehension(node)
         return self._rewrite_other(node)
 
     def _rewrite_other(self, node: Any) -> Any:
@@ -197,8 +200,9 @@ class _Rewriter:
                 | ast.AugAssign(op=ast.Add())
                 | ast.Assign(targets=[ast.Tuple() | ast.List() | ast.Subscript(slice=ast.Slice())])
             ) if not isinstance(new.value, ast.Constant | ast.Tuple | ast.List):
-                self.iterated.append(Iterated(node.value))
-                new.value = self._call_site("iterate", new.value)
+                if method := _SITE_METHODS[self._reductions.get_order(node)]:
+                    self.iterated.append(Iterated(node.value, method))
+                    new.value = self._call_site(method, new.value)
             case ast.Assign() if names_consumer(node.value):  # it may be called by another name
                 self.iterated.append(Iterated(node.value))
         return new
@@ -211,12 +215,9 @@ class _Rewriter:
 
     def _rewrite_call(self, call: ast.Call) -> ast.expr:
         new = copy(call)
-        match call:
-            case ast.Call(ast.Name(name), [argument], []) if name in _REDUCTIONS and isinstance(
-                argument, ast.GeneratorExp | ast.ListComp
-            ):
-                new.args = [self._rewrite_comprehension(argument, is_reduced=True)]
-                return new
+        if is_reduction(call) and isinstance(call.args[0], ast.GeneratorExp | ast.ListComp):
+            new.args = self._rewrite(call.args)
+            return new
         new.args = [self._see_name(self._rewrite(argument)) for argument in call.args]
         self.iterated += map(Iterated, list_consumed(call))
         new.keywords = self._rewrite(call.keywords)
@@ -228,17 +229,8 @@ class _Rewriter:
         new.func = self._call_site("bind", callee, line=call.lineno)
         return new
 
-    def _rewrite_comprehension(self, node: Any, *, is_reduced: bool) -> Any:
-        """With `is_reduced`, the order of the elements is lost, so only the loop's effects can show it."""
-        new = self._rewrite_children(node)
-        first = node.generators[0].iter
-        parts = set(ast.walk(node)).difference(ast.walk(first)) if is_reduced else ()
-        if not is_reduced or any(isinstance(part, ast.NamedExpr) for part in parts):
-            method = "iterate"
-        elif any(isinstance(part, ast.Call) for part in parts):
-            method = "iterate_in_step"
-        else:
-            method = ""
+    def _rewrite_comprehension(self, node: Any) -> Any:
+        new, method = self._rewrite_children(node), _SITE_METHODS[self._reductions.get_order(node)]
         for generator, original in zip(new.generators, node.generators, strict=True):
             self._rewrite_loop(generator, original.iter, method)
         return new

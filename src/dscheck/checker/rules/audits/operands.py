@@ -72,6 +72,10 @@ class Operands:
                 return depth > 0 and test(*items, depth=depth - 1)
             case ast.ListComp(item) | ast.GeneratorExp(item):
                 return depth > 0 and test(item, depth=depth - 1)
+            case ast.SetComp(item):
+                return depth == 0 or test(item, depth=depth - 1)
+            case ast.Starred(whole):  # it stands for any item
+                return test(whole, depth=depth + 1)
             case ast.Dict() | ast.DictComp():
                 return depth > 0
             case ast.IfExp(_, first, second) | ast.BinOp(first, ast.Add(), second):
@@ -88,10 +92,20 @@ class Operands:
                 return may_hold_set(name, depth)
             case ast.Name(name) if name not in (*self._bindings, *self._function.__code__.co_freevars):
                 return depth > 0 or type(self._function.__globals__.get(name)) not in _ORDERED
-            case ast.Name(name) if depth == 0 and name not in followed:  # items may be added later
-                is_local = name in self._bindings and not self._is_outer(name)
-                return not is_local or test(*self._bindings[name], followed=followed | {name})
+            case ast.Name(name) if name not in followed and not self._is_outer(name):
+                values = self._bindings[name]
+                has_fixed_items = all(isinstance(value, ast.Tuple | ast.GeneratorExp) for value in values)
+                if depth == 0 or (depth == 1 and has_fixed_items):
+                    return test(*values, followed=followed | {name})
         return True
+
+    def may_return_set(self, depth: int, may_hold_set: MayHoldSet) -> bool:
+        """As `may_be_set`, for the result of the function."""
+        nodes = list(ast.walk(self._definition))
+        results = [node.value for node in nodes if isinstance(node, ast.Return) and node.value]
+        if not results or any(isinstance(node, ast.Yield | ast.YieldFrom) for node in nodes):
+            return True
+        return any(self.may_be_set(result, depth, may_hold_set) for result in results)
 
     @cached_property
     def _bindings(self) -> dict[str, list[ast.AST]]:
@@ -102,6 +116,8 @@ class Operands:
             match node:
                 case ast.Assign([target], value) | ast.AnnAssign(target, _, ast.expr() as value):
                     values[target] = value
+                case ast.For(target, whole) | ast.comprehension(target, whole):
+                    values[target] = ast.Starred(whole, ast.Load())
                 case ast.Name(name, ast.Store()):
                     bindings[name].append(values.get(node, node))
                 case ast.arg(name) | ast.FunctionDef(name) | ast.MatchAs(_, str(name)):

@@ -29,6 +29,7 @@ from dscheck._engine import Search
 from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision
+from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.instrumenting import instrumenting
 from dscheck.checker.rules.audits.repetition import (
@@ -405,12 +406,7 @@ def _select_methods(system: System, only: Container[str] | None) -> dict[str, li
             only is None or instance.name in only
         ):
             trees[instance.name].append(tree)
-    of_network = set(system.encoding.network.places())
-    stored = (
-        (MESSAGES if slot.place in of_network else slot.place.name, (slot.place.key, slot.cover_values()))
-        for slot in system.encoding.slots.all()
-    )
-    uses = SetUses(system.model, stored)
+    uses = SetUses(system.model, _list_stored(system))
 
     def may_show_order(instances: list[Instance]) -> bool:
         kind, arguments = instances[0].kind, [argument for one in instances for argument in one.args]
@@ -419,6 +415,18 @@ def _select_methods(system: System, only: Container[str] | None) -> dict[str, li
         return uses.may_show_order([*list_entry_points(instances), *arguments], names, is_step=kind in STEPS)
 
     return {name: own for name, own in trees.items() if may_show_order([system.instances[t] for t in own])}
+
+
+def _list_stored(system: System) -> Iterator[tuple[str, object]]:
+    of_network = set(system.encoding.network.places())
+    for slot in system.encoding.slots.all():
+        place, values = slot.place, slot.cover_values()
+        if place in of_network:
+            yield MESSAGES, (place.key, values)
+        elif type(place) is Place and place.key is None and place.within is None:
+            yield from ((place.name, value) for value in values.values())
+        else:
+            yield place.name, (place.key, values)
 
 
 _UNKNOWN: Final = Evaluation(NeedsPrecision)

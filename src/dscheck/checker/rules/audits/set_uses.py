@@ -14,6 +14,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from functools import partial
+from itertools import chain
 from types import CodeType, FunctionType
 from typing import Any, Final
 
@@ -26,9 +27,10 @@ from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param
+from dscheck.checker.notation.values import CachedKey
 from dscheck.checker.notation.variables import Variable
 from dscheck.checker.rules.audits.instrumenting import list_iterated
-from dscheck.checker.rules.audits.operands import Operands, find_syntax
+from dscheck.checker.rules.audits.operands import MayHoldSet, Operands, find_syntax
 from dscheck.checker.rules.audits.set_iteration import is_consumer
 from dscheck.checker.rules.instances import Instance
 
@@ -54,7 +56,10 @@ class _Reach:
 
 class SetUses:
     def __init__(self, model: Model, stored: Iterable[tuple[str, object]]) -> None:
-        """`stored` has the values that variables have had, and the messages, each with its name."""
+        """`stored` has the values that variables have had, and the messages, each with its name.
+
+        A part of a variable, such as a member or an entry, is wrapped in a tuple.
+        """
         self._layout, self._code = model.layout, model.layout.code
         owners = (model, *model.layout.nodes)
         named = [*stored, *model.params.items(), *(item for owner in owners for item in vars(owner).items())]
@@ -94,7 +99,7 @@ class SetUses:
         return has_set and (has_consumer or self._may_iterate_set(functions, is_step))
 
     def _may_iterate_set(self, functions: list[FunctionType], is_step: bool) -> bool:
-        may_hold_set = partial(self._may_hold_set, functions if is_step else [])
+        may_hold_set = partial(self._may_hold_set, functions if is_step else [], frozenset())
         for function in functions:
             if (definition := find_syntax(function.__code__)) is None:
                 continue
@@ -106,17 +111,33 @@ class SetUses:
                     return True
         return False
 
-    def _may_hold_set(self, writers: list[FunctionType], name: str, depth: int) -> bool:
-        """`writers` are the functions of a step, which may put a set there only for a while."""
+    def _may_hold_set(
+        self, writers: list[FunctionType], followed: frozenset[str], name: str, depth: int
+    ) -> bool:
+        """`writers` are the functions of a step, which may put a set there only for a while.
+
+        `followed` are the properties that have led here.
+        """
         if not (values := self._attributes.get(name)):
             return name != "peers"
         reach = self._reaches.get(name, _UNKNOWN)
-        members = (value for value in values if not issubclass(type(value), Variable | Param))
-        if reach.has_set or any(hasattr(type(member), "__get__") for member in members):
+        if name not in followed and all(type(value) is property for value in values):
+            may_hold_set = partial(self._may_hold_set, writers, followed | {name})
+            return any(self._may_return_set(value.fget, depth, may_hold_set) for value in values)
+        members = [value for value in values if not issubclass(type(value), Variable | Param | FunctionType)]
+        if reach is _UNKNOWN or any(hasattr(type(member), "__get__") for member in members):
             return True
-        if depth > 0:
-            return bool(writers) or any(function.__name__ == "__iter__" for function in reach.functions)
-        return any(name in list_bound_names(function.__code__, "attribute") for function in writers)
+        if depth == 0:
+            is_written = any(name in list_bound_names(one.__code__, "attribute") for one in writers)
+            return reach.has_set or is_written
+        if writers or any(function.__name__ == "__iter__" for function in reach.functions):
+            return True
+        return reach.has_set and self._walk(chain.from_iterable(map(list_contents, members))).has_set
+
+    def _may_return_set(self, function: object, depth: int, may_hold_set: MayHoldSet) -> bool:
+        if type(function) is not FunctionType or (definition := find_syntax(function.__code__)) is None:
+            return True
+        return Operands(function, definition, self._layout).may_return_set(depth, may_hold_set)
 
     def _follow(self, subject: str | FunctionType) -> _Reach:
         if isinstance(subject, str):
@@ -142,6 +163,9 @@ class SetUses:
             if type(value) is Items:  # its cached keys name classes such as `tuple`
                 pending += value.items
                 continue
+            if issubclass(type(value), CachedKey):  # likewise
+                cached = vars(value).get("_key")
+                seen[id(cached)] = cached
             if type(value) in examined:
                 pending += list_contents(value)
                 continue

@@ -1,0 +1,109 @@
+"""Finds the loops of a function whose order a reduction discards, so that the audit of sets can skip them.
+
+    logs = (self.log, *self.old_logs)                 `old_logs` may be unpacked in any order,
+    return {entry for log in logs for entry in log}   since `logs` only feeds a set
+
+A *reduction* builds a set, or calls a function such as `sum` or `any`. A *loop* is a comprehension or a `*`.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter
+from collections.abc import Iterator
+from enum import Enum, auto
+from itertools import pairwise
+from typing import Final
+
+from dscheck.common.syntax import Function
+
+_REDUCTIONS: Final = ("any", "all", "sum", "len", "min", "max", "sorted", "set", "frozenset")
+"""With one argument, these give the same result for any order of it."""
+COMPREHENSIONS: Final = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
+
+
+class Order(Enum):
+    """How the order of a loop can show."""
+
+    NEVER = auto()
+    IN_EFFECTS = auto()
+    """Only through the calls in its body, as in ``any(try_send(p) for p in peers)``."""
+    IN_RESULT = auto()
+
+
+def is_reduction(call: ast.Call) -> bool:
+    is_named = isinstance(call.func, ast.Name) and call.func.id in _REDUCTIONS
+    return is_named and len(call.args) == 1 and not call.keywords
+
+
+class Reductions:
+    def __init__(self, function: Function) -> None:
+        self._orders: dict[ast.AST, Order] = {}
+        nodes = list(ast.walk(function))
+        self._temporaries = _find_temporaries(nodes)
+        for node in nodes:
+            match node:
+                case ast.Call() if is_reduction(node):
+                    self._reduce(node.args[0], Order.NEVER)
+                case ast.SetComp():
+                    self._reduce_comprehension(node, Order.NEVER)
+                case ast.Set(items):
+                    self._reduce_items(items, Order.NEVER)
+
+    def get_order(self, loop: ast.AST) -> Order:
+        return self._orders.get(loop, Order.IN_RESULT)
+
+    def _reduce(self, node: ast.AST, order: Order) -> None:
+        """Note the loops that build a value whose own order shows only in this way."""
+        match node:
+            case ast.GeneratorExp() | ast.ListComp():
+                self._reduce_comprehension(node, order)
+            case ast.Tuple(items) | ast.List(items):
+                self._reduce_items(items, order)
+            case ast.Name() if node in self._temporaries:
+                self._reduce(self._temporaries[node], order)
+
+    def _reduce_items(self, items: list[ast.expr], order: Order) -> None:
+        for item in items:
+            if isinstance(item, ast.Starred):
+                self._orders[item] = order
+                self._reduce(item.value, order)
+
+    def _reduce_comprehension(
+        self, node: ast.GeneratorExp | ast.ListComp | ast.SetComp, order: Order
+    ) -> None:
+        body = set(ast.walk(node)).difference(ast.walk(node.generators[0].iter))
+        if any(isinstance(part, ast.NamedExpr) for part in body):
+            return
+        if any(isinstance(part, ast.Call) for part in body):
+            order = Order.IN_EFFECTS
+        self._orders[node] = order
+        for generator in node.generators:
+            self._reduce(generator.iter, order)
+
+
+def _find_temporaries(nodes: list[ast.AST]) -> dict[ast.AST, ast.expr]:
+    """Return the assigned value for each use of a local that only the next statement reads, and only once.
+
+    A second reading would show the order of a generator, which goes on where the first has stopped.
+    """
+    uses = Counter(node.id for node in nodes if isinstance(node, ast.Name))
+    shared = {name for node in nodes if isinstance(node, ast.Global | ast.Nonlocal) for name in node.names}
+    temporaries: dict[ast.AST, ast.expr] = {}
+    for block in (node.body for node in nodes if isinstance(node, ast.FunctionDef | ast.If | ast.For)):
+        for statement, following in pairwise(block):
+            match statement:
+                case ast.Assign([ast.Name(name)], value) if uses[name] == 2 and name not in shared:
+                    names = (one for one in _walk_unrepeated(following) if isinstance(one, ast.Name))
+                    temporaries.update((use, value) for use in names if use.id == name)
+    return temporaries
+
+
+def _walk_unrepeated(node: ast.AST) -> Iterator[ast.AST]:
+    """Yield the nodes that are evaluated at most once when this one is."""
+    yield node
+    if isinstance(node, COMPREHENSIONS):
+        yield from _walk_unrepeated(node.generators[0].iter)
+    elif not isinstance(node, ast.For | ast.AsyncFor | ast.While | Function):
+        for child in ast.iter_child_nodes(node):
+            yield from _walk_unrepeated(child)
