@@ -1,0 +1,1 @@
+"""Publicly reported races of Python libraries, each with a buggy release and a fix."""
