@@ -10,16 +10,16 @@ from dscheck.testing import interleavings
 from dscheck.testing.summaries import collect_summaries
 
 
-def passes(body, *databases, **options):
+def passes(body, *databases, fixtures=(), **options):
     with collect_summaries() as summaries:
-        interleavings(*databases, **options)(body)()
+        interleavings(*databases, **options)(body)(**dict(fixtures))
     [summary] = summaries
     return summary
 
 
-def fails(body, *databases, **options):
+def fails(body, *databases, fixtures=(), **options):
     with pytest.raises(AssertionError) as caught:
-        interleavings(*databases, **options)(body)()
+        interleavings(*databases, **options)(body)(**dict(fixtures))
     assert type(caught.value).__name__ == "InterleavingFailed", caught.value
     return str(caught.value)
 

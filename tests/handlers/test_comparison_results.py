@@ -48,7 +48,7 @@ def build_run(result: object) -> Outcome:
         ({"b": {2, 1}, "a": (None, 1.5)}, "{'a': (None, 1.5), 'b': {1, 2}}"),
         (Receipt(3), "Receipt(total=3)"),
         (Cart(), "Cart(items=['book'], total=3)"),
-        (KeyError("order 17"), "KeyError()"),
+        (KeyError("order 17"), "KeyError(message='order 17')"),
         (HTTPStatus.OK, "HTTPStatus.OK"),
         (KeyError, "KeyError"),
         ("eyJhbGciOiJIUzI1NiJ9.eyJleHAiOjF9.c2ln", "jwt({'exp': 1})"),

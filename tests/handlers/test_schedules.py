@@ -3,9 +3,11 @@
 import asyncio
 import re
 import socket
+import sqlite3
 import threading
 import time
 import uuid
+from contextlib import closing
 from functools import partial
 from itertools import permutations
 
@@ -105,11 +107,13 @@ def test_report_has_a_column_for_each_handler(db):
 def test_long_report_keeps_the_requests_at_a_switch(db):
     def handle():
         add_once(db)
-        for number in range(40):
-            sql(db, "SELECT ? FROM items", number)
+        with closing(sqlite3.connect(db.path)) as connection:
+            for number in range(20):
+                connection.execute("SELECT ? FROM items", [number]).fetchall()
 
     report = fails(lambda: concurrently(handle, handle), db)
     assert len(report.splitlines()) < 45
+    assert "more; see pytest -v" in report
     assert report.count("-> no rows") == report.count("INSERT") == 2
 
 

@@ -217,14 +217,15 @@ def test_bypasses_are_errors(db, open_connection):
     with pytest.raises(DscheckError, match="a subclass"):
         open_connection(factory=lambda *args, **keywords: None)
     connection = open_connection(check_same_thread=False, factory=OwnConnection)
+    open_store(db).save()
     with record():
         sqlite3.Cursor(connection).execute("DELETE FROM t")
     with pytest.raises(DscheckError, match="`DELETE FROM t`: get cursors"):
-        read_values(db)
+        open_store(db).restore()
     with record(), ThreadPoolExecutor(1) as thread:
-        thread.submit(connection.commit).result()
-    with pytest.raises(DscheckError, match="`COMMIT`: its thread"):
-        read_values(db)
+        thread.submit(connection.execute, "UPDATE T SET X = 1").result()
+    with pytest.raises(DscheckError, match="`UPDATE T SET X = 1`: its thread"):
+        open_store(db).restore()
 
 
 def test_store_waits_for_no_lock(db, open_connection):

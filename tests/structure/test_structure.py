@@ -279,7 +279,10 @@ def is_inherited(name: str, owner: ast.ClassDef | None) -> bool:
     """Return whether a base class, from this package, Python or click, declares this method."""
     bases = find_ancestors(owner) if owner else set()
     inherited = (node.name for node, parent in list_all_definitions() if parent and parent.name in bases)
-    libraries = (builtins, collections.abc, click, asyncio, http.server, io, pdb, pickle, threading)
+    libraries = (
+        *(builtins, collections.abc, click, asyncio, asyncio.selector_events),
+        *(http.server, io, pdb, pickle, threading),
+    )
     external = (getattr(library, base, None) for library in libraries for base in bases)
     return name in inherited or any(hasattr(base, name) for base in external)
 

@@ -179,8 +179,7 @@ class FinishedTest:
         yield from self._describe_unknown_bytecode()
         if self.checker.statistics.has_only_none:
             yield "a race shows as an exception, a deadlock or a lost update (no call returned a value)"
-        if kept := self.subject.scope.module_state.kept:
-            yield f"the first use of {', '.join(sorted(kept))} has no race (it cannot be undone between runs)"
+        yield from self.subject.scope.module_state.list_assumptions()
         if inexact := self.checker.inexact_statistics:
             yield (
                 f"lost updates of {', '.join(sorted(inexact))} do no harm "

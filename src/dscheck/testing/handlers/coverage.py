@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from math import inf
 
 from dscheck.common.account import Account, Doubt, Exercise
+from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.testing.handlers.databases.base import Store
 from dscheck.testing.handlers.execution.records import Fault, RunRecord
@@ -18,23 +19,43 @@ _CONNECT = "make the code connect to db.url (or db.path for SQLite), and not to 
 
 class Coverage:
     def __init__(self, scenario: Scenario) -> None:
+        self.warnings: dict[str, None] = {}
+        self.other_servers: set[str] = set()
+        self._scenario = scenario
+        self.restart()
+
+    def restart(self) -> None:
+        """Forget the schedules so far."""
         self.schedules = 0
         self.complete_preemptions = -1.0
         self.is_repeatable = True
+        self.has_random_choice = False
+        self.seeds = 1
         self.accepted: Counter[str] = Counter()
-        self.warnings: dict[str, None] = {}
-        self._scenario = scenario
         self._faults: Counter[Fault] = Counter()
         self._requests: Counter[str] = Counter()
         """By the label of each handler."""
         self._used: set[Store | None] = set()
         self._assumptions: set[str] = set()
-        self._has_overlap = False
+        self._has_overlap = self._has_returned = False
+
+    def compare_repetition(self, first: RunRecord, second: RunRecord) -> None:
+        """Warn of a request that only the first run makes, as when it fills a cache."""
+        repeated = {event.location for event in second.events}
+        if once := [event for event in first.events if event.store and event.location not in repeated]:
+            self.warnings[
+                f"only the first run made the request at {once[0].location}, so no schedule has it; reset "
+                "what that fills in the test's body"
+            ] = None
 
     def add(self, record: RunRecord) -> None:
         self.schedules += 1
         self._has_overlap |= record.has_overlap
+        self._has_returned |= any(handler.error is None for handler in record.handlers.values())
+        self.has_random_choice |= any(inputs.has_random_choice for inputs in record.inputs)
         self._assumptions |= record.assumptions
+        if record.reads_stopped_clock:
+            self.warnings["the database's clock did not follow the sleeps, so no lease could expire"] = None
         self._used.update(event.store for event in record.events)
         self._requests.update({handler.label: handler.requests for handler in record.handlers.values()})
         if record.fault:
@@ -46,6 +67,14 @@ class Coverage:
     def summarize(self, comparison: Sequence[str]) -> str:
         """Return the summary of a pass. Raises DscheckError if the test could not have failed."""
         options = self._scenario.options
+        if self.other_servers and not options.allow_vacuous:
+            raise DscheckError(
+                f"no verdict: {self._describe_bypass()}. If that is a database, pass it to @interleavings "
+                "and connect to db.url. Otherwise use a test double, or pass allow_vacuous=True"
+            )
+        self._assumptions.update(self._scenario.scope.module_state.list_assumptions())
+        if self.has_random_choice:
+            self._assumptions.add(f"no race needs other random values ({plural(self.seeds, 'seed')} tried)")
         account = Account(
             exercised=(Exercise("schedule", self.schedules),),
             untested=tuple(self._list_doubts()),
@@ -80,6 +109,9 @@ class Coverage:
             return "complete for any number of preemptions"
         return f"complete to {plural(int(self.complete_preemptions), 'preemption')}"
 
+    def _describe_bypass(self) -> str:
+        return f"handlers sent requests to {', '.join(sorted(self.other_servers))}, which were not scheduled"
+
     def _list_doubts(self) -> Iterator[Doubt]:
         scenario = self._scenario
         if not self._requests:
@@ -106,6 +138,12 @@ class Coverage:
 
     def _list_warnings(self) -> Iterator[str]:
         yield from self.warnings
+        if self.other_servers:
+            yield self._describe_bypass()
+        for name in sorted(self._scenario.fixtures.unrestored):
+            yield f"runs have changed `{name}`, which cannot be restored; create it in the test's body"
+        if self._requests and not self._has_returned:
+            yield "every handler raised an exception in every schedule"
         if not self.is_repeatable:
             yield "the same schedule took different steps; create caches, pools and threads in the test"
         elif self.complete_preemptions < (wanted := self._scenario.options.preemptions or 1):

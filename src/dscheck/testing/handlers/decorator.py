@@ -9,7 +9,7 @@ from typing import Any
 from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.base import Database
 from dscheck.testing.handlers.execution.run import Run
-from dscheck.testing.handlers.options import InterleavingOptions, parse_schedule
+from dscheck.testing.handlers.options import InterleavingOptions, parse_replay
 from dscheck.testing.handlers.report import InterleavingFailed
 from dscheck.testing.handlers.search import search_interleavings
 from dscheck.testing.summaries import report_summary
@@ -48,7 +48,7 @@ def interleavings(
             times as many if those with one preemption need it.
         preemptions: Run all schedules with up to this many preemptions, and no others.
         replay: A schedule from a report, to run before the others.
-        allow_vacuous: Pass even if the handlers never overlapped, or made no request.
+        allow_vacuous: Pass even if the handlers never overlapped, made no request, or used another server.
         strict: Fail instead of passing with a warning.
 
     Raises:
@@ -67,7 +67,7 @@ def interleavings(
         accept=accept,
         schedules=schedules,
         preemptions=preemptions,
-        replay=parse_schedule(replay) if replay else None,
+        replay=parse_replay(replay) if replay else None,
         allow_vacuous=allow_vacuous,
         strict=strict,
     )

@@ -5,10 +5,26 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from dscheck.common.account import check_strictness
 from dscheck.testing.concurrency.scheduling.schedules import Schedule
 from dscheck.testing.handlers.databases.base import Database
+
+
+class Replay(NamedTuple):
+    """What repeats a run. Its text is the value of `replay=`.
+
+    >>> str(Replay(((3, 1), (7, 2)), seed=0)), str(Replay((), seed=4))
+    ('3:1 7:2', 'default seed 4')
+    """
+
+    schedule: Schedule
+    seed: int
+
+    def __str__(self) -> str:
+        text = " ".join(f"{index}:{option}" for index, option in self.schedule) or "default"
+        return f"{text} seed {self.seed}" if self.seed else text
 
 
 @dataclass(frozen=True)
@@ -22,7 +38,7 @@ class InterleavingOptions:
     accept: Sequence[str]
     schedules: int | None
     preemptions: int | None
-    replay: Schedule | None
+    replay: Replay | None
     allow_vacuous: bool
     strict: bool
 
@@ -49,16 +65,8 @@ class InterleavingOptions:
         return self.crash or self.lose_replies or self.cancel
 
 
-def format_schedule(schedule: Schedule) -> str:
-    """Return the value of `replay=`.
-
-    >>> format_schedule(((3, 1), (7, 2))), format_schedule(())
-    ('3:1 7:2', 'default')
-    """
-    return " ".join(f"{index}:{option}" for index, option in schedule) or "default"
-
-
-def parse_schedule(text: str) -> Schedule:
-    if not re.fullmatch(r"default|\d+:\d+( \d+:\d+)*", str(text)):
+def parse_replay(text: str) -> Replay:
+    if not (match := re.fullmatch(r"(?:default|\d+:\d+(?: \d+:\d+)*)(?: seed (\d+))?", str(text))):
         raise TypeError(f'replay must be copied from a report, as in replay="3:1 7:2", and not be {text!r}')
-    return tuple((int(index), int(option)) for index, option in re.findall(r"(\d+):(\d+)", text))
+    schedule = tuple((int(index), int(option)) for index, option in re.findall(r"(\d+):(\d+)", text))
+    return Replay(schedule, int(match[1] or 0))

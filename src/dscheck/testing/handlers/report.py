@@ -20,11 +20,10 @@ from typing import Final
 from dscheck.common.text import escape_lines
 from dscheck.testing.concurrency.checking.interleaving import format_interleaving
 from dscheck.testing.concurrency.scheduling.actors import Actor
-from dscheck.testing.concurrency.scheduling.schedules import Schedule
 from dscheck.testing.handlers.execution.records import Event, RunRecord
 from dscheck.testing.handlers.execution.run import BODY_LABEL
 from dscheck.testing.handlers.failures import Failure
-from dscheck.testing.handlers.options import format_schedule
+from dscheck.testing.handlers.options import Replay
 
 _COLUMNS_WIDTH: Final = 64
 _TEXT_WIDTH: Final = 68
@@ -44,9 +43,9 @@ class InterleavingFailed(AssertionError):  # noqa: N818 - it names a finding
 
 
 def build_report(
-    failure: Failure, record: RunRecord, schedule: Schedule | None, notes: Sequence[str] = ()
+    failure: Failure, record: RunRecord, replay: Replay | None, notes: Sequence[str] = ()
 ) -> InterleavingFailed:
-    """Return the exception for the test. `schedule` is None for a serial order."""
+    """Return the exception for the test. `replay` is None for a serial order."""
     lines = [f"{failure.headline}{':' if failure.lines else '.'}"]
     lines += [f"    {_shorten(line, _MAX_MESSAGE)}" for line in failure.lines]
     labels = {actor: handler.label for actor, handler in record.handlers.items()}
@@ -55,12 +54,12 @@ def build_report(
         details = "\n".join(_format_table(record.events, labels, is_brief=False))
     else:
         steps = format_interleaving(record.lines)
-        details = format_interleaving(record.lines)
+        details = format_interleaving(record.lines, limit=None)
     lines += ["", steps, "", *notes]
-    if schedule is None:
+    if replay is None:
         lines.append("This needs no race: the handlers ran one after the other.")
     else:
-        lines.append(f'To run this schedule first, give @interleavings replay="{format_schedule(schedule)}".')
+        lines.append(f'To run this schedule first, give @interleavings replay="{replay}".')
     if failure.entry:
         lines.append(
             f"If this outcome does no harm, add accept=[{json.dumps(failure.entry, ensure_ascii=False)}]."

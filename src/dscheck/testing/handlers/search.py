@@ -5,9 +5,9 @@ from __future__ import annotations
 import gc
 import inspect
 import random
-import re
 import sys
-from contextlib import ExitStack
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from math import inf
 from typing import Any, Final
@@ -15,6 +15,7 @@ from typing import Any, Final
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.testing.concurrency.budget import RunTooLong, Work
+from dscheck.testing.concurrency.objects.introspection import is_under_test
 from dscheck.testing.concurrency.scheduling.patching import patch_primitives
 from dscheck.testing.concurrency.scheduling.schedules import (
     Choices,
@@ -25,16 +26,18 @@ from dscheck.testing.concurrency.scheduling.schedules import (
 from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
 from dscheck.testing.concurrency.scheduling.tasks import replace_running_loop
 from dscheck.testing.concurrency.scheduling.watchdog import watch_runs
+from dscheck.testing.handlers.comparison.outcomes import is_users_class
 from dscheck.testing.handlers.comparison.serial import SerialOutcomes
 from dscheck.testing.handlers.coverage import Coverage
 from dscheck.testing.handlers.databases.base import open_store
 from dscheck.testing.handlers.databases.relay import get_relay
-from dscheck.testing.handlers.execution.clock import MAX_REAL_SECONDS
+from dscheck.testing.handlers.execution.clock import MAX_REAL_SECONDS, Pace
+from dscheck.testing.handlers.execution.fixtures import Fixtures
 from dscheck.testing.handlers.execution.records import Fault, RunRecord
 from dscheck.testing.handlers.execution.relayed import list_outside_threads
 from dscheck.testing.handlers.execution.run import Run, Scenario
 from dscheck.testing.handlers.failures import Failure, describe_difference, find_failure
-from dscheck.testing.handlers.options import InterleavingOptions
+from dscheck.testing.handlers.options import InterleavingOptions, Replay
 from dscheck.testing.handlers.report import build_report
 
 _DATABASE_SCHEDULES: Final = 300
@@ -42,6 +45,9 @@ _MEMORY_SCHEDULES: Final = 2_000
 _DEEP_SCHEDULES: Final = 200
 """This many of `_MEMORY_SCHEDULES` are chosen by PCT."""
 _SINGLE_PREEMPTION_FACTOR: Final = 5
+_FURTHER_SEEDS: Final = 10
+_SEEDED_SCHEDULES: Final = 200
+"""Some races need two handlers to make the same random choice. So these many schedules get further seeds."""
 _MAX_SERIAL_ORDERS: Final = 120
 _CONFIRMING_PROBES: Final = 4
 """A random choice may by chance be the same in a base and in its probe."""
@@ -50,7 +56,6 @@ _MAX_RESTARTS: Final = 2
 _LIMIT_SECONDS: Final = 180.0
 """The watchdog stops a single run after a third of this time."""
 _RUNS_PER_COLLECTION: Final = 5
-_SERVER_TIME: Final = re.compile(r"\b(now|sysdate|unixepoch|\w+_timestamp|localtimestamp)\b", re.IGNORECASE)
 
 
 def search_interleavings(body: partial[Any], options: InterleavingOptions) -> str:
@@ -73,7 +78,9 @@ def search_interleavings(body: partial[Any], options: InterleavingOptions) -> st
         work.limit = _LIMIT_SECONDS
         stack.enter_context(watch_runs(work))
         name = getattr(body.func, "__name__", "the test")
-        scenario = Scenario(name, body, options, stores, patcher, TraceScope(patcher.patch_package))
+        # With a database, the objects of libraries are mostly its clients and pools.
+        fixtures = Fixtures({**body.keywords, "self": body.args}, is_users_class if stores else is_under_test)
+        scenario = Scenario(name, body, options, stores, patcher, TraceScope(patcher.patch_package), fixtures)
         try:
             return _Search(scenario).run()
         except RunTooLong as error:
@@ -105,24 +112,30 @@ class _Search:
         self._scenario, self._options = scenario, scenario.options
         self._coverage = Coverage(scenario)
         self._serial = SerialOutcomes(scenario.options.ignore)
-        self._orders: list[Schedule] = []
-        """The serial orders in which all handlers end. In others, one waits for a later one."""
-        self._runs = self._restarts = 0
+        self._orders: dict[Schedule, RunRecord] = {}
+        """The serial orders in which all handlers end, with their first runs. In others, one waits."""
+        self._has_varied_pace = False
+        self._runs = self._restarts = self._seed = 0
 
     def run(self) -> str:
         self._warm_up()
         self._run_serial_orders()
         if self._options.replay is not None:
-            self._check(Choices(self._options.replay))
+            with self._use_seed(self._options.replay.seed):
+                self._check(Choices(self._options.replay.schedule))
         while not self._explore():
-            self._coverage = Coverage(self._scenario)
+            self._coverage.restart()
+        if self._coverage.has_random_choice:
+            self._explore_further_seeds()
         module_state = self._scenario.scope.module_state
         if module_state.undone:  # code after the test may rely on its lazy initialization
             module_state.stop_undoing()
             self._execute(Choices())
         comparison = []
         if self._options.compare and self._orders:
-            comparison = [f"with {plural(len(self._orders), 'serial order')}", *self._serial.list_liberties()]
+            subject = "" if self._options.databases else "only results, "
+            orders = plural(len(self._orders), "serial order")
+            comparison = [f"{subject}with {orders}", *self._serial.list_liberties()]
             self._coverage.warnings |= dict.fromkeys(self._serial.list_warnings())
         elif self._options.compare:
             self._coverage.warnings["nothing was compared, since every serial order hangs"] = None
@@ -132,7 +145,17 @@ class _Search:
         self._runs += 1
         if not self._runs % _RUNS_PER_COLLECTION:
             gc.collect()  # this closes the connections that earlier runs have left open
-        return Run(self._scenario, choices, **kind).execute()
+        record = Run(self._scenario, choices, seed=self._seed, **kind).execute()
+        self._coverage.other_servers |= record.other_servers
+        return record
+
+    @contextmanager
+    def _use_seed(self, seed: int) -> Iterator[None]:
+        self._seed = seed
+        try:
+            yield
+        finally:
+            self._seed = 0
 
     def _warm_up(self) -> None:
         """Fill pools and caches, and refuse a body that cannot be run twice."""
@@ -144,11 +167,14 @@ class _Search:
             raise first.error
         if find_failure(first):
             self._check_serial_run(first)
-        elif failure := find_failure(self._execute(Choices(), is_serial=True)):
+            return
+        second = self._execute(Choices(), is_serial=True)
+        self._coverage.compare_repetition(first, second)
+        if failure := find_failure(second):
             raise DscheckError(
-                "the test passes once, but fails when it is repeated. Only its databases are restored, and "
-                "the threads and tasks that it starts end with each run, so create all other state in its "
-                "body.\n" + "\n    ".join([failure.headline, *failure.lines])
+                "the test passes once, but fails when it is repeated. Only its databases and the plain data "
+                "in its fixtures are restored, and the threads and tasks that it starts end with each run, "
+                "so create all other state in its body.\n" + "\n    ".join([failure.headline, *failure.lines])
             )
 
     def _run_serial_orders(self) -> None:
@@ -169,7 +195,7 @@ class _Search:
         base = self._execute(order, is_serial=True)
         self._check_serial_run(base)
         if not base.waiting:
-            self._orders.append(order.schedule)
+            self._orders[order.schedule] = base
             self._add_pattern(base, order.schedule)
 
     def _add_pattern(self, base: RunRecord, order: Schedule) -> None:
@@ -215,6 +241,15 @@ class _Search:
                     self._coverage.is_repeatable = False
         return True
 
+    def _explore_further_seeds(self) -> None:
+        last = self._coverage.schedules + _SEEDED_SCHEDULES
+        last = min(last, self._options.schedules or last)
+        while self._coverage.seeds <= _FURTHER_SEEDS and (left := last - self._coverage.schedules) > 0:
+            with self._use_seed(self._coverage.seeds):
+                for record in explore_schedules(self._check, left, bound=1, create=PreemptionChoices):
+                    self._coverage.add(record)
+            self._coverage.seeds += 1
+
     def _size_search(self) -> dict[str, Any]:
         options = self._options
         if options.schedules or options.preemptions:
@@ -249,16 +284,20 @@ class _Search:
         if not self._orders or record.fault is Fault.CANCELLATION:
             return None
         difference = self._serial.compare(record.outcome)
+        if difference and difference.is_conflict and self._options.databases and not self._has_varied_pace:
+            self._vary_pace()
+            difference = self._serial.compare(record.outcome)
         return describe_difference(difference) if difference else None
 
     def _confirm(self, failure: Failure, record: RunRecord, schedule: Schedule) -> None:
         """Repeat a failing schedule, and raise its report unless the failure is an effect of the clocks."""
         # A value may depend on the current second. It then differs between serial runs before and after.
-        orders = self._orders if failure.is_difference else []
+        orders = list(self._orders) if failure.is_difference else []
         is_timed = bool(record.skipped_seconds)
         bases = [self._execute(Choices(order), is_serial=True, is_confirmation=is_timed) for order in orders]
         repetition = self._execute(Choices(schedule), is_confirmation=True)
         for base, order in zip(bases, orders, strict=True):
+            self._add_pattern(self._orders[order], order)
             for _ in range(_CONFIRMING_PROBES):
                 self._add_pattern(base, order)
         notes = []
@@ -276,17 +315,25 @@ class _Search:
             notes.append(
                 "The same schedule passed when it was repeated, so the failure needs something else too."
             )
-        report = build_report(failure, record, schedule, notes)
+        report = build_report(failure, record, Replay(schedule, self._seed), notes)
         if doubt := self._find_doubt(record):
             raise DscheckError(f"no verdict: {doubt}.\n\n{report}")
         raise report
 
+    def _vary_pace(self) -> None:
+        self._has_varied_pace = True
+        for order in self._orders:
+            slow = self._execute(Choices(order), is_serial=True, pace=Pace.SLOW)
+            jumping = self._execute(Choices(order), is_serial=True, probe=self._runs, pace=Pace.JUMPING)
+            if not (find_failure(slow) or find_failure(jumping)):
+                self._serial.add_paces(slow.outcome, jumping.outcome)
+
     def _find_doubt(self, record: RunRecord) -> str:
         """Return why a failure may be caused by the way in which the test is run."""
-        if record.skipped_seconds and any(_SERVER_TIME.search(event.text) for event in record.events):
+        if record.reads_stopped_clock:
             return (
                 "the run below reads the database's clock, which does not follow long sleeps. Shorten the "
-                f"sleeps and leases to {MAX_REAL_SECONDS:.0f} s in all"
+                f"sleeps, timeouts and leases to {MAX_REAL_SECONDS:.0f} s in all"
             )
         if record.waiting and not self._orders and not self._coverage.schedules and list_outside_threads():
             return (

@@ -305,6 +305,10 @@ class ModuleState:
         self._is_undoing = False
         return {are_tasks: list(programs.values()) for are_tasks, programs in self._programs.items()}
 
+    def list_assumptions(self) -> Iterator[str]:
+        if names := ", ".join(sorted(self.kept)):
+            yield f"the first use of {names} has no race (it cannot be undone between runs)"
+
     def save(self) -> None:
         for variable in self._variables.values():
             variable.save()

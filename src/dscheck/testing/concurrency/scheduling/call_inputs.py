@@ -24,6 +24,7 @@ from types import FrameType
 from typing import Final, NamedTuple
 
 _SITE_FRAMES: Final = 3
+_MIN_TOKEN_BYTES: Final = 8
 
 Site = tuple[tuple[str, int], ...]
 """A place that reads the clock: its function and line, and those of the nearest callers."""
@@ -47,7 +48,7 @@ class CallInputs:
         self.draws = 0
         self.has_ended = False
         """Whether the call has ended. A task that it started may still use these inputs."""
-        self._seed, self._byte_draws = seed, 0
+        self._seed, self._byte_draws, self._drawn_bytes = seed, 0, 0
         self._delays: defaultdict[Site, deque[float]] = defaultdict(deque)
         for site, time in delays:
             self._delays[site].append(time)
@@ -56,10 +57,16 @@ class CallInputs:
     def generator(self) -> Random:
         return Random(self._seed)
 
+    @property
+    def has_random_choice(self) -> bool:
+        """Whether it has drawn a value that another call may well draw too, unlike a token or a UUID."""
+        return "generator" in vars(self) or 0 < self._drawn_bytes < _MIN_TOKEN_BYTES
+
     def draw_bytes(self, size: int) -> bytes:
         """Return the next result of `os.urandom`."""
         seed = f"{self._seed} {self._byte_draws}"
         self._byte_draws += 1
+        self._drawn_bytes += size
         self.draws += 1
         return shake_128(seed.encode()).digest(size)
 

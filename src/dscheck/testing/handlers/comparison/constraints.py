@@ -62,10 +62,11 @@ def solve(constraints: list[Constraint]) -> bool | None:
 def find_conflict(constraints: list[Constraint]) -> list[str]:
     """Return a minimal set of fields whose constraints cannot be satisfied."""
     fields = {binding.field for binding in _iter_bindings(constraints) if binding.field is not None}
+    omitted: set[str] = set()
     for field in sorted(fields):
-        if solve(_restrict(constraints, fields - {field})) is False:
-            fields.remove(field)
-    return sorted(fields)
+        if solve(omit_fields(constraints, omitted | {field})) is False:
+            omitted.add(field)
+    return sorted(fields - omitted)
 
 
 def _solve_greedily(constraints: list[Constraint], renaming: _Renaming) -> bool:
@@ -132,11 +133,11 @@ def _iter_bindings(constraints: list[Constraint]) -> Iterator[Binding]:
                 yield from _iter_bindings(alternative)
 
 
-def _restrict(constraints: list[Constraint], fields: Set[str]) -> list[Constraint]:
+def omit_fields(constraints: list[Constraint], fields: Set[str]) -> list[Constraint]:
     kept: list[Constraint] = []
     for item in constraints:
         if isinstance(item, Choice):
-            kept.append(Choice([_restrict(alternative, fields) for alternative in item.alternatives]))
-        elif item.field is None or item.field in fields:
+            kept.append(Choice([omit_fields(alternative, fields) for alternative in item.alternatives]))
+        elif item.field not in fields:
             kept.append(item)
     return kept

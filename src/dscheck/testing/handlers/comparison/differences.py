@@ -51,6 +51,8 @@ class Difference:
     """What this run gave, and what the nearest serial order gives."""
     entry: str
     """The line for `accept=`. It has no generated values, and no numbers of handlers."""
+    is_conflict: bool = False
+    """Whether the run differs only in which of its generated values are equal."""
 
 
 class Part(NamedTuple):
@@ -215,7 +217,7 @@ def explain_conflict(parts: Sequence[Part], fields: Sequence[str]) -> Difference
             verb = "returns" if field.endswith("()") else "has"
             lines.append(f"{label} {verb} {abridge(format_tree(value), 100)}")
             lines.append(f"  the nearest serial order gives {abridge(format_tree(pattern, show), 100)}")
-    return Difference(_limit(lines), entry)
+    return Difference(_limit(lines), entry, is_conflict=True)
 
 
 def merge_fields(fields: Iterable[str]) -> list[str]:

@@ -42,7 +42,7 @@ from dscheck.testing.handlers.comparison.values import (
 )
 from dscheck.testing.handlers.databases.base import Table
 
-__all__ = ["Outcome", "Value", "format_value", "freeze"]
+__all__ = ["Outcome", "Value", "format_value", "freeze", "is_users_class"]
 
 _MAX_DEPTH: Final = 40
 _TEXT_TYPES: Final = (UUID, PurePath, IPv4Address, IPv6Address, IPv4Network, IPv6Network)
@@ -182,7 +182,9 @@ def _freeze_object(value: Any, visit: _Visit) -> Value:
     data = _select_public(cls, attributes)
     is_model = "django.Model" in bases or "_sa_instance_state" in attributes
     if issubclass(cls, BaseException):
-        data = {name: item for name, item in data.items() if name == "status_code"}
+        data = {name: item for name, item in data.items() if name in ("status_code", "detail")}
+        if not data and value.args and type(value.args[0]) is str:
+            data["message"] = value.args[0]
     elif bases & _ROW_CLASSES:
         data = dict(value)
     elif "sqlalchemy.Row" in bases:
@@ -240,8 +242,11 @@ def _read_response(cls: type, bases: set[str], attributes: Mapping[str, Any]) ->
 
 def _holds_data(cls: type) -> bool:
     """Return whether public attributes are data. In a library's objects they are often connections."""
-    if cls is SimpleNamespace or hasattr(cls, "__attrs_attrs__"):
-        return True
+    return cls is SimpleNamespace or hasattr(cls, "__attrs_attrs__") or is_users_class(cls)
+
+
+def is_users_class(cls: type) -> bool:
+    """Return whether a class is neither Python's, nor a test tool's, nor that of an installed package."""
     file = getattr(sys.modules.get(cls.__module__), "__file__", None) or ""
     return is_under_test(cls) and "site-packages" not in file and "dist-packages" not in file
 

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence, Set
 from typing import Final
 
-from dscheck.testing.handlers.comparison.constraints import Constraint, find_conflict, solve
+from dscheck.testing.handlers.comparison.constraints import Constraint, find_conflict, omit_fields, solve
 from dscheck.testing.handlers.comparison.differences import (
     Difference,
     Explainer,
@@ -38,6 +38,8 @@ class SerialOutcomes:
     def __init__(self, ignore: Sequence[str] = ()) -> None:
         self._reader = TableReader(ignore)
         self._orders: list[_Order] = []
+        self._timed_fields: set[str] = set()
+        """Their generated values are equal if they are from the same second, as signed timestamps are."""
         self._has_guessed_ids = False
         self._undecided_runs = 0
 
@@ -46,10 +48,18 @@ class SerialOutcomes:
         base_tables, probe_tables = self._reader.read(base.tables), self._reader.read(probe.tables)
         if any(old.accepts(base, base_tables) and old.accepts(probe, probe_tables) for old in self._orders):
             return
-        order = _Order(base, probe, self._reader)
+        order = _Order(base, probe, self._reader, self._timed_fields)
         if order.accepts(base, base_tables) is False:
-            order = _Order(base, probe, self._reader, _find_unstable(order.builder.holes))
+            order = _Order(base, probe, self._reader, self._timed_fields, _find_unstable(order.builder.holes))
         self._orders.append(order)
+
+    def add_paces(self, slow: Outcome, jumping: Outcome) -> None:
+        """Add two runs of one serial order: in a single second, and with another second for each handler."""
+        holes = _Order(slow, jumping, self._reader, self._timed_fields).builder.holes
+        unstable = _find_unstable(holes)
+        self._timed_fields |= {
+            one.field for one in holes if isinstance(one, Variable) and one.name in unstable
+        }
 
     def compare(self, outcome: Outcome) -> Difference | None:
         """Return how a run differs from the nearest serial order, or None if it matches one."""
@@ -75,8 +85,9 @@ class SerialOutcomes:
         """Return the fields that were compared, but not exactly, and those that the user has left out."""
         return _list_groups(
             {
-                "up to renaming": self._collect_fields(Variable),
+                "up to renaming": self._collect_fields(Variable) - self._timed_fields,
                 "as times": self._collect_fields(Time),
+                "only in form, as they depend on the second": self._timed_fields,
                 "without": self._reader.used,
             }
         )
@@ -109,8 +120,15 @@ class _Order:
     """The patterns of one serial order. A row that it leaves unchanged gets one only if a run lacks it."""
 
     def __init__(
-        self, base: Outcome, probe: Outcome, reader: TableReader, unstable: Set[Value] = frozenset()
+        self,
+        base: Outcome,
+        probe: Outcome,
+        reader: TableReader,
+        timed_fields: Set[str],
+        unstable: Set[Value] = frozenset(),
     ) -> None:
+        """`timed_fields` may still grow. Their values need no consistent renaming."""
+        self._timed_fields = timed_fields
         self.builder = PatternBuilder(base, probe, unstable)
         self._results = {
             label: self.builder.build(result, probe.results.get(label, result), _name_result(label))
@@ -133,18 +151,22 @@ class _Order:
 
     def accepts(self, run: Outcome, tables: Mapping[str, Bag], *, guesses_ids: bool = False) -> bool | None:
         """Return whether the run matches, or None if the search for a renaming reaches its limit."""
-        constraints = _match(self._iter_parts(run, tables), Matcher(run, self._constants, guesses_ids))
+        constraints = self._match(self._iter_parts(run, tables), Matcher(run, self._constants, guesses_ids))
         return False if constraints is None else solve(constraints)
 
     def explain(self, run: Outcome, tables: Mapping[str, Bag], generated: Set[str]) -> tuple[int, Difference]:
         """Return the number of mismatches of a run that is not accepted, and their description."""
         parts, matcher = list(self._iter_parts(run, tables)), Matcher(run, self._constants)
-        if (constraints := _match(parts, matcher)) is not None:
+        if (constraints := self._match(parts, matcher)) is not None:
             return 0, explain_conflict(parts, find_conflict(constraints))
         mismatches = [
             item for part in parts for item in Explainer(part, matcher, generated).list_mismatches()
         ]
         return len(mismatches), summarize(mismatches)
+
+    def _match(self, parts: Iterable[Part], matcher: Matcher) -> list[Constraint] | None:
+        constraints = matcher.match_all((part.pattern, part.value) for part in parts)
+        return constraints and omit_fields(constraints, self._timed_fields)
 
     def _iter_parts(self, run: Outcome, tables: Mapping[str, Bag]) -> Iterable[Part]:
         for label, pattern in self._results.items():
@@ -167,10 +189,6 @@ class _Order:
 
 def _name_result(label: str) -> str:
     return re.sub(r" \d+$", "", label) + "()"
-
-
-def _match(parts: Iterable[Part], matcher: Matcher) -> list[Constraint] | None:
-    return matcher.match_all((part.pattern, part.value) for part in parts)
 
 
 def _extend(pattern: Value, rows: list[Value]) -> Value:

@@ -11,6 +11,7 @@ confirmed by a run that really waits.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from enum import Enum, auto
 from time import sleep, time
 from typing import Final
 
@@ -20,19 +21,38 @@ from dscheck.testing.handlers.databases.relay import get_relay
 
 MAX_REAL_SECONDS: Final = 5.0
 """A run really waits for at most this long, which is less than the watchdog allows."""
+_SLOWDOWN: Final = 1_000
+
+
+class Pace(Enum):
+    """How the wall clock moves. Two unusual paces show which generated values depend on the second."""
+
+    REAL = auto()
+    SLOW = auto()
+    """All handlers run within one second."""
+    JUMPING = auto()
+    """Each handler runs in a second of its own."""
 
 
 class ServerClock(VirtualClock):
-    def __init__(self, stores: Sequence[Store], *, really_waits: bool) -> None:
+    def __init__(self, stores: Sequence[Store], pace: Pace, *, really_waits: bool) -> None:
         super().__init__(HIGH_TIMER_LIMIT)
         self.skipped = 0.0
-        self._stores, self._really_waits = stores, really_waits
+        self._stores, self._pace, self._really_waits = stores, pace, really_waits
+        self._first_second, self._jumps = int(time()), 0
 
     def read(self) -> float:
         return self.now
 
     def read_wall(self, origin: int) -> float:
-        return time() - origin + self.skipped
+        now = time() + self._jumps
+        if self._pace is Pace.SLOW:
+            now = self._first_second + (now - self._first_second) / _SLOWDOWN
+        return now - origin + self.skipped
+
+    def note_progress(self) -> None:
+        super().note_progress()
+        self._jumps += self._pace is Pace.JUMPING
 
     def advance(self, wake_time: float, *, is_idle: bool = True) -> None:
         start = self.now

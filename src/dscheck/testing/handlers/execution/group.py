@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import sys
 from collections import Counter
 from collections.abc import Sequence
 from contextvars import copy_context
@@ -17,6 +16,7 @@ from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs, curre
 from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop
 from dscheck.testing.concurrency.scheduling.threads import Abandoned, Action, leave_scheduler
 from dscheck.testing.handlers.comparison.outcomes import format_value, freeze
+from dscheck.testing.handlers.execution.frameworks import close_connections, isolate_sync_calls, read_body
 from dscheck.testing.handlers.execution.records import Fault, Handler, RunRecord
 from dscheck.testing.handlers.execution.relayed import RelayScheduler
 from dscheck.testing.handlers.execution.source_lines import list_frames, locate
@@ -106,11 +106,10 @@ class Group:
     def _run_in_thread(self, handler: Handler) -> None:
         self._begin(handler)
         try:
-            handler.result = self._scheduler.run_code(self._scheduler.current, handler.function)
+            handler.result = read_body(self._scheduler.run_code(self._scheduler.current, handler.function))
         except BaseException as error:
             handler.error = error
-        if django := sys.modules.get("django.db"):
-            _close_django_connections(django)
+        close_connections()
         if inspect.isawaitable(handler.result):
             self._async_actors.add(handler.actor)
             self._start_task(handler, handler.result)
@@ -120,8 +119,9 @@ class Group:
     async def _run_as_task(self, handler: Handler, function: Any) -> None:
         self._begin(handler)
         try:
-            result = function if inspect.isawaitable(function) else function()
-            handler.result = await result if inspect.isawaitable(result) else result
+            async with isolate_sync_calls():
+                result = function if inspect.isawaitable(function) else function()
+                handler.result = await result if inspect.isawaitable(result) else result
         except (GeneratorExit, KeyboardInterrupt):
             raise
         except BaseException as error:
@@ -133,7 +133,8 @@ class Group:
 
     def _begin(self, handler: Handler) -> None:
         current_actor.set(handler.actor)
-        current_inputs.set(CallInputs(f"{self._seed} {handler.actor} {handler.is_retry}"))
+        current_inputs.set(inputs := CallInputs(f"{self._seed} {handler.actor} {handler.is_retry}"))
+        self._record.inputs.append(inputs)
         handler.is_running, handler.result, handler.error = True, None, None
         self._record.has_overlap |= sum(other.is_running for other in self.handlers) > 1
         self._scheduler.note_progress()
@@ -176,9 +177,3 @@ class Group:
             self._record.outcome.results[handler.label] = value
         text = f"returns {format_value(value)}" if error is None else f"raises {type(error).__name__}"
         self._record.add_remark(handler.actor, text)
-
-
-def _close_django_connections(django: Any) -> None:
-    """Close the connections of this thread, as Django does at the end of a request."""
-    if sys.modules["django.conf"].settings.configured:
-        django.connections.close_all()

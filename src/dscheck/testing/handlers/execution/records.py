@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Any
+from typing import Any, Final
 
 from dscheck.testing.concurrency.scheduling.actors import Actor
+from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.comparison.outcomes import Outcome
 from dscheck.testing.handlers.databases.base import Store
+
+_SERVER_TIME: Final = re.compile(r"\b(now|sysdate|unixepoch|\w+_timestamp|localtimestamp)\b", re.IGNORECASE)
 
 
 class Fault(StrEnum):
@@ -75,6 +79,15 @@ class RunRecord:
     skipped_seconds: float = 0.0
     """The part of that time which has not passed for some database."""
     assumptions: set[str] = field(default_factory=set)
+    inputs: list[CallInputs] = field(default_factory=list)
+    """Those of each call of a handler."""
+    other_servers: set[str] = field(default_factory=set)
+    """In a serial run, the addresses to which handlers have sent requests past the relay."""
+
+    @property
+    def reads_stopped_clock(self) -> bool:
+        """Whether a request has read the clock of a database for which sleeps have taken no time."""
+        return bool(self.skipped_seconds) and any(_SERVER_TIME.search(event.text) for event in self.events)
 
     def add_remark(self, actor: Actor, text: str) -> None:
         self.events.append(Event(actor, text))

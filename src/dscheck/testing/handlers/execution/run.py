@@ -32,7 +32,10 @@ from dscheck.testing.handlers.comparison.outcomes import Outcome
 from dscheck.testing.handlers.databases.base import Store, Table
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.databases.steps import Connection, observe_requests
-from dscheck.testing.handlers.execution.clock import ServerClock
+from dscheck.testing.handlers.execution.bypasses import note_other_servers, refuse_older_loops
+from dscheck.testing.handlers.execution.clock import Pace, ServerClock
+from dscheck.testing.handlers.execution.fixtures import Fixtures
+from dscheck.testing.handlers.execution.frameworks import is_in_django_transaction
 from dscheck.testing.handlers.execution.group import Group, add_handlers
 from dscheck.testing.handlers.execution.records import Fault, RunRecord
 from dscheck.testing.handlers.execution.relayed import RelayScheduler
@@ -55,6 +58,7 @@ class Scenario:
     stores: Sequence[Store]
     patcher: Patcher
     scope: TraceScope
+    fixtures: Fixtures
     async_actors: set[Actor] = field(default_factory=set)
 
 
@@ -63,7 +67,9 @@ class Run:
 
     Args:
         choices: The schedule. In a serial run, these choose the order of the handlers instead.
+        seed: Determines the random values of the handlers.
         probe: If not 0, handlers get other generated ids, and random values that depend on this number.
+        pace: That of the wall clock, if there is a database.
         is_confirmation: Whether it repeats a failure, with real waits or with a log of the executed lines.
     """
 
@@ -75,11 +81,13 @@ class Run:
         choices: Choices,
         *,
         is_serial: bool = False,
+        seed: int = 0,
         probe: int = 0,
+        pace: Pace = Pace.REAL,
         is_confirmation: bool = False,
     ) -> None:
         self._scenario, self._choices = scenario, choices
-        self._is_serial, self._probe = is_serial, probe
+        self._is_serial, self._seed, self._probe = is_serial, seed, probe
         self._record = RunRecord(Outcome({}, [], [], 0.0, 0.0))
         self._group: Group | None = None
         self._group_count = 0
@@ -91,15 +99,15 @@ class Run:
         self._scheduler: ThreadScheduler
         self._loop: ScheduledLoop
         if scenario.stores:
-            self._schedule_requests(really_waits=is_confirmation and self._has_own_clock)
+            self._schedule_requests(pace, really_waits=is_confirmation and self._has_own_clock)
         else:
             self._schedule_instructions(logs_lines=is_confirmation)
 
-    def _schedule_requests(self, *, really_waits: bool) -> None:
+    def _schedule_requests(self, pace: Pace, *, really_waits: bool) -> None:
         scenario = self._scenario
         wanted = {Fault.CRASH: scenario.options.crash, Fault.LOST_REPLY: scenario.options.lose_replies}
         faults = [fault for fault, is_wanted in wanted.items() if is_wanted]
-        clock = ServerClock(scenario.stores, really_waits=really_waits)
+        clock = ServerClock(scenario.stores, pace, really_waits=really_waits)
         scheduler = RelayScheduler(scenario.scope, clock, self._record, faults)
         scheduler.create_loop = partial(SocketLoop, scheduler)
         self._scheduler, self._loop = scheduler, SocketLoop.attach_shared(scheduler)
@@ -121,7 +129,9 @@ class Run:
         with ExitStack() as stack:
             stack.callback(setattr, Run, "current", None)
             Run.current = self
-            stack.callback(self._restore_data)
+            self._scenario.fixtures.restore()
+            for store in self._scenario.stores:
+                stack.callback(_restore_data, store)
             if not self._scenario.stores:
                 stack.enter_context(self._scenario.scope.module_state.isolate())
             stack.enter_context(observe_requests(self._note_request))
@@ -129,6 +139,10 @@ class Run:
             stack.enter_context(self._loop.activate())
             if isinstance(self._scheduler, RelayScheduler):
                 stack.enter_context(schedule_subscribers(self._scheduler))
+                if self._is_serial:
+                    stack.enter_context(note_other_servers(self._scheduler))
+            if self._is_serial:
+                stack.enter_context(refuse_older_loops(self._scheduler, lambda: self._group is not None))
             stack.callback(self._complete_record)
             copy_context().run(self._run_body)
         if not self._is_awaited:
@@ -174,6 +188,11 @@ class Run:
                 DscheckError("calls of concurrently() overlap: pass all handlers to one call")
             )
             raise Abandoned
+        if self._scenario.stores and is_in_django_transaction():
+            raise DscheckError(
+                "the test runs inside a transaction, whose data its handlers cannot see: with pytest-django, "
+                "use django_db(transaction=True)"
+            )
         if isinstance(loop := asyncio._get_running_loop(), ScheduledLoop):
             self._is_awaited = False
             return self._await_group(loop, functions, return_exceptions)
@@ -195,7 +214,7 @@ class Run:
     def _begin_group(self, loop: ScheduledLoop, functions: Sequence[object]) -> Group:
         scenario, scheduler = self._scenario, self._scheduler
         handlers = add_handlers(self._record, functions)
-        seed = f"{scenario.name} {self._probe}"
+        seed = f"{scenario.name} {self._seed} {self._probe}"
         self._group = Group(handlers, loop, self._record, seed, scenario.async_actors)
         self._group_count += 1
         if self._is_serial:
@@ -273,10 +292,10 @@ class Run:
             if errors and record.fault not in (Fault.CRASH, Fault.LOST_REPLY):
                 record.error = errors[0]
 
-    def _restore_data(self) -> None:
-        for store in self._scenario.stores:
-            with get_relay().lock():
-                store.restore()
+
+def _restore_data(store: Store) -> None:
+    with get_relay().lock():
+        store.restore()
 
 
 def _wait_until_idle(loop: ScheduledLoop) -> asyncio.Future[None]:

@@ -72,7 +72,7 @@ class SharedFile:
     store: Store
     clients: WeakSet[Client] = field(default_factory=WeakSet)
     bypass_error: str = ""
-    """Set if a test has run a statement outside of a step since the last `restore`."""
+    """Set if a test has run a statement outside of a step since the last `save`."""
 
 
 class Client:

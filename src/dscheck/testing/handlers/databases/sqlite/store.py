@@ -50,9 +50,9 @@ class SqliteStore(Store):
             self._was_wal = connection.execute("PRAGMA journal_mode").fetchall() == [("wal",)]
             _copy(connection, self._saved)
         self._abort_clients()  # so that the first schedule starts as the others do
+        self._file.bypass_error = ""
 
     def restore(self) -> None:
-        self._file.bypass_error = ""
         self._abort_clients()
         with self._connect("restore") as connection:
             if not self._was_wal:
@@ -62,10 +62,10 @@ class SqliteStore(Store):
             _copy(self._saved, connection)
         for client in list(self._file.clients):
             client.reload_schema()
-
-    def read(self) -> list[Table]:
         if self._file.bypass_error:
             raise DscheckError(self._file.bypass_error)
+
+    def read(self) -> list[Table]:
         with self._connect("read") as connection:
             return self._reader.read(connection)
 
