@@ -18,7 +18,7 @@ from traceback import format_exception
 from typing import Final
 
 from dscheck.common.text import escape_lines
-from dscheck.testing.concurrency.checking.interleaving import format_interleaving
+from dscheck.testing.concurrency.checking.interleaving import SWITCH_NOTE, format_interleaving
 from dscheck.testing.concurrency.scheduling.actors import Actor
 from dscheck.testing.handlers.execution.records import Event, RunRecord
 from dscheck.testing.handlers.execution.run import BODY_LABEL
@@ -27,12 +27,15 @@ from dscheck.testing.handlers.options import Replay
 
 _COLUMNS_WIDTH: Final = 64
 _TEXT_WIDTH: Final = 68
-_MAX_STATEMENT: Final = 120
+_MESSAGE_WIDTH: Final = 120
+_MAX_STATEMENT: Final = 160
 _MAX_RESULT: Final = 48
-_MAX_MESSAGE: Final = 160
+_MAX_MESSAGE: Final = 340
 _MAX_ROWS: Final = 32
 _QUALIFIER: Final = re.compile(r"""('(?:[^']|'')*')|(?:["`]\w+["`]\.)?["`](\w+)["`]""")
 """A string, or a quoted name such as `"coupon"."used"`."""
+_FIRST_WORD: Final = re.compile(r"^\S{0,12} ")
+_LAST_WORD: Final = re.compile(r" \S{0,12}$")
 _LONG_COLUMN_LIST: Final = re.compile(r"^SELECT ((?:(?! FROM ).){40,}) FROM ", re.IGNORECASE)
 
 
@@ -47,14 +50,17 @@ def build_report(
 ) -> InterleavingFailed:
     """Return the exception for the test. `replay` is None for a serial order."""
     lines = [f"{failure.headline}{':' if failure.lines else '.'}"]
-    lines += [f"    {_shorten(line, _MAX_MESSAGE)}" for line in failure.lines]
+    for line in failure.lines:
+        lines += _wrap(_shorten(line, _MAX_MESSAGE), _MESSAGE_WIDTH, "    ")
     labels = {actor: handler.label for actor, handler in record.handlers.items()}
     if record.lines is None:
         steps = "\n".join(_format_abridged(record.events, labels))
         details = "\n".join(_format_table(record.events, labels, is_brief=False))
     else:
-        steps = format_interleaving(record.lines)
-        details = format_interleaving(record.lines, limit=None)
+        steps = format_interleaving(record.lines, labels=labels)
+        details = format_interleaving(record.lines, limit=None, labels=labels)
+        if any(line.follows_impossible_switch for line in record.lines):
+            notes = [*notes, SWITCH_NOTE]
     lines += ["", steps, "", *notes]
     if replay is None:
         lines.append("This needs no race: the handlers ran one after the other.")
@@ -92,11 +98,9 @@ def _format_table(events: Sequence[Event], labels: dict[Actor, str], *, is_brief
     yield f"    {'':{margin}}{''.join(title.ljust(width) for title in titles.values())}".rstrip()
     for event in events:
         indent = margin + width * list(titles).index(event.actor)
-        first, *rest = wrap(_format_event(event, is_brief=is_brief), _TEXT_WIDTH, break_on_hyphens=False) or [
-            ""
-        ]
+        first, *rest = _wrap(_format_event(event, is_brief=is_brief), _TEXT_WIDTH)
         yield f"    {event.location:{indent}}{first}"
-        yield from (f"    {'':{indent}}  {line}" for line in rest)
+        yield from (f"    {'':{indent}}{line}" for line in rest)
 
 
 def _format_event(event: Event, *, is_brief: bool) -> str:
@@ -113,4 +117,13 @@ def _format_event(event: Event, *, is_brief: bool) -> str:
 
 def _shorten(text: str, limit: int) -> str:
     """Cut out the middle of a long text: a statement ends with its condition."""
-    return text if len(text) <= limit else f"{text[: limit // 2]}...{text[3 - limit // 2 :]}"
+    if len(text) <= limit:
+        return text
+    head = _LAST_WORD.sub("", text[: limit // 2])
+    tail = _FIRST_WORD.sub("", text[5 - limit // 2 :])
+    return f"{head} ... {tail}"
+
+
+def _wrap(text: str, width: int, indent: str = "") -> list[str]:
+    lines = wrap(text, width, initial_indent=indent, subsequent_indent=f"{indent}  ", break_on_hyphens=False)
+    return lines or [""]

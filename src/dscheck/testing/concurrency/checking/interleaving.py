@@ -12,8 +12,10 @@ number of lines. The full form abridges a long run too, but keeps all lines in w
 from __future__ import annotations
 
 import linecache
+import sys
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from functools import lru_cache
 from itertools import groupby
 from pathlib import Path
 from typing import Final, NamedTuple, TypeVar
@@ -21,6 +23,10 @@ from typing import Final, NamedTuple, TypeVar
 from dscheck.testing.concurrency.checking.relevance import select_relevant
 from dscheck.testing.concurrency.scheduling.actors import Actor
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
+
+INTERPRETER: Final = f"CPython {sys.version_info.major}.{sys.version_info.minor}"
+SWITCH_NOTE: Final = f"* With the GIL, {INTERPRETER} does not switch threads here; a free-threaded build can."
+"""It explains the mark `(resumed*)`."""
 
 _T = TypeVar("_T")
 _SHORT_LINES: Final = 18
@@ -36,8 +42,13 @@ class _Row(NamedTuple):
     source: str = ""
 
 
-def format_interleaving(lines: Sequence[ExecutedLine], limit: int | None = _SHORT_LINES) -> str:
-    """Return a title and the `limit` most relevant lines. With None, return the full form."""
+def format_interleaving(
+    lines: Sequence[ExecutedLine], limit: int | None = _SHORT_LINES, labels: Mapping[Actor, str] | None = None
+) -> str:
+    """Return a title and the `limit` most relevant lines. With None, return the full form.
+
+    `labels` has other names for some actors.
+    """
     lines = list(_select_accesses(lines))
     title = "Interleaving:"
     if limit is None:
@@ -46,6 +57,8 @@ def format_interleaving(lines: Sequence[ExecutedLine], limit: int | None = _SHOR
         rows = list(_format_selection(lines, select_relevant(lines, limit)))
         if len(rows) < len(lines):
             title = f"Interleaving ({len(rows)} of {len(lines):,} lines):"
+    names = {str(actor): label for actor, label in (labels or {}).items()}
+    rows = [row._replace(actor=names.get(row.actor, row.actor)) for row in rows]
     actor_width = max((len(row.actor) for row in rows), default=0)
     width = max((len(row.location) for row in rows if row.source), default=0)
     table = (f"    {row.actor:{actor_width}}  {row.location:{width}}  {row.source}".rstrip() for row in rows)
@@ -144,6 +157,7 @@ def _abridge(items: Sequence[_T], limit: int) -> list[_T | int]:
     return [*items[: limit // 2], len(items) - limit, *items[-(limit // 2) :]]
 
 
+@lru_cache(maxsize=1024)
 def shorten_path(file: str) -> str:
     """Return the path of a file from its top-level package on."""
     parts = Path(file).parts

@@ -16,14 +16,18 @@ To run this program first every time, add this decorator to the test:
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
 from dscheck.common.user_frames import last_user_frame
 from dscheck.testing.concurrency.checking.call_series import format_argument, format_series, split_series
-from dscheck.testing.concurrency.checking.interleaving import format_interleaving, shorten_path
+from dscheck.testing.concurrency.checking.interleaving import (
+    INTERPRETER,
+    SWITCH_NOTE,
+    format_interleaving,
+    shorten_path,
+)
 from dscheck.testing.concurrency.checking.linearization import Criterion
 from dscheck.testing.concurrency.checking.result_texts import distinguish
 from dscheck.testing.concurrency.checking.violations import FailedRun
@@ -58,10 +62,7 @@ class RunReport:
 
     def format_briefly(self, height: int) -> str:
         """Return the report in about `height` lines. The interleaving gets those that the rest leaves."""
-        note = (
-            f"* With the GIL, {_name_interpreter()} does not switch threads here; a free-threaded build can."
-        )
-        explanation = self._explain(_MAX_ORDERS_IN_BRIEF, note)
+        explanation = self._explain(_MAX_ORDERS_IN_BRIEF, SWITCH_NOTE)
         room = height - len(self._format(format_interleaving([]), explanation).splitlines())
         return self._format(format_interleaving(self._lines, max(room, _MIN_INTERLEAVING_LINES)), explanation)
 
@@ -94,13 +95,9 @@ class RunReport:
         return f"    @example({', '.join(arguments)})"
 
 
-def _name_interpreter() -> str:
-    return f"CPython {sys.version_info.major}.{sys.version_info.minor}"
-
-
 def _explain_impossible_switch() -> str:
     return (
-        f"* With the GIL, {_name_interpreter()} does not switch threads here, and each schedule that\n"
+        f"* With the GIL, {INTERPRETER} does not switch threads here, and each schedule that\n"
         "  was found for this outcome needs such a switch. It can happen in a free-threaded build, or\n"
         "  once Python code runs there: a call, a property, a key's __hash__, a finalizer or a debugger."
     )

@@ -7,9 +7,10 @@ from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass
 from datetime import date, time
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeGuard
 from zlib import crc32
 
+from dscheck.common.formatting import plural
 from dscheck.testing.handlers.comparison.holes import (
     Hole,
     PossibleId,
@@ -136,6 +137,9 @@ class Explainer:
         subject = f"{field.removesuffix('()')} returns" if field.endswith("()") else f"{field} is"
         place = f"{self.part.label} returns" if field.endswith("()") else f"{self._locate(field)} is"
         line = f"{place} {format_value(value)}{row}; the nearest serial order gives {format_value(pattern)}"
+        if _is_list(value) and _is_list(pattern) and format_value(value).endswith("..."):
+            count = plural(len(value.items), "item")
+            line = f"{place} a list of {count}{row}; the nearest serial order gives {len(pattern.items)}"
         actual, expected = self._format_stable(value, field), self._format_stable(pattern, field)
         if isinstance(pattern, Time) and (seconds := read_time(value, self.matcher.run.start)):
             is_earlier = seconds <= self.matcher.run.start + pattern.min_offset
@@ -191,6 +195,10 @@ class Explainer:
                 return "*"
             return repr(mask_text(leaf, keeps_small_numbers=not is_generated))
         return "*" if is_generated and not isinstance(leaf, Symbol | None) else str(leaf)
+
+
+def _is_list(value: Value) -> TypeGuard[Node]:
+    return isinstance(value, Node) and value.kind == "list"
 
 
 def _rank(mismatches: list[Mismatch]) -> tuple[int, list[str]]:

@@ -5,11 +5,11 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import Iterable
-from os.path import basename
 from types import FrameType
 from typing import Any, Final
 
 from dscheck.common.user_frames import is_user_code
+from dscheck.testing.concurrency.checking.interleaving import shorten_path
 from dscheck.testing.concurrency.scheduling.stack_frames import NOT_UNDER_TEST, get_package, iter_task_frames
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 
@@ -53,4 +53,8 @@ def locate(frames: Iterable[FrameType]) -> str:
 def locate_line(lines: Iterable[tuple[FrameType, int]]) -> str:
     places = [(frame.f_code.co_filename, line) for frame, line in lines if get_package(frame) not in _SKIPPED]
     places.sort(key=lambda place: place[0].startswith("<") or not is_user_code(place[0]))
-    return f"{basename(places[0][0])}:{places[0][1]}" if places else ""
+    if not places:
+        return ""
+    file, line = places[0]
+    folder_and_name = shorten_path(file).split("/")[-2:]  # many packages have a `models.py`
+    return f"{'/'.join(folder_and_name)}:{line}"
