@@ -128,6 +128,8 @@ def describe(result: Run, messages: Sequence[str], *, is_fixed: bool) -> list[st
         outcome = "passed" if is_fixed else "missed"
     elif result.exit_code == 1 and any(message in result.output for message in messages):
         outcome = "alarm" if is_fixed else "found"
+    elif "InconclusiveExploration" in result.output:  # from frontrun, if one of its executions timed out
+        outcome = "inconclusive"
     else:
         outcome = "error"
     return [outcome, f"{result.cpu:.1f}"]

@@ -16,6 +16,7 @@ with pytest.MonkeyPatch.context() as patch:
         (1, "picked twice", "found", "alarm"),
         (1, "ImportError", "error", "error"),
         (2, "picked twice", "error", "error"),
+        (1, "InconclusiveExploration", "inconclusive", "inconclusive"),
         (124, "", "timeout", "timeout"),
     ],
 )
