@@ -9,6 +9,7 @@ from support import check
 def test_race(tmp_path):
     def setup():
         queue = SQLiteQueue(mkdtemp(dir=tmp_path), multithreading=True)
+        queue.auto_commit = True  # the old release always commits, and has no such argument
         queue.put("first")
         queue.put("second")
         return queue, []

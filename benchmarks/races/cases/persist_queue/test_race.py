@@ -17,6 +17,7 @@ def folder(tmp_path):
 @interleavings(db)
 def test_race(folder):
     queue = SQLiteQueue(folder, multithreading=True)
+    queue.auto_commit = True  # the old release always commits, and has no such argument
     queue.put("first")
     queue.put("second")
     concurrently(queue.get, queue.get)
