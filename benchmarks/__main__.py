@@ -77,6 +77,8 @@ PARTS: Final = {
     "implementations": Part(_detect("conforms --every 8")),
     "forbidden-logs": Part(_detect("follow --seed 1")),
     "races": Part(_detect("linearizable --seed 3 --every 7")),
+    "handlers": Part("races --peer --into {into}/handlers", "psql mariadb redis-server"),
+    "handlers-speed": Part("races --speed --into {into}/handlers", "psql"),
     "node-bugs": Part(_detect("simulate --seed 1 --every 3 --correct-runs 6"), "go"),
     "applications": Part("applications --into {into}/libraries", "go npm redis-server etcd"),
     "languages": Part("simulation --seeds 3", "go rustc node javac"),

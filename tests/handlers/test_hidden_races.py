@@ -219,6 +219,15 @@ def test_handlers_that_always_raise_get_a_warning(db):
     assert "every handler raised" in passes(lambda: concurrently(handle, handle, return_exceptions=True), db)
 
 
+def test_pass_says_if_there_was_nothing_to_compare(db):
+    def run(statement):
+        sql(db, statement)
+
+    for statement, is_empty in (("SELECT value FROM items", True), ("INSERT INTO items VALUES (1)", False)):
+        body = partial(concurrently, partial(run, statement), partial(run, statement))
+        assert ("no handler returned a value" in passes(body, db)) == is_empty
+
+
 def test_lazy_body_of_a_response_is_compared(db):
     werkzeug = pytest.importorskip("werkzeug")
 

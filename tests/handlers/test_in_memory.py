@@ -58,7 +58,7 @@ def test_deadlock_names_where_each_handler_waits():
         concurrently(partial(nest, a, b), partial(nest, b, a))
 
     report = fails(body)
-    assert re.match(r"The test hangs:\n +nest 1 waits at \S+/test_in_memory.py:\d+\n +nest 2 waits", report)
+    assert re.match(r"The test hangs:\n +nest 1 waits at test_in_memory.py:\d+\n +nest 2 waits", report)
     assert re.search(r"Interleaving:\n +nest \d ", report)
 
 
@@ -108,7 +108,7 @@ def test_cancellation_is_tried_on_request():
         await concurrently(work, work)
 
     assert "any number of preemptions" in passes(body)
-    assert "is cancelled at handlers/test_in_memory.py" in fails(body, cancel=True)
+    assert "is cancelled at test_in_memory.py" in fails(body, cancel=True)
     assert "with a cancellation" in passes(fixed, cancel=True)
 
 

@@ -100,7 +100,7 @@ def test_report_has_a_column_for_each_handler(db):
     [header] = [line for line in report.splitlines() if re.fullmatch(r" +add_once 1 +add_once 2", line)]
     reads = [line for line in report.splitlines() if line.endswith("SELECT value FROM items -> no rows")]
     assert [line.index("SELECT") for line in reads] == [header.index("add_once"), header.rindex("add_once")]
-    assert re.search(r"checks.py:\d+ +INSERT INTO items VALUES \('a'\)", report)
+    assert re.search(r"handlers/checks.py:\d+ +INSERT INTO items VALUES \('a'\)", report)
 
 
 @pytest.mark.slow
@@ -109,12 +109,14 @@ def test_long_report_keeps_the_requests_at_a_switch(db):
         add_once(db)
         with closing(sqlite3.connect(db.path)) as connection:
             for number in range(20):
-                connection.execute("SELECT ? FROM items", [number]).fetchall()
+                value = "FOR UPDATE" if number == 10 else number
+                connection.execute("SELECT 1 FROM items WHERE value = ?", [value]).fetchall()
 
     report = fails(lambda: concurrently(handle, handle), db)
     assert len(report.splitlines()) < 45
     assert "more; see pytest -v" in report
-    assert report.count("-> no rows") == report.count("INSERT") == 2
+    assert report.count("FOR UPDATE") == 2
+    assert report.count("FROM items -> no rows") == report.count("INSERT") == 2
 
 
 def test_late_reply_can_make_a_cache_in_memory_stale(db):

@@ -1,5 +1,6 @@
 """Two short, correct handlers on PostgreSQL. The test prints the schedules per second of real time."""
 
+from itertools import count
 from time import perf_counter
 
 import psycopg
@@ -22,9 +23,9 @@ def runs():
     with psycopg.connect(db.url) as setup:
         setup.execute("CREATE TABLE post AS SELECT generate_series(1, 2) AS id, 0 AS likes")
         setup.execute("CREATE TABLE events (post integer)")
-    runs, start = [], perf_counter()
+    runs, start = count(), perf_counter()
     yield runs
-    print(f"\nschedules per second: {len(runs) / (perf_counter() - start):.1f}")
+    print(f"\nschedules per second: {next(runs) / (perf_counter() - start):.1f}")
 
 
 @pytest.fixture
@@ -36,4 +37,5 @@ def connections():
 @interleavings(db)
 def test_speed(connections, runs):
     first, second = connections
-    runs.append(concurrently(lambda: like(first, 1), lambda: like(second, 2)))
+    next(runs)
+    concurrently(lambda: like(first, 1), lambda: like(second, 2))

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from math import inf
 
 from dscheck.common.account import Account, Doubt, Exercise
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
+from dscheck.testing.handlers.comparison.outcomes import Outcome
 from dscheck.testing.handlers.databases.base import Store
 from dscheck.testing.handlers.execution.records import Fault, RunRecord
 from dscheck.testing.handlers.execution.run import Scenario
@@ -47,6 +48,13 @@ class Coverage:
                 f"only the first run made the request at {once[0].location}, so no schedule has it; reset "
                 "what that fills in the test's body"
             ] = None
+
+    def note_serial_outcomes(self, outcomes: Iterable[Outcome]) -> None:
+        if all(one.tables == one.initial and set(one.results.values()) <= {None} for one in outcomes):
+            self._assumptions.add(
+                "a race shows as a failed assertion, an exception or a hang (no handler returned a value or "
+                "changed a database)"
+            )
 
     def add(self, record: RunRecord) -> None:
         self.schedules += 1

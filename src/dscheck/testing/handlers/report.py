@@ -36,6 +36,7 @@ _QUALIFIER: Final = re.compile(r"""('(?:[^']|'')*')|(?:["`]\w+["`]\.)?["`](\w+)[
 """A string, or a quoted name such as `"coupon"."used"`."""
 _FIRST_WORD: Final = re.compile(r"^\S{0,12} ")
 _LAST_WORD: Final = re.compile(r" \S{0,12}$")
+_LOCK: Final = re.compile(r"\bFOR (UPDATE|SHARE)\b|^LOCK\b|_lock\(", re.IGNORECASE)
 _LONG_COLUMN_LIST: Final = re.compile(r"^SELECT ((?:(?! FROM ).){40,}) FROM ", re.IGNORECASE)
 
 
@@ -85,10 +86,15 @@ def _format_abridged(events: Sequence[Event], labels: dict[Actor, str]) -> list[
     return [*rows[: _MAX_ROWS // 2], "    ... (pytest -v shows all)", *rows[-_MAX_ROWS // 2 :]]
 
 
-def _abridge(events: list[Event], kept: int) -> list[Event]:
-    if (omitted := len(events) - 2 * kept) < 2:
-        return events
-    return [*events[:kept], Event(events[0].actor, f"{omitted} more; see pytest -v"), *events[-kept:]]
+def _abridge(events: list[Event], kept: int) -> Iterator[Event]:
+    """Keep so many events at each end, and the requests between them that take a lock."""
+    yield from events[:kept]
+    for takes_lock, group in groupby(events[kept:-kept], lambda event: bool(_LOCK.search(event.text))):
+        if len(part := list(group)) == 1 or takes_lock:
+            yield from part
+        else:
+            yield Event(part[0].actor, f"{len(part)} more; see pytest -v")
+    yield from events[kept:][-kept:]
 
 
 def _format_table(events: Sequence[Event], labels: dict[Actor, str], *, is_brief: bool) -> Iterator[str]:

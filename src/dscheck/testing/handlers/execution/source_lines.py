@@ -28,6 +28,8 @@ _DRIVERS: Final = {
     *("redis", "valkey", "django", "asgiref", "sqlalchemy", "peewee"),
 }
 _SKIPPED: Final = _DRIVERS | NOT_UNDER_TEST
+_MAX_COMMON_NAME: Final = 14
+"""A file with so short a name, such as `models.py`, is shown with its package."""
 _RUN_MODULE: Final = f"{__package__}.run"
 
 
@@ -56,5 +58,5 @@ def locate_line(lines: Iterable[tuple[FrameType, int]]) -> str:
     if not places:
         return ""
     file, line = places[0]
-    folder_and_name = shorten_path(file).split("/")[-2:]  # many packages have a `models.py`
-    return f"{'/'.join(folder_and_name)}:{line}"
+    *folders, name = shorten_path(file).split("/")
+    return f"{folders[-1]}/{name}:{line}" if folders and len(name) <= _MAX_COMMON_NAME else f"{name}:{line}"
