@@ -84,13 +84,13 @@ class SocketLoop(ScheduledLoop, BaseSelectorEventLoop):
                 self.scheduler.active = get_actor(handle)
         handle._run()
 
-    def _add_reader(self, descriptor: Any, *callback: Any) -> Any:
+    def _add_reader(self, descriptor: Any, *callback: Any, **options: Any) -> Any:
         self._note_socket(descriptor)
-        return _SELECTOR_LOOP._add_reader(self, descriptor, *callback)
+        return _SELECTOR_LOOP._add_reader(self, descriptor, *callback, **options)
 
-    def _add_writer(self, descriptor: Any, *callback: Any) -> Any:
+    def _add_writer(self, descriptor: Any, *callback: Any, **options: Any) -> Any:
         self._note_socket(descriptor)
-        return _SELECTOR_LOOP._add_writer(self, descriptor, *callback)
+        return _SELECTOR_LOOP._add_writer(self, descriptor, *callback, **options)
 
     def _note_socket(self, descriptor: Any) -> None:
         """Mark a connection to the relay as async, and refuse one to any other server."""
