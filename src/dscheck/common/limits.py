@@ -235,6 +235,7 @@ def let_watchdog_run() -> Iterator[None]:
         yield
     finally:
         signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+        signal.signal(signal.SIGVTALRM, signal.SIG_IGN)  # discards a pending signal, which would be fatal
         signal.signal(signal.SIGVTALRM, signal.SIG_DFL)
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 import cProfile
 import json
 import os
+import signal
 import time
 from collections.abc import Callable
 from itertools import count
@@ -20,6 +21,7 @@ from dscheck import Model, Node, Verdict, action, always, budget, choose, explor
 from dscheck.checker.search import counterexample
 from dscheck.cli import main
 from dscheck.common import limits
+from dscheck.common.limits import let_watchdog_run
 from model_checker.engine.test_limits import measure_resident_bytes
 from support.command import CliRunner
 
@@ -241,3 +243,15 @@ def test_the_work_for_a_trace_is_linear_in_its_length() -> None:
         return sum(entry.callcount for entry in profile.getstats())
 
     assert calls(400) < 5 * calls(100)
+
+
+@pytest.mark.skipif(not hasattr(signal, "setitimer"), reason="needs POSIX timers")
+def test_no_signal_of_the_timer_is_left_to_end_the_process() -> None:
+    """The last one may be pending for a thread that has not run yet."""
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGVTALRM])
+    with let_watchdog_run():
+        signal.raise_signal(signal.SIGVTALRM)
+    if is_pending := signal.SIGVTALRM in signal.sigpending():
+        signal.sigwait([signal.SIGVTALRM])
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGVTALRM])
+    assert not is_pending
