@@ -34,6 +34,7 @@ def test_results_of_threads_are_compared_with_serial_orders():
     assert "complete to 1 preemption" in passes(lambda: count_twice(threading.Lock), preemptions=1)
 
 
+@pytest.mark.slow
 def test_lines_of_a_report_can_be_pasted():
     report = fails(count_twice)
     [replay], [entry] = re.findall(r'replay="(.*)"', report), re.findall(r'accept=\["(.*)"\]', report)
@@ -42,12 +43,14 @@ def test_lines_of_a_report_can_be_pasted():
     assert "compared" not in passes(count_twice, compare=False, preemptions=1)
 
 
+@pytest.mark.slow
 def test_stale_entry_of_accept_is_a_warning():
     options = {"accept": ["gone"], "compare": False, "preemptions": 1}
     assert "no schedule had the accepted outcome 'gone'" in passes(count_twice, **options)
     assert "gone" in is_refused(count_twice, strict=True, **options)
 
 
+@pytest.mark.slow
 def test_deadlock_names_where_each_handler_waits():
     def body():
         def nest(outer, inner):
@@ -63,6 +66,7 @@ def test_deadlock_names_where_each_handler_waits():
 
 
 @pytest.mark.parametrize("wrap", [lambda f: f, lambda f: lambda: f(), lambda f: f()])
+@pytest.mark.slow
 def test_tasks_race(wrap):
     async def body():
         opened = []
@@ -77,6 +81,7 @@ def test_tasks_race(wrap):
     assert "assert len(opened) == 1" in fails(body)
 
 
+@pytest.mark.slow
 def test_plain_test_may_mix_threads_and_tasks():
     async def double():
         return await asyncio.to_thread(lambda: 2)
@@ -87,6 +92,7 @@ def test_plain_test_may_mix_threads_and_tasks():
     assert "passed" in passes(body, preemptions=1)
 
 
+@pytest.mark.slow
 def test_cancellation_is_tried_on_request():
     async def body():
         free = asyncio.Semaphore()
@@ -122,6 +128,7 @@ def get_pool():
     return _pool
 
 
+@pytest.mark.slow
 def test_lazy_initialization_is_raced_in_every_run():
     def body():
         first, second = concurrently(get_pool, get_pool)
@@ -151,6 +158,7 @@ def test_exception_of_a_background_thread_fails_the_test():
     assert "ZeroDivisionError" in fails(lambda: concurrently(start, start))
 
 
+@pytest.mark.slow
 def test_exceptions_are_results_on_request():
     def body(**options):
         items = [1]
@@ -204,6 +212,7 @@ def test_state_that_outlives_a_run_is_no_race():
     assert "fails when it is repeated" in is_refused(body)
 
 
+@pytest.mark.slow
 def test_skip_and_errors_of_the_setup_pass_through():
     with pytest.raises(pytest.skip.Exception):
         passes(lambda: pytest.skip())

@@ -43,6 +43,7 @@ def list_orders(steps, preemptions):
 @pytest.mark.parametrize(
     ("steps", "preemptions"), [("aabb", 1), pytest.param("aabbc", 2, marks=pytest.mark.exhaustive)]
 )
+@pytest.mark.slow
 def test_search_has_exactly_the_orders_within_its_bound(db, steps, preemptions):
     orders = set()
 
@@ -119,6 +120,7 @@ def test_long_report_keeps_the_requests_at_a_switch(db):
     assert report.count("FROM items -> no rows") == report.count("INSERT") == 2
 
 
+@pytest.mark.slow
 def test_late_reply_can_make_a_cache_in_memory_stale(db):
     def body():
         cache = {}
@@ -133,6 +135,7 @@ def test_late_reply_can_make_a_cache_in_memory_stale(db):
     assert "An assertion fails" in fails(body, db)
 
 
+@pytest.mark.slow
 def test_lock_from_before_the_test_is_scheduled(db):
     lock = threading.Lock()
 
@@ -144,6 +147,7 @@ def test_lock_from_before_the_test_is_scheduled(db):
 
 
 @pytest.mark.parametrize("fault", ["crash", "lose_replies"])
+@pytest.mark.slow
 def test_retry_needs_the_same_key(db, fault):
     sql(db, "CREATE UNIQUE INDEX once ON items (value)")
 
@@ -215,6 +219,7 @@ def test_sleep_for_the_clock_of_the_database_is_no_failure(db):
     assert "the database's clock" in is_refused(lambda: concurrently(partial(wait, 3600)), db)
 
 
+@pytest.mark.slow
 def test_requests_that_bypass_the_database_are_an_error(db):
     add = partial(add_once, db)
     assert "connect to db.url" in is_refused(lambda: concurrently(int, int), db)
@@ -224,6 +229,7 @@ def test_requests_that_bypass_the_database_are_an_error(db):
     assert "pass that to @interleavings" in is_refused(lambda: concurrently(add, add))
 
 
+@pytest.mark.slow
 def test_tasks_with_a_blocking_driver_never_overlap(db):
     async def add():
         add_once(db)

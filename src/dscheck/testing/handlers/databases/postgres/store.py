@@ -127,7 +127,7 @@ class PostgresStore(Store):
 
     def read(self) -> list[Table]:
         with self._administer("read") as admin:
-            pids = ", ".join(str(backend.pid) for backend in self._server.active)
+            pids = ", ".join(str(backend.pid) for backend in self._server.active if not backend.is_idle)
             if pids and (names := admin.query(_SELECT_LOCKED.format(pids))):
                 raise DscheckError(
                     f"dscheck cannot read {names[0]}, which an open transaction has locked: "
