@@ -6,6 +6,7 @@ import asyncio
 import inspect
 from collections import Counter
 from collections.abc import Sequence
+from contextlib import nullcontext
 from contextvars import copy_context
 from functools import partial
 from typing import Any
@@ -119,7 +120,7 @@ class Group:
     async def _run_as_task(self, handler: Handler, function: Any) -> None:
         self._begin(handler)
         try:
-            async with isolate_sync_calls():
+            async with isolate_sync_calls() if isinstance(self._scheduler, RelayScheduler) else nullcontext():
                 result = function if inspect.isawaitable(function) else function()
                 handler.result = await result if inspect.isawaitable(result) else result
         except (GeneratorExit, KeyboardInterrupt):
