@@ -110,6 +110,17 @@ class ResumesGeneratorInLoop(Hosts):
         return "a"
 
 
+class PairsWithIterator(Hosts):
+    def pick(self):
+        ranks = iter(range(2))
+        return min((next(ranks), host) for host in self.hosts)[1]
+
+
+class ShadowsReduction(Hosts):
+    def pick(self, sum=next):
+        return sum(host for host in self.hosts)
+
+
 class NestsTuple(Hosts):
     def pick(self):
         return min([(*self.hosts,)])[0]
@@ -168,7 +179,7 @@ def test_a_discarded_order_is_decided_without_a_sample(model, monkeypatch):
     [
         *(IndexesTemporary, ResumesGenerator, ResumesGeneratorInLoop, NestsTuple, UnpacksStoredSets),
         *(UnpacksSetsOfProperty, UnpacksYieldedSets, UnpacksGeneratedSets, UnpacksAppendedSet),
-        IteratesLoopVariable,
+        *(IteratesLoopVariable, PairsWithIterator, ShadowsReduction),
     ],
 )
 def test_a_similar_loop_that_shows_the_order_gets_a_warning(model):

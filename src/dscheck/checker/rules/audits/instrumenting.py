@@ -27,7 +27,7 @@ from typing import Any, Final, NamedTuple
 from dscheck.checker.notation.adapters import original_codes
 from dscheck.checker.notation.code_index.libraries import find_module, is_standard
 from dscheck.checker.notation.model import Model
-from dscheck.checker.rules.audits.reductions import COMPREHENSIONS, Order, Reductions, is_reduction
+from dscheck.checker.rules.audits.reductions import COMPREHENSIONS, Order, Reductions, find_shadowed
 from dscheck.checker.rules.audits.set_iteration import Site, list_consumed, names_consumer
 from dscheck.common.annotations import list_attributes
 from dscheck.common.generated_code import compile_function
@@ -99,7 +99,7 @@ class Instrumentation:
         is_own = not is_standard(function.__globals__.get("__name__")) or is_generated(code)
         if not is_own or is_instrumented(code):
             return
-        if (instrumented := _instrument(code, code.co_filename)) is not None:
+        if (instrumented := _instrument(code, code.co_filename, find_shadowed(function))) is not None:
             self.originals[function] = code
             original_codes[id(instrumented)] = instrumented, code  # a state may hold the function
             function.__code__ = instrumented
@@ -132,13 +132,14 @@ def is_instrumented(code: CodeType) -> bool:
 
 
 @lru_cache(maxsize=1024)
-def _instrument(code: CodeType, file: str) -> CodeType | None:
+def _instrument(code: CodeType, file: str, shadowed: frozenset[str]) -> CodeType | None:
     """Return a function's instrumented code; None without its source. Equal codes may differ in `file`."""
     if (found := find_definition(code)) is None:
         return None
     definition, class_name = found
     try:
-        instrumented = compile_function(_Rewriter(definition, file).rewrite_function(), code, class_name)
+        rewritten = _Rewriter(definition, file, shadowed).rewrite_function()
+        instrumented = compile_function(rewritten, code, class_name)
     except (SyntaxError, RecursionError):
         return None
     return instrumented if instrumented.co_freevars == code.co_freevars else None  # it gets the closure
@@ -152,8 +153,8 @@ class Iterated(NamedTuple):
 
 
 @lru_cache(maxsize=1024)
-def list_iterated(function: Function) -> list[Iterated]:
-    rewriter = _Rewriter(function, "")
+def list_iterated(function: Function, shadowed: frozenset[str]) -> list[Iterated]:
+    rewriter = _Rewriter(function, "", shadowed)
     with suppress(RecursionError):
         rewriter.rewrite_function()
     return rewriter.iterated
@@ -162,13 +163,13 @@ def list_iterated(function: Function) -> list[Iterated]:
 class _Rewriter:
     """Builds the instrumented syntax of one function. The original is shared, and stays as it is."""
 
-    def __init__(self, function: Function, file: str) -> None:
-        self._function, self._file = function, file
+    def __init__(self, function: Function, file: str, shadowed: frozenset[str]) -> None:
+        self._function, self._file, self._shadowed = function, file, shadowed
         self.iterated: list[Iterated] = []
 
     @cached_property
     def _reductions(self) -> Reductions:
-        return Reductions(self._function)
+        return Reductions(self._function, self._shadowed)
 
     def rewrite_function(self) -> Function:
         new = copy(self._function)
@@ -215,7 +216,7 @@ class _Rewriter:
 
     def _rewrite_call(self, call: ast.Call) -> ast.expr:
         new = copy(call)
-        if is_reduction(call) and isinstance(call.args[0], ast.GeneratorExp | ast.ListComp):
+        if self._reductions.is_reduction(call) and isinstance(call.args[0], ast.GeneratorExp | ast.ListComp):
             new.args = self._rewrite(call.args)
             return new
         new.args = [self._see_name(self._rewrite(argument)) for argument in call.args]

@@ -13,12 +13,17 @@ from collections import Counter
 from collections.abc import Iterator
 from enum import Enum, auto
 from itertools import pairwise
+from types import FunctionType
 from typing import Final
 
 from dscheck.common.syntax import Function
 
 _REDUCTIONS: Final = ("any", "all", "sum", "len", "min", "max", "sorted", "set", "frozenset")
 """With one argument, these give the same result for any order of it."""
+_CHANGING_CALLS: Final = frozenset(
+    ("next", "pop", "popleft", "popitem", "append", "appendleft", "extend", "insert", "add", "setdefault")
+)
+"""Even a property, which changes no variable, can change its locals with these."""
 COMPREHENSIONS: Final = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 
 
@@ -31,24 +36,33 @@ class Order(Enum):
     IN_RESULT = auto()
 
 
-def is_reduction(call: ast.Call) -> bool:
-    is_named = isinstance(call.func, ast.Name) and call.func.id in _REDUCTIONS
-    return is_named and len(call.args) == 1 and not call.keywords
+def find_shadowed(function: FunctionType) -> frozenset[str]:
+    """Return the names of reductions that stand for something else in a function."""
+    code = function.__code__
+    own = {*code.co_varnames, *code.co_cellvars, *code.co_freevars}
+    return frozenset(name for name in _REDUCTIONS if name in own or name in function.__globals__)
 
 
 class Reductions:
-    def __init__(self, function: Function) -> None:
+    def __init__(self, function: Function, shadowed: frozenset[str]) -> None:
+        self._shadowed = shadowed
         self._orders: dict[ast.AST, Order] = {}
         nodes = list(ast.walk(function))
         self._temporaries = _find_temporaries(nodes)
         for node in nodes:
             match node:
-                case ast.Call() if is_reduction(node):
+                case ast.Call() if self.is_reduction(node):
                     self._reduce(node.args[0], Order.NEVER)
                 case ast.SetComp():
                     self._reduce_comprehension(node, Order.NEVER)
                 case ast.Set(items):
                     self._reduce_items(items, Order.NEVER)
+
+    def is_reduction(self, call: ast.Call) -> bool:
+        match call:
+            case ast.Call(ast.Name(name), [_], []):
+                return name in _REDUCTIONS and name not in self._shadowed
+        return False
 
     def get_order(self, loop: ast.AST) -> Order:
         return self._orders.get(loop, Order.IN_RESULT)
@@ -73,13 +87,20 @@ class Reductions:
         self, node: ast.GeneratorExp | ast.ListComp | ast.SetComp, order: Order
     ) -> None:
         body = set(ast.walk(node)).difference(ast.walk(node.generators[0].iter))
-        if any(isinstance(part, ast.NamedExpr) for part in body):
+        if any(map(_changes_local, body)):
             return
         if any(isinstance(part, ast.Call) for part in body):
             order = Order.IN_EFFECTS
         self._orders[node] = order
         for generator in node.generators:
             self._reduce(generator.iter, order)
+
+
+def _changes_local(node: ast.AST) -> bool:
+    match node:
+        case ast.Call(ast.Name(name) | ast.Attribute(_, name)):
+            return name in _CHANGING_CALLS
+    return isinstance(node, ast.NamedExpr)
 
 
 def _find_temporaries(nodes: list[ast.AST]) -> dict[ast.AST, ast.expr]:
