@@ -11,7 +11,7 @@ import time
 from collections import OrderedDict, deque
 from contextlib import closing
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cache, partial
 
 import pytest
 
@@ -103,6 +103,24 @@ def test_request_that_only_the_first_run_makes_gets_a_warning(db):
 
     assert "only the first run made the request at" in passes(lambda: concurrently(read, read), db)
     assert "warning" not in passes(body, db, preemptions=1)
+
+
+def test_cache_that_leaves_no_request_is_named_in_the_error(db):
+    read = cache(partial(sql, db, "SELECT value FROM items"))
+    message = is_refused(lambda: concurrently(read, read), db)
+    assert "only the first run" in message
+    assert "connect to db.url" not in message
+
+
+def test_generator_of_a_fixture_repeats_its_values(db):
+    drawn = set()
+
+    def body(generator):
+        drawn.add(generator.random())
+        concurrently(*[partial(sql, db, "SELECT value FROM items")] * 2)
+
+    assert "random generators in fixtures" in passes(body, db, fixtures={"generator": random.Random(1)})
+    assert drawn == {random.Random(1).random()}
 
 
 def test_race_that_needs_the_same_random_choice_is_found_and_replayed(db):

@@ -23,6 +23,8 @@ class Coverage:
         self.warnings: dict[str, None] = {}
         self.other_servers: set[str] = set()
         self._scenario = scenario
+        self._skipped_request = ""
+        """Describes a request that only the first run has made, as when it fills a cache."""
         self.restart()
 
     def restart(self) -> None:
@@ -41,13 +43,12 @@ class Coverage:
         self._has_overlap = self._has_returned = False
 
     def compare_repetition(self, first: RunRecord, second: RunRecord) -> None:
-        """Warn of a request that only the first run makes, as when it fills a cache."""
         repeated = {event.location for event in second.events}
         if once := [event for event in first.events if event.store and event.location not in repeated]:
-            self.warnings[
+            self._skipped_request = (
                 f"only the first run made the request at {once[0].location}, so no schedule has it; reset "
                 "what that fills in the test's body"
-            ] = None
+            )
 
     def note_serial_outcomes(self, outcomes: Iterable[Outcome]) -> None:
         if all(one.tables == one.initial and set(one.results.values()) <= {None} for one in outcomes):
@@ -83,6 +84,8 @@ class Coverage:
         self._assumptions.update(self._scenario.scope.module_state.list_assumptions())
         if self.has_random_choice:
             self._assumptions.add(f"no race needs other random values ({plural(self.seeds, 'seed')} tried)")
+        if self._scenario.fixtures.generators:
+            self._assumptions.add("no race needs other values from the random generators in fixtures")
         account = Account(
             exercised=(Exercise("schedule", self.schedules),),
             untested=tuple(self._list_doubts()),
@@ -125,10 +128,11 @@ class Coverage:
         if not self._requests:
             yield Doubt("the test never called concurrently()", "pass its handlers to that function")
             return
+        remedy = self._skipped_request or _CONNECT
         if unused := [store.name for store in scenario.stores if store not in self._used]:
-            yield Doubt(f'no request of a handler reached database("{unused[0]}")', _CONNECT)
+            yield Doubt(f'no request of a handler reached database("{unused[0]}")', remedy)
         elif scenario.stores and (idle := [label for label, count in self._requests.items() if not count]):
-            yield Doubt(f"no request of {idle[0]} reached a database", _CONNECT)
+            yield Doubt(f"no request of {idle[0]} reached a database", remedy)
         elif not self._has_overlap and not (self._faults and len(self._requests) == 1):
             yield Doubt("the handlers never overlapped", self._advise_on_overlap())
         elif scenario.options.has_faults and not self._faults:
@@ -146,6 +150,8 @@ class Coverage:
 
     def _list_warnings(self) -> Iterator[str]:
         yield from self.warnings
+        if self._skipped_request:
+            yield self._skipped_request
         if self.other_servers:
             yield self._describe_bypass()
         for name in sorted(self._scenario.fixtures.unrestored):

@@ -21,6 +21,7 @@ from itertools import chain
 from numbers import Number
 from operator import is_
 from pathlib import PurePath
+from random import Random
 from types import MemberDescriptorType, NoneType, SimpleNamespace
 from typing import Any, Final
 from uuid import UUID
@@ -41,8 +42,13 @@ class Fixtures:
         """The fixtures that runs have changed for good."""
         self._values, self._is_entered = values, is_entered
         self._saved = {name: self._take_snapshot(value) for name, value in values.items()}
+        resources = (one for saved in self._saved.values() for one in saved.resources.values())
+        self.generators = {one: one.getstate() for one in resources if type(one) is Random}
+        """The fixtures' own random generators, with their first states."""
 
     def restore(self) -> None:
+        for generator, state in self.generators.items():
+            generator.setstate(state)
         for name, saved in self._saved.items():
             changed = [copy for copy in saved.copies if copy.is_outdated]
             if not changed or name in self.unrestored:
